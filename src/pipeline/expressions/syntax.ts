@@ -98,6 +98,16 @@ export class ExpressionProblem extends Error {
   }
 }
 
+/** Returns the result of `read`, or undefined if it meets an invalid expression. */
+export function unlessInvalid<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof ExpressionProblem) return undefined;
+    throw error;
+  }
+}
+
 export function hasExpression(template: string): boolean {
   return template.includes('${{');
 }
@@ -367,30 +377,30 @@ export function childrenOf(expression: Expr): Expr[] {
   return [];
 }
 
+/** Returns the references in a template, or none if it has a syntax error. */
+export function templateReferences(template: string): Reference[] {
+  const references = unlessInvalid(() =>
+    parseTemplate(template).flatMap((part) =>
+      part.kind === 'literal' ? [] : referencesOf(parseExpression(part.text), part.text),
+    ),
+  );
+  return references ?? [];
+}
+
 /** Returns the text between the braces if the value consists of exactly one expression. */
 export function onlyExpression(value: unknown): string | undefined {
   if (typeof value !== 'string' || !hasExpression(value)) return undefined;
-  try {
-    const [part, ...rest] = parseTemplate(value.trim());
-    return part?.kind === 'expression' && rest.length === 0 ? part.text.trim() : undefined;
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
+  return soleExpression(value)?.trim();
+}
+
+function soleExpression(template: string): string | undefined {
+  const [part, ...rest] = unlessInvalid(() => parseTemplate(template.trim())) ?? [];
+  return part?.kind === 'expression' && rest.length === 0 ? part.text : undefined;
 }
 
 /** Whether the text consists of a single expression that is a plain reference. */
 export function isSingleReference(template: string): boolean {
-  if (!hasExpression(template)) return false;
-  try {
-    const [part, ...rest] = parseTemplate(template.trim());
-    return (
-      part?.kind === 'expression' &&
-      rest.length === 0 &&
-      isPlainReference(parseExpression(part.text))
-    );
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return false;
-    throw error;
-  }
+  const text = soleExpression(template);
+  if (text === undefined) return false;
+  return unlessInvalid(() => isPlainReference(parseExpression(text))) ?? false;
 }

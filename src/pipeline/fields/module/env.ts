@@ -1,11 +1,6 @@
 /** Reads `env` and `env-file`. The top level of a pipeline uses the same reader. */
 import { asTemplate, renamedTemplate } from '../../expressions/renaming.ts';
-import {
-  ExpressionProblem,
-  parseExpression,
-  parseTemplate,
-  referencesOf,
-} from '../../expressions/syntax.ts';
+import { templateReferences } from '../../expressions/syntax.ts';
 import { withWrittenNumbers } from '../../params/number-params.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import { NOWHERE, quote, type Problems, type Span } from '../../text/problems.ts';
@@ -151,14 +146,7 @@ export function checkEnvCycles(
 }
 
 function envNames(template: string): string[] {
-  try {
-    const expressions = parseTemplate(template).filter((part) => part.kind === 'expression');
-    const references = expressions.flatMap(({ text }) => referencesOf(parseExpression(text), text));
-    return references
-      .filter(({ context }) => context === 'env')
-      .flatMap(({ path }) => path[0] ?? []);
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return [];
-    throw error;
-  }
+  return templateReferences(template)
+    .filter(({ context }) => context === 'env')
+    .flatMap(({ path }) => path[0] ?? []);
 }

@@ -150,3 +150,9 @@ export interface CompileContext extends GivenParams {
    */
   isArtifact(position: number, output: string): boolean;
 }
+
+/** The keys that decide when a module starts, which every kind of module may have. */
+export const dependencyKeys = ['needs', 'dependsOn', 'after', 'together', 'if', 'failed-values'];
+
+/** The keys that expand a module into items and control how those run. */
+export const itemKeys = ['foreach', 'strategy', 'fail-fast', 'max-parallel'];

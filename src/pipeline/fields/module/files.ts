@@ -7,11 +7,11 @@ import type { OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';
 import { literal, namesOf, renamedTemplate } from '../../expressions/renaming.ts';
 import {
-  ExpressionProblem,
   hasExpression,
   parseExpression,
   parseTemplate,
   referencesOf,
+  unlessInvalid,
 } from '../../expressions/syntax.ts';
 import { KEY_LENGTH_MAX } from '../../limits.ts';
 import { isFileType } from '../../params/given-files.ts';
@@ -312,12 +312,7 @@ function checkOutputExpressions(
 
 /** Returns the references in a template, or none if it has a syntax error. */
 function namesOrNone(template: string): ReturnType<typeof namesOf> {
-  try {
-    return namesOf(template);
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return [];
-    throw error;
-  }
+  return unlessInvalid(() => namesOf(template)) ?? [];
 }
 
 function patternFault(pattern: string): string | undefined {
@@ -384,7 +379,7 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
 function sourceOf(
   text: string,
 ): { readonly module: string; readonly output: string } | { readonly param: string } | undefined {
-  try {
+  return unlessInvalid(() => {
     const [part, ...rest] = parseTemplate(text.trim());
     if (part?.kind !== 'expression' || rest.length > 0) return undefined;
     const references = referencesOf(parseExpression(part.text), part.text);
@@ -401,10 +396,7 @@ function sourceOf(
       more.length === 0
       ? { module, output }
       : undefined;
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
+  });
 }
 
 export interface FilesOfModule {

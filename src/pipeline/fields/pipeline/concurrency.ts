@@ -2,13 +2,7 @@
 import type { Concurrency } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { evaluateEnv } from '../../expressions/expressions.ts';
-import {
-  ExpressionProblem,
-  hasExpression,
-  parseExpression,
-  parseTemplate,
-  referencesOf,
-} from '../../expressions/syntax.ts';
+import { hasExpression, parseTemplate, templateReferences } from '../../expressions/syntax.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
 import { withWrittenNumbers } from '../../params/number-params.ts';
 import { readsAny } from '../../params/placeholders.ts';
@@ -189,18 +183,10 @@ class Reader {
 
 function unknownYet(template: string): string | undefined {
   if (!hasExpression(template)) return undefined;
-  try {
-    return parseTemplate(template)
-      .flatMap((part) =>
-        part.kind === 'literal' ? [] : referencesOf(parseExpression(part.text), part.text),
-      )
-      .filter(({ context }) => !['run', 'params', 'git'].includes(context))
-      .map(({ context, path }) => [context, ...path.slice(0, 1)].join('.'))[0];
-  } catch (error) {
-    // `checkTemplate` reports syntax errors with a better message.
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
+  // `checkTemplate` reports syntax errors with a better message.
+  return templateReferences(template)
+    .filter(({ context }) => !['run', 'params', 'git'].includes(context))
+    .map(({ context, path }) => [context, ...path.slice(0, 1)].join('.'))[0];
 }
 
 /** A placeholder for `run.id`, which is not assigned until the run is accepted. */

@@ -2,7 +2,7 @@
 import { unreachable } from '../../../../core/lib/assert.ts';
 import { mayStartShell, unexpandedExpressions } from '../../../expressions/shell-scan.ts';
 import type { Unexpanded } from '../../../shell/scanner.ts';
-import { ExpressionProblem, hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
+import { hasExpression, parseTemplate, unlessInvalid } from '../../../expressions/syntax.ts';
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../../../limits.ts';
 import { bytesOf } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
@@ -124,13 +124,7 @@ function warnOfOverruledLine(
 
 /** Whether every `${{` is closed. `checkTemplate` reports one that is not. */
 function isTemplate(command: string): boolean {
-  try {
-    parseTemplate(command);
-    return true;
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return false;
-    throw error;
-  }
+  return unlessInvalid(() => parseTemplate(command)) !== undefined;
 }
 
 function adviceFor(found: Unexpanded): readonly [place: string, fix: string] {

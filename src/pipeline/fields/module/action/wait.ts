@@ -4,13 +4,7 @@ import { EVENT_NAME, type Wait } from '../../../../records/automation/wait.ts';
 import { WAIT_MESSAGE_LENGTH_MAX } from '../../../../records/automation/wait-limits.ts';
 import { evaluateEnv } from '../../../expressions/expressions.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
-import {
-  ExpressionProblem,
-  hasExpression,
-  parseExpression,
-  parseTemplate,
-  referencesOf,
-} from '../../../expressions/syntax.ts';
+import { hasExpression, parseTemplate, templateReferences } from '../../../expressions/syntax.ts';
 import { TIMEOUT_MS_MAX } from '../../../limits.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
 import { readsAny } from '../../../params/placeholders.ts';
@@ -18,7 +12,7 @@ import { Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate } from '../../references.ts';
 import * as types from '../../value-types.ts';
-import { defineField, type CompileContext } from '../field.ts';
+import { defineField, dependencyKeys, type CompileContext } from '../field.ts';
 
 export interface Waiting {
   /** What the module waits for. The message may contain expressions over parameters. */
@@ -37,12 +31,7 @@ const companions: readonly string[] = [
   'name',
   'description',
   'todo',
-  'needs',
-  'dependsOn',
-  'after',
-  'together',
-  'if',
-  'failed-values',
+  ...dependencyKeys,
   'continue-on-error',
   'timeout',
   'timeout-minutes',
@@ -154,15 +143,10 @@ function expressionsIn(template: string): string[] {
 
 /** Returns the first context in a message that has no value at submission. */
 function unknownAtSubmit(template: string): string | undefined {
-  try {
-    return expressionsIn(template)
-      .flatMap((text) => referencesOf(parseExpression(text), text))
-      .find(({ context }) => context !== 'params' && context !== 'git')?.context;
-  } catch (error) {
-    // `checkTemplate` reports syntax errors with a better message.
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
+  // `checkTemplate` reports syntax errors with a better message.
+  return templateReferences(template).find(
+    ({ context }) => context !== 'params' && context !== 'git',
+  )?.context;
 }
 
 /**

@@ -12,7 +12,13 @@ import { didYouMean, quote, type Problems, type Span } from '../../../text/probl
 import { suggest } from '../../../text/suggest.ts';
 import { checkTemplate, type Scope, type WrittenValues } from '../../references.ts';
 import * as types from '../../value-types.ts';
-import { defineField, type ReusablePipeline, type EnclosingPipeline } from '../field.ts';
+import {
+  defineField,
+  dependencyKeys,
+  itemKeys,
+  type ReusablePipeline,
+  type EnclosingPipeline,
+} from '../field.ts';
 import { filesField, type FilesDraft } from '../files.ts';
 import { isReusablePath } from './action.ts';
 
@@ -59,16 +65,8 @@ const keys: readonly string[] = [
   'name',
   'uses',
   'with',
-  'needs',
-  'dependsOn',
-  'after',
-  'together',
-  'if',
-  'failed-values',
-  'foreach',
-  'strategy',
-  'fail-fast',
-  'max-parallel',
+  ...dependencyKeys,
+  ...itemKeys,
   'description',
   'todo',
 ];

@@ -11,7 +11,7 @@ import { isReserved, type Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems } from '../../../text/problems.ts';
 import { checkTemplate, type CheckContext } from '../../references.ts';
 import * as types from '../../value-types.ts';
-import { defineField } from '../field.ts';
+import { defineField, dependencyKeys, itemKeys } from '../field.ts';
 
 export interface WorkerAction {
   readonly type: 'worker';
@@ -39,12 +39,7 @@ const workerKeys: readonly string[] = [
   'todo',
   'worker',
   'with',
-  'needs',
-  'dependsOn',
-  'after',
-  'together',
-  'if',
-  'failed-values',
+  ...dependencyKeys,
   'continue-on-error',
   'requires',
   'timeout',
@@ -55,10 +50,7 @@ const workerKeys: readonly string[] = [
   'inputs',
   'outputs',
   'outputs-on-failure',
-  'foreach',
-  'strategy',
-  'fail-fast',
-  'max-parallel',
+  ...itemKeys,
 ];
 const requiresKeys: readonly string[] = ['cpu', 'memory', 'labels'];
 
