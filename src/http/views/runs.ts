@@ -397,12 +397,9 @@ export const acceptedSchema = z
     requestKey: z.string(),
     duplicate: z.boolean(),
     status,
-    warnings: z
-      .array(z.string())
-      .exactOptional()
-      .meta({
-        description: 'What the run does differently because the cluster does not support a feature',
-      }),
+    warnings: z.array(z.string()).exactOptional().meta({
+      description: 'What the run does differently because the cluster does not support a feature',
+    }),
   })
   .meta({ id: 'Accepted' });
 
