@@ -7,6 +7,9 @@
  * uses the sizes that docs/performance.md quotes. `--peer bullmq` alternates the throughput and
  * latency rounds with BullMQ on a private Redis server. It reports missing programs and installs
  * nothing. `--against` alternates this checkout's build with the build in another checkout.
+ *
+ *     npm run bench -- work [--rows 1,3] [--rounds N] [--scale 0.25] [--slow-sync] [--alone]
+ *                           [--checkout DIRECTORY]
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
@@ -36,6 +39,10 @@ import { describeSource, measureSource } from './source.bench.ts';
 import { describeStartup, measureStartup } from './startup.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
 import { describeVersions, VERSION_BENCHES, versionLibraries } from './versions.ts';
+import { describeWork, measureWork } from './work.bench.ts';
+
+/** The time that `--slow-sync` adds to each sync, which is typical of a consumer disk. */
+const SLOW_SYNC_MS = 10;
 
 interface Bench {
   readonly name: string;
@@ -75,6 +82,19 @@ const alone: readonly Bench[] = [
   ),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),
   bench('shell-run', (full) => measureShellRun(1000, full ? 7 : 2), describeShellRun),
+  bench(
+    'work',
+    (full) =>
+      measureWork({
+        rounds: Number(values.rounds ?? (full ? 3 : 1)),
+        rows: values.rows?.split(',').map(Number),
+        scale: Number(values.scale ?? 1),
+        syncDelayMs: values['slow-sync'] ? SLOW_SYNC_MS : 0,
+        isAlone: values.alone,
+        checkout: values.checkout,
+      }),
+    describeWork,
+  ),
   bench('profile', (full) => measureProfile(full), describeProfile),
   bench('pair', (full) => measurePair(full), describePair),
   bench('blobs', (full) => measureBlobs(full), describeBlobs),
@@ -143,6 +163,12 @@ const { values, positionals } = parseArgs({
     full: { type: 'boolean', default: false },
     peer: { type: 'string' },
     against: { type: 'string' },
+    rows: { type: 'string' },
+    rounds: { type: 'string' },
+    scale: { type: 'string' },
+    'slow-sync': { type: 'boolean', default: false },
+    alone: { type: 'boolean', default: false },
+    checkout: { type: 'string' },
   },
 });
 if (values.peer !== undefined && values.peer !== 'bullmq') {

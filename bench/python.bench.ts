@@ -80,7 +80,7 @@ async function interpreter(): Promise<string> {
 }
 
 /** Keeps Ray and Dask on the loopback interface, and their files in `directory`. */
-function privateEnvironment(directory: string): NodeJS.ProcessEnv {
+export function privateEnvironment(directory: string): NodeJS.ProcessEnv {
   // Without this file, Ray queries the metadata addresses of cloud providers, even if its usage
   // statistics are off.
   writeFileSync(join(directory, 'ray_bootstrap_config.yaml'), 'provider: { type: local }\n');

@@ -5,7 +5,7 @@
 import { readProcesses } from '../src/executor/process/process-table.ts';
 import { textOf } from '../src/io/process-limits.ts';
 
-const TICK_MS = 10;
+export const TICK_MS = 10;
 /** Deeper descendants are counted at this depth. */
 const DEPTH_MAX = 3;
 
@@ -31,7 +31,7 @@ export function cpuByDepth(): number[] {
 }
 
 /** Returns the CPU ticks of a process (`own`) and of the children that it has reaped (`ended`). */
-function ticksOf(pid: number): { readonly own: number; readonly ended: number } {
+export function ticksOf(pid: number): { readonly own: number; readonly ended: number } {
   const stat = textOf(`/proc/${pid}/stat`);
   const [user = 0, system = 0, childUser = 0, childSystem = 0] = stat
     .slice(stat.lastIndexOf(')') + 2)
