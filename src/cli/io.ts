@@ -21,6 +21,8 @@ export interface CliIo {
    * @returns A function that removes the listener.
    */
   readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
+  /** Sends the signal to this process, which ends it unless a listener is left. */
+  readonly raise?: (signal: StopSignal) => void;
   /** Whether the process was started to outlive its terminal, for example with `nohup`. */
   readonly ignoresHangup: boolean;
 }
@@ -47,6 +49,7 @@ export function processIo(isWrapped: boolean): CliIo {
     cwd: process.cwd(),
     now: Date.now,
     ignoresHangup: ignoresHangup(process.env),
+    raise: (signal) => void process.kill(process.pid, signal),
     onSignal: (signal, listener) => {
       let last = -Infinity;
       const heard = (): void => {

@@ -16,7 +16,8 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
-import { Fallback } from './fallback.ts';
+import { ConnectionPool, plainSocket } from './connection-pool.ts';
+import { Fallback, isRead } from './fallback.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
@@ -130,6 +131,7 @@ class Silence extends Error {}
 export class Client {
   readonly #init: ClientInit;
   readonly #fallback: Fallback;
+  readonly #pool = new ConnectionPool();
   /** The endpoint that responded last, which is tried first. */
   #last = '';
 
@@ -345,9 +347,23 @@ export class Client {
     }
   }
 
-  /** Yields the events of a run from its start. */
-  runEvents(run: string, signal: AbortSignal): AsyncGenerator<SseEvent, void, void> {
-    return this.events(`/api/v1/runs/${encodeURIComponent(run)}/events`, 0, signal);
+  /**
+   * Yields the events of a run from its start.
+   * @param withResults Whether to request the `result` of each module that finishes.
+   */
+  async *runEvents(
+    run: string,
+    signal: AbortSignal,
+    withResults = false,
+  ): AsyncGenerator<SseEvent, void, void> {
+    const path = `/api/v1/runs/${encodeURIComponent(run)}/events`;
+    try {
+      if (withResults) return yield* this.events(`${path}?results=true`, 0, signal);
+    } catch (error) {
+      // An older node refuses the parameter.
+      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+    }
+    yield* this.events(path, 0, signal);
   }
 
   async *#stream(
@@ -476,14 +492,22 @@ export class Client {
     if (call.bytes !== undefined) headers['content-type'] = 'application/octet-stream';
     if ((endpoint.token ?? '') !== '') headers['authorization'] = `Bearer ${endpoint.token}`;
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    const opened = await this.#connect(endpoint, call);
+    // If a write failed on an idle connection, nobody would know whether the node had received it.
+    const isPooled = isRead(method, path);
+    if (isPooled) headers['connection'] = 'keep-alive';
+    const idle = isPooled ? this.#pool.take(endpoint) : undefined;
+    const opened = idle ?? (await this.#connect(endpoint, call));
     const defaultPort = endpoint.url?.protocol === 'https:' ? 443 : 80;
     const options: RequestOptions = {
       method,
       headers,
-      ...(opened === undefined
+      ...(opened === undefined && !isPooled
         ? PLAIN_HTTP
-        : { createConnection: () => opened, protocol: 'http:', defaultPort }),
+        : {
+            createConnection: () => opened ?? plainSocket(endpoint),
+            protocol: 'http:',
+            defaultPort,
+          }),
       ...(call.signal === undefined ? {} : { signal: call.signal }),
     };
     const request =
@@ -517,13 +541,23 @@ export class Client {
       if (opened !== undefined) connected();
       else socket.once('connect', connected);
       if (socket.connecting) socket.setTimeout(endpoint.connectMs ?? 0);
-      socket.on('timeout', () => {
+      const timedOut = (): void => {
         if (socket.connecting) request.destroy(new Error('the connection timed out'));
         else if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
         else (response ?? request).destroy(new Silence('the request timed out'));
-      });
+      };
+      socket.on('timeout', timedOut);
+      if (!isPooled) return;
+      // Node.js emits `free` when the response has been read and the connection can be used again.
+      socket.once('free', () => this.#pool.release(endpoint, socket.off('timeout', timedOut)));
     });
-    return promise;
+    if (idle === undefined) return promise;
+    return promise.catch((error: unknown) => {
+      if (!isClosed(error)) throw error;
+      // The node closed the connection while it was idle, for example by restarting.
+      this.#pool.close(endpoint);
+      return this.#once(endpoint, method, path, call);
+    });
   }
 }
 

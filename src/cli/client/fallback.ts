@@ -38,6 +38,6 @@ export class Fallback {
 }
 
 /** Downloads use POST too. */
-function isRead(method: string, path: string): boolean {
+export function isRead(method: string, path: string): boolean {
   return method === 'GET' || /^\/api\/v1\/blobs(?::read|\/\w+:fetch)$/.test(path);
 }

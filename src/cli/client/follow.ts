@@ -3,7 +3,7 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
-import type { RunJson } from '../../http/views/runs.ts';
+import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { printedIncomplete } from './available.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -52,6 +52,8 @@ export interface FollowOptions {
    * cancels it, and no later commands are suggested.
    */
   readonly isLocal?: boolean;
+  /** Receives the artifacts of each module that finishes, if the node sends them with its events. */
+  readonly onArtifacts?: ((module: string, files: ModuleJson['files']) => void) | undefined;
 }
 
 export function followOptionsOf(
@@ -242,7 +244,12 @@ class Follower {
   }
 
   async #consume(): Promise<void> {
-    for await (const event of this.#client.runEvents(this.#view.runId, this.#over.signal)) {
+    const withResults = this.#options.onArtifacts !== undefined;
+    for await (const event of this.#client.runEvents(
+      this.#view.runId,
+      this.#over.signal,
+      withResults,
+    )) {
       this.#outages.heard();
       if (event.event === 'final') this.#final = JSON.parse(event.data) as RunJson;
       else this.#take(JSON.parse(event.data) as RunEventJson);
@@ -262,6 +269,7 @@ class Follower {
 
   #take(event: RunEventJson): void {
     if (event.type === 'module') this.#logs?.onModuleEvent(event);
+    if (event.result !== undefined) this.#options.onArtifacts?.(event.module, event.result.files);
     if (event.type === 'run') return this.#takeRunEvent(event);
     if (event.type === 'copy') return this.#printer.copy(event);
     const transition = this.#tracker.apply(event);

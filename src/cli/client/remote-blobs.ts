@@ -17,9 +17,13 @@ export async function waitForBlob(
   say: (text: string) => void,
   client: Client,
   cid: string,
+  signal?: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const { whole, bytesHere, size } = await client.call('POST /api/v1/blobs/{cid}:fetch', { cid });
+    const { whole, bytesHere, size } = await client.call('POST /api/v1/blobs/{cid}:fetch', {
+      cid,
+      signal,
+    });
     if (whole) return;
     say(
       size === 0

@@ -234,17 +234,49 @@ export class LogFollower {
   readonly #known = new Set<string>();
   readonly #waiting: string[] = [];
   readonly #reading = new Set<Promise<unknown>>();
+  readonly #delayMs: number;
+  /** The timers of the running modules whose logs have not been requested yet. */
+  readonly #delayed = new Map<string, NodeJS.Timeout>();
   #error: unknown;
 
-  constructor(reader: LogReader, print: Print) {
+  /**
+   * @param delayMs How long a module runs before its log is followed. A module that ends sooner
+   * needs no request, unless its log is long.
+   */
+  constructor(reader: LogReader, print: Print, delayMs = 0) {
     this.#reader = reader;
     this.#print = print;
+    this.#delayMs = delayMs;
   }
 
-  onModuleEvent({ module, phase, printed, attempt, items }: RunEventJson): void {
-    if (items !== null) return;
+  onModuleEvent(event: RunEventJson): void {
+    const { module, phase, printed, attempt, items, result } = event;
+    if (items !== null || this.#known.has(module)) return;
+    const isRunning = phase === 'running' || phase === 'claimed';
+    if (isRunning && this.#delayMs > 0) {
+      const start = (): NodeJS.Timeout =>
+        setTimeout(() => this.#add(module), this.#delayMs).unref();
+      return void getOrCreate(this.#delayed, module, start);
+    }
+    clearTimeout(this.#delayed.get(module));
+    this.#delayed.delete(module);
+    if (this.#delayMs > 0 && result?.log !== undefined) this.#printWhole(event, result.log);
     // A module that finished on its first attempt without printing anything has no log to request.
-    if (phase === 'running' || phase === 'claimed' || printed || attempt > 1) this.#add(module);
+    else if (isRunning || printed || attempt > 1) this.#add(module);
+  }
+
+  #printWhole({ module, fence, attempt, phase }: RunEventJson, text: string): void {
+    this.#known.add(module);
+    if (text === '') return;
+    const next = Buffer.byteLength(text);
+    this.#print(module, { type: 'output', fence, attempt, offset: 0, next, text });
+    this.#print(module, { type: 'end', phase: phase as ModuleJson['phase'], final: true });
+  }
+
+  /** Requests no more logs of running modules. */
+  stop(): void {
+    for (const timer of this.#delayed.values()) clearTimeout(timer);
+    this.#delayed.clear();
   }
 
   #add(module: string): void {
@@ -260,6 +292,7 @@ export class LogFollower {
    * first error.
    */
   async ended(final: RunJson | undefined): Promise<void> {
+    this.stop();
     for (const name of final === undefined ? [] : modulesWithLogs(final)) this.#add(name);
     while (this.#reading.size > 0) await Promise.all(this.#reading);
     if (this.#error !== undefined) throw this.#error;

@@ -33,7 +33,7 @@ import { printData, isHumanReadable, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
-import { downloadAfter, outputDirectory } from '../download/results.ts';
+import { downloadAfter, outputDirectory, prefetching } from '../download/results.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
 import { downloadedInto } from '../download/download-record.ts';
@@ -147,14 +147,17 @@ async function submitAndFollow(
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
     return printDetached(io, accepted, flags.output, waits);
   }
-  const ending = await followRun(client, io, accepted.runId, {
-    ...followOptionsOf(flags),
-    spec,
-    file: file === '-' ? undefined : file,
-    isLocal,
+  return prefetching(io, client, folder, async (prefetch) => {
+    const ending = await followRun(client, io, accepted.runId, {
+      ...followOptionsOf(flags),
+      spec,
+      file: file === '-' ? undefined : file,
+      isLocal,
+      onArtifacts: prefetch?.listener(spec),
+    });
+    const download = isLocal ? downloadBeforeExit : downloadAfter;
+    return download(io, client, ending, { run: accepted.runId, spec, folder, prefetch });
   });
-  const download = isLocal ? downloadBeforeExit : downloadAfter;
-  return download(io, client, ending, { run: accepted.runId, spec, folder });
 }
 
 async function submit(

@@ -1,34 +1,32 @@
 /** Protects existing files during a download by renaming them to numbered backups. */
-import { createReadStream } from 'node:fs';
+import { createReadStream, lstatSync } from 'node:fs';
 import { lstat, readlink, rename, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { line, type CliIo } from '../io.ts';
 
 /**
  * Renames an existing `to` to a numbered backup, so that `from` can take its name.
- * @returns True if `to` is identical to `from` and was left in place.
+ * @returns 'same' if `to` is identical to `from` and was left in place, or the backup if one was made.
  */
 export async function backUpExisting(
   io: Pick<CliIo, 'stderr'>,
   from: string,
   to: string,
-): Promise<boolean> {
-  if (!(await pathExists(to))) return false;
-  if (await isSame(from, to)) return true;
+): Promise<'same' | { readonly backup: string } | undefined> {
+  if (!pathExists(to)) return undefined;
+  if (await isSame(from, to)) return 'same';
   let number = 1;
-  while (await pathExists(`${to}.~${number}~`)) number++;
+  while (pathExists(`${to}.~${number}~`)) number++;
   const kept = `${to}.~${number}~`;
   await rename(to, kept);
   line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
-  return false;
+  return { backup: kept };
 }
 
 /** Whether the path exists. A dangling symlink counts as existing. */
-export async function pathExists(file: string): Promise<boolean> {
-  return lstat(file).then(
-    () => true,
-    () => false,
-  );
+export function pathExists(file: string): boolean {
+  return tryOr(() => lstatSync(file, { throwIfNoEntry: false }) !== undefined, false);
 }
 
 async function isSame(from: string, to: string): Promise<boolean> {

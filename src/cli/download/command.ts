@@ -19,9 +19,10 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
 import { backUpExisting } from './backup-file.ts';
 import { distinctNames } from './distinct-names.ts';
-import { saveAll, treeOf } from './download.ts';
+import { saveAll } from './download.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
+import { Trees } from './trees.ts';
 import { availableRun, getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
@@ -106,8 +107,10 @@ async function downloadAll(
   const wanted: DownloadFile[] = [];
   const inner: BlobFolder[] = [];
   const folders = moduleDirectories(found.moduleList);
+  const trees = new Trees(client, saver.signal);
+  await trees.load(modules.flatMap(({ files }) => Object.values(files)));
   for (const module of modules) {
-    const tree = await filesOf(client, module, folders.get(module.name)!);
+    const tree = await filesOf(trees, module, folders.get(module.name)!);
     for (const file of tree.files) wanted.push(file);
     for (const below of tree.folders) inner.push(below);
   }
@@ -148,7 +151,7 @@ async function runIdIn(file: string): Promise<unknown> {
   }
 }
 
-async function filesOf(client: Client, { files }: ModuleJson, own: string): Promise<DownloadTree> {
+async function filesOf(trees: Trees, { files }: ModuleJson, own: string): Promise<DownloadTree> {
   const wanted: DownloadTree = { files: [], folders: [] };
   for (const [output, ref] of Object.entries(files)) {
     const root = `${own}/${safeDirectoryName(output)}`;
@@ -157,7 +160,7 @@ async function filesOf(client: Client, { files }: ModuleJson, own: string): Prom
       path: `${root}/${safePath(entry.path)}`,
       ...(entry.link === undefined ? {} : { link: `${root}/${safePath(entry.link)}` }),
     });
-    const tree = await treeOf(client, ref);
+    const tree = await trees.of(ref);
     for (const file of tree.files) wanted.files.push(below(file));
     for (const folder of tree.folders ?? []) wanted.folders.push(below(folder));
   }

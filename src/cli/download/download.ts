@@ -25,20 +25,25 @@ const PACK_BYTES = 2 * 1024 * 1024;
 export async function treeOf(
   client: Client,
   ref: ModuleJson['files'][string],
+  signal?: AbortSignal,
 ): Promise<Omit<BlobFilesJson, 'count'>> {
   const { kind, cid, name, size: bytes, marks, details } = ref;
   if (kind !== 'tree') {
     const file = { path: name, cid, size: bytes, executable: kind === 'program' };
     return { files: [marks === undefined ? file : { ...file, marks }] };
   }
-  await waitForBlobQuietly(client, cid);
-  if (details !== undefined) await waitForBlobQuietly(client, details.cid);
+  await waitForBlobQuietly(client, cid, signal);
+  if (details !== undefined) await waitForBlobQuietly(client, details.cid, signal);
   const query = { details: details?.cid };
-  return client.call('GET /api/v1/blobs/{cid}/files', { cid, query });
+  return client.call('GET /api/v1/blobs/{cid}/files', { cid, query, signal });
 }
 
-export async function waitForBlobQuietly(client: Client, cid: string): Promise<void> {
-  await waitForBlob(() => undefined, client, cid);
+export async function waitForBlobQuietly(
+  client: Client,
+  cid: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  await waitForBlob(() => undefined, client, cid, signal);
 }
 
 /**
@@ -76,6 +81,10 @@ export interface DownloadContext {
   readonly client: Client;
   readonly saver: FileSaver;
   readonly folder: string;
+  /** Called with the path of each complete file that is not a symlink. */
+  readonly onSaved?: (file: DownloadFile, saved: string) => void;
+  /** Whether to omit the progress of slow transfers between nodes. */
+  readonly isQuiet?: boolean;
 }
 
 export async function saveAll(
@@ -141,37 +150,57 @@ async function saveMany(place: DownloadContext, files: readonly DownloadFile[]):
 }
 
 async function savePack(
-  { client, saver, folder }: DownloadContext,
+  { client, saver, folder, onSaved }: DownloadContext,
   files: readonly DownloadFile[],
 ): Promise<void> {
-  let at = 0;
-  for await (const bytes of unpacked(
-    await client.download('/api/v1/blobs:read', {
-      body: { cids: files.map(({ cid }) => cid) },
-      signal: saver.signal,
-    }),
-  )) {
-    const file = files[at++];
-    if (bytes.byteLength !== file?.size) break;
-    await saver.saveBytes(bytes, targetOf(folder, file), marksOf(file));
+  const pack = await readPack(
+    client,
+    files.map(({ cid }) => cid),
+    saver.signal,
+  );
+  if (files.some(({ size }, at) => pack[at]!.byteLength !== size)) throw wrongPack(files.length);
+  for (const [at, file] of files.entries()) {
+    const target = targetOf(folder, file);
+    await saver.saveBytes(pack[at]!, target, marksOf(file));
+    onSaved?.(file, target);
   }
-  if (at !== files.length)
-    throw new SkeinError(
-      'API_UNREACHABLE',
-      `The download of ${files.length} files was incomplete or contained the wrong files`,
-    );
+}
+
+/** Returns the contents of small blobs, in order. */
+export async function readPack(
+  client: Client,
+  cids: readonly string[],
+  signal: AbortSignal,
+): Promise<Uint8Array[]> {
+  const response = await client.download('/api/v1/blobs:read', { body: { cids }, signal });
+  const pack: Uint8Array[] = [];
+  for await (const bytes of unpacked(response)) pack.push(bytes);
+  if (pack.length !== cids.length) throw wrongPack(cids.length);
+  return pack;
+}
+
+function wrongPack(count: number): SkeinError {
+  return new SkeinError(
+    'API_UNREACHABLE',
+    `The download of ${count} files was incomplete or contained the wrong files`,
+  );
 }
 
 async function save(
-  { io, client, saver, folder }: DownloadContext,
-  file: DownloadFile,
+  { io, client, saver, folder, onSaved, isQuiet }: DownloadContext,
+  file: DownloadFile & { readonly shown?: string },
 ): Promise<void> {
-  await waitForBlob((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, file.cid);
+  const say = (text: string): void => {
+    if (isQuiet !== true) line(io.stderr, `${oneLine(file.shown ?? file.path)}: ${text}`);
+  };
+  await waitForBlob(say, client, file.cid, saver.signal);
+  const target = targetOf(folder, file);
   await saver.saveStream(
     await client.download(`/api/v1/blobs/${file.cid}/content`, saver),
-    targetOf(folder, file),
+    target,
     marksOf(file),
   );
+  onSaved?.(file, target);
 }
 
 export function targetOf(folder: string, file: Pick<DownloadFile, 'path'>): string {

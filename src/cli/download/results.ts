@@ -1,6 +1,6 @@
 /** `--out DIR`: downloads the final artifacts of a run into one directory. */
-import { randomBytes } from 'node:crypto';
-import { access, constants, rename, rm } from 'node:fs/promises';
+import { renameSync } from 'node:fs';
+import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
@@ -9,13 +9,7 @@ import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
-import {
-  setDirectoryAttributes,
-  saveAll,
-  targetOf,
-  treeOf,
-  type DownloadContext,
-} from './download.ts';
+import { setDirectoryAttributes, saveAll, targetOf, type DownloadContext } from './download.ts';
 import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine } from '../output/format.ts';
@@ -24,6 +18,7 @@ import { pathExists, backUpExisting } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
 import { distinctNames } from './distinct-names.ts';
 import { recordDownloads } from './download-record.ts';
+import { Prefetch } from './prefetch.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
 import { availableRun } from '../client/available.ts';
 
@@ -58,6 +53,33 @@ interface WantedResults {
   readonly spec?: RunSpec;
   /** The modules and items to download. The layout does not depend on this selection. */
   readonly only?: ReadonlySet<string>;
+  /** What was downloaded while the run was in progress. */
+  readonly prefetch?: Prefetch | undefined;
+}
+
+/** Calls `work` with a `Prefetch` for the directory of `--out`, if that was given. */
+export async function prefetching<T>(
+  io: CliIo,
+  client: Client,
+  folder: string | undefined,
+  work: (prefetch: Prefetch | undefined) => Promise<T>,
+): Promise<T> {
+  if (folder === undefined) return work(undefined);
+  const prefetch = new Prefetch(io, client, folder);
+  // These signals would end the process without removing the staging directory.
+  const names = io.ignoresHangup ? (['SIGTERM'] as const) : (['SIGTERM', 'SIGHUP'] as const);
+  const offs = names.map((name) =>
+    io.onSignal(name, () => {
+      for (const off of offs) off();
+      void prefetch.close().finally(() => io.raise?.(name));
+    }),
+  );
+  try {
+    return await work(prefetch);
+  } finally {
+    await prefetch.close();
+    for (const off of offs) off();
+  }
 }
 
 /**
@@ -96,12 +118,18 @@ export async function downloadResults(
     printError(io, error);
     code = exitCodeOf(error);
   };
-  return savingFiles(io, async (saver) => {
+  const prefetch = known.prefetch ?? new Prefetch(io, client, folder);
+  const { staging } = prefetch;
+  const saving = savingFiles(io, async (saver) => {
+    await prefetch.settled();
+    const finals = finalArtifacts(spec, view.moduleList);
+    await prefetch.trees.load(finals.map(({ ref }) => ref));
     const artifacts = [];
-    for (const artifact of finalArtifacts(spec, view.moduleList)) {
-      const tree = await treeOf(client, artifact.ref).catch((error: unknown) =>
-        lacking(artifact.maker, error),
-      );
+    for (const artifact of finals) {
+      const tree = await prefetch.trees.of(artifact.ref).catch((error: unknown) => {
+        saver.signal.throwIfAborted();
+        lacking(artifact.maker, error);
+      });
       if (tree !== undefined) artifacts.push({ ...artifact, folders: [], ...tree });
     }
     const trees = layOutResults(spec, view.moduleList, artifacts);
@@ -112,7 +140,11 @@ export async function downloadResults(
       trees.flatMap((tree) => tree.files),
       trees.flatMap((tree) => [...tree.links, ...tree.folders]),
     );
-    const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
+    const selected = trees.filter(({ maker }) => only?.has(maker.name) !== false);
+    const plain = selected.flatMap((tree) => tree.files).filter(({ link }) => link === undefined);
+    // Whatever is still missing afterwards is requested again below, and reported for its module.
+    await staging.addMissing(plain).catch(() => saver.signal.throwIfAborted());
+    const temporary = staging.newPath();
     const place: DownloadContext = { io, client, saver, folder: temporary };
     const made: BlobFolder[] = [];
     const saved: ModuleJson[] = [];
@@ -127,11 +159,18 @@ export async function downloadResults(
         const folders = own.flatMap((tree) => tree.folders);
         if (wanted.length + links.length + folders.length === 0) continue;
         try {
-          await saveAll(place, wanted, links);
+          const staged = wanted.map((file) =>
+            file.link === undefined ? staging.take(file) : undefined,
+          );
+          await saveAll(
+            place,
+            wanted.filter((_, at) => staged[at] === undefined),
+            links,
+          );
           made.push(...(await makeFolders(folder, folders)));
-          for (const entry of [...wanted, ...links]) {
+          for (const [at, entry] of [...wanted, ...links].entries()) {
             saver.signal.throwIfAborted();
-            await putInPlace(io, targetOf(temporary, entry), targetOf(folder, entry));
+            await putInPlace(io, staged[at] ?? targetOf(temporary, entry), targetOf(folder, entry));
             placed.push(targetOf(folder, entry));
           }
           saved.push(module);
@@ -146,7 +185,6 @@ export async function downloadResults(
       await setDirectoryAttributes(folder, made);
     } finally {
       recordDownloads(io.env, folder, placed);
-      await rm(temporary, { recursive: true, force: true });
     }
     for (const text of collisionWarning(saved.flatMap((module) => named.get(module)!)))
       line(io.stderr, text);
@@ -158,6 +196,7 @@ export async function downloadResults(
     );
     return code;
   });
+  return saving.finally(() => prefetch.close());
 }
 
 /** Creates the missing directories and returns them. Existing directories keep their modes. */
@@ -168,7 +207,7 @@ async function makeFolders(
   const made: BlobFolder[] = [];
   for (const below of wanted.toSorted((a, b) => a.path.length - b.path.length)) {
     const target = targetOf(folder, below);
-    if (await pathExists(target)) continue;
+    if (pathExists(target)) continue;
     await ensureDirectory(target);
     await setDirectoryAttributes(folder, [below]);
     made.push(below);
@@ -193,7 +232,7 @@ async function specOf(client: Client, { runId, shortId }: RunJson): Promise<RunS
  */
 async function putInPlace(io: CliIo, from: string, to: string): Promise<void> {
   // The entry is missing if it is a directory symlink and the system cannot create those.
-  if (!(await pathExists(from))) return;
-  await ensureDirectory(path.dirname(to));
-  if (!(await backUpExisting(io, from, to))) await rename(from, to);
+  if (!pathExists(from)) return;
+  if (!pathExists(to)) await ensureDirectory(path.dirname(to));
+  if ((await backUpExisting(io, from, to)) !== 'same') renameSync(from, to);
 }

@@ -1,5 +1,6 @@
 /** Atomic file writes for the command line: a file is either written completely or not at all. */
 import { randomBytes } from 'node:crypto';
+import { closeSync, futimesSync, openSync, writeFileSync } from 'node:fs';
 import { mkdir, open, rename, rm, stat, symlink, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
@@ -53,10 +54,19 @@ export class FileSaver {
    */
   readonly signal: AbortSignal;
   readonly #makeRoom: BeforeRename;
+  readonly #isStaging: boolean;
   readonly #underWay = new Set<Promise<void>>();
 
-  /** @param signal When it aborts, no new write starts and partly written files are removed. */
-  constructor(signal: AbortSignal, makeRoom: BeforeRename = () => Promise.resolve()) {
+  /**
+   * @param signal When it aborts, no new write starts and partly written files are removed.
+   * @param isStaging Whether all paths are new and temporary, so that small files need no rename.
+   */
+  constructor(
+    signal: AbortSignal,
+    makeRoom: BeforeRename = () => Promise.resolve(),
+    isStaging = false,
+  ) {
+    this.#isStaging = isStaging;
     this.signal = signal;
     this.#makeRoom = makeRoom;
   }
@@ -85,8 +95,14 @@ export class FileSaver {
    * Writes a buffer to a file atomically.
    * @throws SkeinError OPTION_INVALID if the file cannot be written
    */
-  saveBytes(bytes: Uint8Array, file: string, marks: SavedAttributes = {}): Promise<void> {
-    return this.#inPlace(file, marks, (handle) => handle.writeFile(bytes));
+  async saveBytes(bytes: Uint8Array, file: string, marks: SavedAttributes = {}): Promise<void> {
+    if (!this.#isStaging) return this.#inPlace(file, marks, (handle) => handle.writeFile(bytes));
+    this.signal.throwIfAborted();
+    try {
+      writeNew(bytes, file, marks);
+    } catch (cause) {
+      throw unwritable(file, cause);
+    }
   }
 
   /**
@@ -136,6 +152,22 @@ export class FileSaver {
  */
 function temporaryFor(file: string): string {
   return path.join(path.dirname(file), `.skein-${randomBytes(6).toString('hex')}.part`);
+}
+
+/** For a small file, the thread pool would cost more than the system calls. */
+function writeNew(
+  bytes: Uint8Array,
+  file: string,
+  { mode = 0o666, changedUs }: SavedAttributes,
+): void {
+  const descriptor = openSync(file, 'wx', mode);
+  try {
+    writeFileSync(descriptor, bytes);
+    if (changedUs !== undefined)
+      futimesSync(descriptor, secondsOf(changedUs), secondsOf(changedUs));
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 async function writeAndName(

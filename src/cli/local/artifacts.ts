@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
+import type { Prefetch } from '../download/prefetch.ts';
 import { downloadResults } from '../download/results.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
@@ -12,6 +13,7 @@ interface LocalRun {
   readonly spec: RunSpec;
   /** The absolute path of `--out`. */
   readonly folder: string | undefined;
+  readonly prefetch?: Prefetch | undefined;
 }
 
 /**
@@ -22,12 +24,12 @@ export async function downloadBeforeExit(
   io: CliIo,
   client: Client,
   ending: ExitCode,
-  { run, spec, folder }: LocalRun,
+  { run, spec, folder, prefetch }: LocalRun,
 ): Promise<ExitCode> {
   const { shortId, moduleList } = await client.call('GET /api/v1/runs/{run}', { run });
   if (folder === undefined && finalArtifacts(spec, moduleList).every(({ ref }) => ref.count === 0))
     return ending;
   const target = folder ?? path.join(io.cwd, `skein-${shortId}`);
-  const downloaded = await downloadResults(io, client, { run, spec, folder: target });
+  const downloaded = await downloadResults(io, client, { run, spec, folder: target, prefetch });
   return ending === exitCodes.ok ? downloaded : ending;
 }

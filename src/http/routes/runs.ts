@@ -213,7 +213,9 @@ export const runOperations = [
     query: runEventsQuerySchema,
     handle: async ({ api, runStreams }, { params: { run }, query, headers, reply }) => {
       const { runId } = await api.summary(run);
-      runStreams.follow(reply, runId, headers['Last-Event-ID'] ?? query.after, query.final);
+      runStreams.follow(reply, runId, headers['Last-Event-ID'] ?? query.after, query.final, {
+        results: query.results === 'true',
+      });
     },
   }),
   operation('GET /api/v1/events', {
@@ -225,8 +227,9 @@ export const runOperations = [
     query: allEventsQuerySchema,
     handle: ({ runStreams }, { query, headers, reply }) => {
       const after = headers['Last-Event-ID'] ?? query.after;
-      if (query.cluster === 'true') runStreams.followAll(reply, after, query.valuesOf);
-      else runStreams.follow(reply, '', after, 'summary', query.valuesOf);
+      if (query.cluster === 'true')
+        runStreams.followAll(reply, after, { valuesOf: query.valuesOf });
+      else runStreams.follow(reply, '', after, 'summary', { valuesOf: query.valuesOf });
     },
   }),
 ];

@@ -553,6 +553,9 @@ export const runEventsQuerySchema = eventsQuerySchema.extend({
   final: z.enum(['run', 'summary']).optional().meta({
     description: 'Whether the `final` event holds the whole run (default) or omits the modules',
   }),
+  results: z.enum(['true', 'false']).optional().meta({
+    description: 'Whether the event of a module that has succeeded or failed includes `result`',
+  }),
 });
 export const readyQuerySchema = z.looseObject({
   verbose: z.string().optional().meta({ description: 'List the individual checks' }),

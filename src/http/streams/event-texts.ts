@@ -35,7 +35,10 @@ export class EventTexts {
   }
 }
 
-export function eventText(event: Events[number], more: Pick<RunEventJson, 'values'> = {}): string {
+export function eventText(
+  event: Events[number],
+  more: Pick<RunEventJson, 'values' | 'result'> = {},
+): string {
   const shown = 'nodeIds' in event ? presentClusterEvent(event) : presentEvent(event);
   return `id: ${event.sequence}
 event: ${event.type}

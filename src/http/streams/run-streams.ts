@@ -9,7 +9,7 @@ import type { NodeApi } from '../../runtime/api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
-import { textWithValues } from './event-values.ts';
+import { textWithExtras, type EventExtras } from './event-extras.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { SSE_BUFFER_BYTES_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
 import { presentSummary, lazyRunJson } from '../views/runs.ts';
@@ -46,7 +46,6 @@ export class RunStreams {
    * indefinitely.
    * @param runId The run, or '' for all runs.
    * @param final How much of the run the `final` event contains.
-   * @param valuesOf The name of the runs whose modules' output values are sent with their events.
    * @throws SkeinError LIMIT_EXCEEDED
    */
   follow(
@@ -54,25 +53,25 @@ export class RunStreams {
     runId: string,
     after: number | undefined,
     final: 'run' | 'summary' = 'run',
-    valuesOf?: string,
+    extras: EventExtras = {},
   ): void {
     const { stream, backlog } = this.#open(reply, () => unwatch());
     const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
-    this.#begin(stream, backlog, unwatch, runId, final, valuesOf);
+    this.#begin(stream, backlog, unwatch, runId, final, extras);
   }
 
   /**
    * Streams the events of all runs, cluster events and status updates.
    * @throws SkeinError LIMIT_EXCEEDED
    */
-  followAll(reply: FastifyReply, after: number | undefined, valuesOf?: string): void {
+  followAll(reply: FastifyReply, after: number | undefined, extras: EventExtras = {}): void {
     const { stream, backlog } = this.#open(reply, () => {
       unwatch();
       endStanding();
     });
     const endStanding = this.#standing.follow(stream);
     const unwatch = this.#api.followAll(after, (events) => backlog.add(events));
-    this.#begin(stream, backlog, unwatch, '', 'summary', valuesOf);
+    this.#begin(stream, backlog, unwatch, '', 'summary', extras);
   }
 
   #open(
@@ -93,10 +92,10 @@ export class RunStreams {
     unwatch: () => void,
     runId: string,
     final: 'run' | 'summary',
-    valuesOf: string | undefined,
+    extras: EventExtras,
   ): void {
     if (backlog.ended) unwatch();
-    this.#tell(stream, backlog, runId, final, valuesOf).then(
+    this.#tell(stream, backlog, runId, final, extras).then(
       () => stream.end(),
       () => stream.end(),
     );
@@ -107,16 +106,16 @@ export class RunStreams {
     backlog: Backlog,
     runId: string,
     final: 'run' | 'summary',
-    valuesOf: string | undefined,
+    extras: EventExtras,
   ): Promise<void> {
     while (!backlog.ended) {
       const next = await backlog.next();
       if (next !== undefined) {
         this.#texts.sent(next.text);
         await stream.sendText(
-          valuesOf === undefined
+          extras.valuesOf === undefined && extras.results !== true
             ? next.text.bytes
-            : await textWithValues(this.#api, next.events, valuesOf),
+            : await textWithExtras(this.#api, next.events, extras),
         );
       }
       const mayBeOver = next === undefined || next.isEnd;

@@ -3,7 +3,7 @@ import { stepResults } from '../../core/lib/log-index.ts';
 import * as z from 'zod';
 import type { RunEvent } from '../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
-import { modulePhase, runPhase, waitsFor } from './runs.ts';
+import { filesRef, modulePhase, runPhase, waitsFor } from './runs.ts';
 import { clusterChanges } from '../../runtime/api/events.ts';
 import { presenter } from '../../api/view.ts';
 
@@ -32,6 +32,17 @@ export const runEventSchema = z
       .record(z.string(), z.unknown())
       .exactOptional()
       .meta({ description: 'With `valuesOf`: the output values of a module that has succeeded' }),
+    result: z
+      .strictObject({
+        files: z.record(z.string(), filesRef),
+        log: z.string().exactOptional().meta({
+          description: 'The whole log, if it is short and the module was executed only once',
+        }),
+      })
+      .exactOptional()
+      .meta({
+        description: 'With `results`: the artifacts of a module that has succeeded or failed',
+      }),
   })
   .meta({ id: 'RunEvent' });
 

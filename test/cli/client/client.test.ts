@@ -325,3 +325,42 @@ test('a failed write has an unknown outcome if any node may have recorded it', a
   assert.equal(await isInDoubt(broken, waiting), true);
   assert.equal(await isInDoubt(await serve(t, problem('NO_QUORUM', 503))), true);
 });
+
+test('reads share a connection, and each write opens its own', async (t) => {
+  const sockets = new Set<unknown>();
+  const node = await serve(t, (request, response) => {
+    sockets.add(request.socket);
+    ok(request, response);
+  });
+  const client = new Client({ endpoints: () => [node] });
+  for (let left = 20; left > 0; left--) await client.request('GET', '/x');
+  await (await client.download('/api/v1/blobs:read', { body: { cids: [] } })).toArray();
+  await client.request('GET', '/x');
+  assert.equal(sockets.size, 1);
+  await client.request('POST', '/x');
+  await client.request('POST', '/x');
+  assert.equal(sockets.size, 3);
+});
+
+test('a read is repeated on a new connection if the node has closed the idle one', async (t) => {
+  const used = new Set<unknown>();
+  const node = await serve(t, (request, response) => {
+    if (used.has(request.socket)) return void request.socket.destroy();
+    used.add(request.socket);
+    ok(request, response);
+  });
+  const client = new Client({ endpoints: () => [node] });
+  for (let left = 3; left > 0; left--)
+    assert.equal(String(await (await client.download('/x')).toArray()), '{"fine":true}');
+});
+
+test('the events of a run are requested without results from a node that refuses them', async (t) => {
+  const node = await serve(t, (request, response) =>
+    request.url!.includes('results')
+      ? problem('REQUEST_INVALID', 400)(request, response)
+      : void response.end('event: final\ndata: {}\n\n'),
+  );
+  const client = new Client({ endpoints: () => [node] });
+  const events = await Readable.from(client.runEvents('r', t.signal, true)).toArray();
+  assert.partialDeepStrictEqual(events, [{ event: 'final' }]);
+});

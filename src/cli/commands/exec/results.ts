@@ -223,7 +223,7 @@ async function putInPlace(
   // A command that changes a file through a symlink changes the link's target.
   const isPlain = link === undefined && original?.link === undefined;
   if (isAsSent) await move(from, isPlain ? await realpath(target) : target);
-  else if (!(await backUpExisting(io, from, target))) await move(from, target);
+  else if ((await backUpExisting(io, from, target)) !== 'same') await move(from, target);
 }
 
 /** Moves a file so that `to` is never partial, even on another file system. */

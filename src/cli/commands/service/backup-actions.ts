@@ -22,7 +22,7 @@ const READ_BYTES = 1024 ** 2;
 
 export async function backup(io: CliIo, name: string, flags: BackupFlags): Promise<ExitCode> {
   const file = resolve(io.cwd, name);
-  if (flags.force !== true && (await pathExists(file)))
+  if (flags.force !== true && pathExists(file))
     throw usageError(
       `${file} already exists`,
       'Choose another name, or replace the file with --force.',
