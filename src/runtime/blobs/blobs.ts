@@ -20,7 +20,7 @@ import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
 import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
-import { FetchQueue, type FetchDone, type Memory, type Urgency } from './transfer/fetch-queue.ts';
+import { FetchQueue, type FetchDone, type Memory } from './transfer/fetch-queue.ts';
 
 const TICK_MS = 250;
 /** How many blobs have their last-use time updated per tick after a wall clock change. */
@@ -242,15 +242,11 @@ export class Blobs implements LocalBlobs {
    * verified first, and fetched again if it is corrupt.
    * @returns A function that cancels the request. Data already received is kept for the next fetch.
    */
-  fetch(
-    cid: Cid,
-    done: FetchDone,
-    { urgency = 'waited', durable = true, holders = [] }: FetchOptions = {},
-  ): () => void {
+  fetch(cid: Cid, done: FetchDone, options: FetchOptions = {}): () => void {
     this.#repairing.delete(cid);
     const synced: FetchDone = (error, size) =>
       error === undefined ? this.#whenSynced(cid, size, done) : done(error, size);
-    return this.#fetch(cid, durable ? synced : done, urgency, holders);
+    return this.#fetch(cid, options.durable === false ? done : synced, options);
   }
 
   /**
@@ -281,7 +277,7 @@ export class Blobs implements LocalBlobs {
     };
     const fetched: FetchDone = (error, size) =>
       error === undefined ? this.#whenSynced(cid, size, end) : end(error, size);
-    const cancel = this.#wish(cid, fetched, 'background', [source]);
+    const cancel = this.#wish(cid, fetched, { urgency: 'background', holders: [source] });
     return () => {
       this.#repairing.delete(cid);
       cancel();
@@ -321,9 +317,9 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  #fetch(cid: Cid, done: FetchDone, urgency: Urgency, holders: readonly NodeId[]): () => void {
+  #fetch(cid: Cid, done: FetchDone, options: FetchOptions): () => void {
     const blob = this.#here.get(cid);
-    if (blob === undefined) return this.#wish(cid, done, urgency, holders);
+    if (blob === undefined) return this.#wish(cid, done, options);
     this.#used(blob);
     let over = false;
     let giveUp = (): void => {
@@ -334,13 +330,14 @@ export class Blobs implements LocalBlobs {
       if (error !== undefined) done(storeFailed(cid, 'read', error), 0);
       else if (intact) done(undefined, blob.size);
       // The blob was corrupt, but may have been stored again in the meantime, so start over.
-      else giveUp = this.#fetch(cid, done, urgency, holders);
+      else giveUp = this.#fetch(cid, done, options);
     });
     return () => giveUp();
   }
 
-  #wish(cid: Cid, done: FetchDone, urgency: Urgency, holders: readonly NodeId[]): () => void {
-    const giveUp = this.#wishes.add(cid, done, urgency, holders);
+  #wish(cid: Cid, done: FetchDone, options: FetchOptions): () => void {
+    const { urgency = 'waited', holders = [], isSmall = false } = options;
+    const giveUp = this.#wishes.add(cid, done, urgency, holders, isSmall);
     this.#tickLater();
     return giveUp;
   }

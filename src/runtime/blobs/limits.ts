@@ -65,6 +65,8 @@ export const PACK_BLOBS_MIN = 8;
 export const PACK_SCAN_MAX = 1024;
 /** The maximum size of a blob in a pack. Larger blobs are fetched individually. */
 export const PACK_FILE_BYTES_MAX = 128 * 1024;
+/** The list of a tree with at most this many files is expected to fit into a pack. */
+export const SMALL_TREE_FILES_MAX = 500;
 /** The maximum total size of the blobs in a pack. */
 export const PACK_RESPONSE_BYTES_MAX = 1024 * 1024;
 /**

@@ -16,6 +16,11 @@ export interface FetchOptions {
   readonly durable?: boolean;
   /** Nodes that are expected to have the blob. They are queried first. */
   readonly holders?: readonly NodeId[];
+  /**
+   * Whether the blob is expected to fit into a pack. It is then requested from a likely holder
+   * without a search. @default false
+   */
+  readonly isSmall?: boolean;
 }
 
 export interface BlobProgress {

@@ -15,6 +15,7 @@ import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import { fetchAll } from '../blobs/transfer/fetch-all.ts';
+import { PACK_FILE_BYTES_MAX, SMALL_TREE_FILES_MAX } from '../blobs/limits.ts';
 import { reportList } from '../blobs/list-digests.ts';
 import { readFiles } from '../blobs/read-tree.ts';
 import type { Caches } from '../caches/caches.ts';
@@ -54,18 +55,21 @@ interface Failure {
   readonly cid?: Cid | undefined;
 }
 
-interface Gathering {
+interface Fetcher {
+  readonly holders: readonly NodeId[];
+  /** Cancels the current fetch. */
+  giveUp: () => void;
+}
+
+interface Gathering extends Fetcher {
   readonly execution: Execution;
   /** The blob with the function's code. */
   readonly code: FilesRef | undefined;
   readonly given: ClaimFiles;
   readonly refs: readonly FilesRef[];
-  readonly holders: readonly NodeId[];
   readonly told: ExecutionCallbacks;
   readonly startedWall: number;
   readonly startedAt: number;
-  /** Cancels the current fetch. */
-  giveUp: () => void;
   timeout: Timer | undefined;
 }
 
@@ -120,7 +124,7 @@ export class InputGate {
       code,
       given,
       refs,
-      holders: [...new Set(given.inputHolders.flat())],
+      holders: holdersOf(given),
       told,
       startedWall: this.#context.ports.clock.wall(),
       startedAt: this.#context.now(),
@@ -140,6 +144,46 @@ export class InputGate {
         }),
       );
     run(this.#gather(gathering), { wanted: () => this.#lives(gathering) });
+  }
+
+  /**
+   * Fetches the code and inputs of a claim that has not started yet. Failures are ignored, because
+   * `start` fetches everything again.
+   * @returns A function that cancels the fetches that no execution has joined.
+   */
+  prefetch(execution: Execution, given: ClaimFiles): () => void {
+    const code = codeBlobOf(execution);
+    const refs = refsOf(given);
+    const fetcher: Fetcher = { holders: holdersOf(given), giveUp: () => undefined };
+    let isWanted = true;
+    if (code !== undefined || refs.length > 0)
+      run(this.#prefetch(fetcher, execution.runId, given, code), { wanted: () => isWanted });
+    return () => {
+      isWanted = false;
+      fetcher.giveUp();
+    };
+  }
+
+  *#prefetch(fetcher: Fetcher, runId: string, given: ClaimFiles, code: FilesRef | undefined): Flow {
+    const isAbsent = (cid: Cid): boolean => this.#blobs.get(cid) === undefined;
+    const refs = refsOf(given);
+    const named = code === undefined ? refs : [code, ...refs];
+    const names = named.flatMap(namesOf).filter(isAbsent);
+    if (names.length > 0 && (yield* this.#fetch(fetcher, names, named.every(isSmallRef)))) return;
+    const lists: FileTree[] = [];
+    for (const ref of refs) {
+      const list = yield* this.#lookInto(ref);
+      if (list instanceof Error) return;
+      lists.push(list);
+    }
+    const source = given.item?.source;
+    const file = source?.type === 'file' ? lists.pop()!.files[source.position] : undefined;
+    const files = lists
+      .filter((list) => !this.#recent.isChecked(list, runId))
+      .flatMap((list) => list.files)
+      .concat(file ?? [])
+      .filter(({ cid }) => isAbsent(cid));
+    if (files.length > 0) yield* this.#fetchFiles(fetcher, files);
   }
 
   /** Returns the fences of the executions that are waiting for their inputs. */
@@ -185,7 +229,7 @@ export class InputGate {
       return this.#fail(gathering, { error: new SkeinError('MODULE_INPUT', recorded) });
     }
     const named = code === undefined ? refs : [code, ...refs];
-    const lack = yield* this.#fetch(gathering, named.flatMap(namesOf));
+    const lack = yield* this.#fetch(gathering, named.flatMap(namesOf), named.every(isSmallRef));
     if (lack !== undefined) return this.#fail(gathering, lack);
     const lists: FileTree[] = [];
     for (const ref of refs) {
@@ -234,7 +278,7 @@ export class InputGate {
     const unchecked = lists.filter((list) => !this.#recent.isChecked(list, execution.runId));
     const endCheck = this.#recent.beginCheck(unchecked, execution.runId);
     const files = [...unchecked.flatMap((list) => list.files), ...(file === null ? [] : [file])];
-    const missing = yield* this.#fetch(gathering, cidsOf(files));
+    const missing = yield* this.#fetchFiles(gathering, files);
     if (missing !== undefined) return this.#fail(gathering, missing);
     endCheck();
     const checkpoint = yield* this.#fetchCheckpoint(gathering);
@@ -270,7 +314,7 @@ export class InputGate {
   *#takeCaches(gathering: Gathering, execution: Execution): Flow<RestoredCaches | Error> {
     const { runId, spec } = execution;
     const fetch = function* (this: InputGate, cid: Cid, holders: readonly NodeId[]): Flow<boolean> {
-      const missing = yield* this.#fetch(gathering, [cid], holders);
+      const missing = yield* this.#fetch(gathering, [cid], false, holders);
       if (missing === undefined) return true;
       const message = `starting ${spec.name} without its cache, which could not be fetched: ${missing.error.message}`;
       this.#context.note('warn', 'cache-lost', message, { runId, module: spec.name });
@@ -285,24 +329,31 @@ export class InputGate {
 
   /** Fetches blobs. Returns the first failure, which cancels the other fetches. */
   *#fetch(
-    gathering: Gathering,
+    fetcher: Fetcher,
     cids: readonly Cid[],
-    holders = gathering.holders,
+    isSmall = false,
+    holders = fetcher.holders,
   ): Flow<Failure | undefined> {
     if (cids.length === 0) {
       yield* this.#nextTurn();
       return undefined;
     }
     return yield* wait<Failure | undefined>((done) => {
-      gathering.giveUp = fetchAll(
+      fetcher.giveUp = fetchAll(
         this.#blobs,
         cids,
         // The inputs need not be synced to disk, because a power failure would end the module
         // anyway.
-        { durable: false, holders },
+        { durable: false, holders, isSmall },
         (error, cid) => done(error && { error, cid }),
       );
     });
+  }
+
+  #fetchFiles(fetcher: Fetcher, files: readonly BlobFile[]): Flow<Failure | undefined> {
+    const cids = files.map(({ cid }) => cid);
+    const isSmall = files.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
+    return this.#fetch(fetcher, cids, isSmall);
   }
 
   *#nextTurn(): Flow {
@@ -310,10 +361,9 @@ export class InputGate {
   }
 
   *#lookInto(ref: FilesRef): Flow<FileTree | Error> {
-    const tree =
-      this.#recent.get(ref) ??
-      (yield* attempt<FileTree>((done) => readFiles(this.#context, this.#blobs, ref, done)));
-    return tree instanceof Error ? tree : this.#recent.add(ref, tree);
+    return yield* attempt<FileTree>((done) =>
+      this.#recent.load(ref, (read) => readFiles(this.#context, this.#blobs, ref, read), done),
+    );
   }
 
   /** Fetches the checkpoint to resume from. If that fails, the module starts from the beginning. */
@@ -324,7 +374,7 @@ export class InputGate {
     if (unnamed !== undefined) return this.#beginsAnew(gathering, unnamed.error);
     const tree = yield* this.#lookInto(checkpoint);
     if (tree instanceof Error) return this.#beginsAnew(gathering, tree);
-    const missing = yield* this.#fetch(gathering, cidsOf(tree.files));
+    const missing = yield* this.#fetchFiles(gathering, tree.files);
     return missing === undefined ? tree : this.#beginsAnew(gathering, missing.error);
   }
 
@@ -436,8 +486,13 @@ function unlinked({ link: _link, ...file }: BlobFile): BlobFile {
   return file;
 }
 
-function cidsOf(files: FileTree['files']): readonly Cid[] {
-  return files.map(({ cid }) => cid);
+function holdersOf({ inputHolders }: ClaimFiles): NodeId[] {
+  return [...new Set(inputHolders.flat())];
+}
+
+/** Whether a file, or the list of a tree, probably fits into a pack. */
+function isSmallRef({ kind, size, count }: FilesRef): boolean {
+  return kind === 'tree' ? count <= SMALL_TREE_FILES_MAX : size <= PACK_FILE_BYTES_MAX;
 }
 
 /**

@@ -16,6 +16,8 @@ const IDLE_MS = 10_000;
 /** The blobs of a list are checked again after this long, which also records their use. */
 export const RECENT_TREE_CHECK_MS = 5_000;
 
+type TreeDone = (error: Error | undefined, tree: FileTree) => void;
+
 interface Check {
   readonly run: string;
   readonly at: number;
@@ -28,6 +30,8 @@ export class RecentTrees {
   readonly #blobs: Pick<LocalBlobs, 'removals'>;
   /** The lists by their CIDs, least recently used first. */
   readonly #trees = new Map<string, FileTree>();
+  /** The callers that wait for each list that is being read. */
+  readonly #reading = new Map<string, TreeDone[]>();
   #checks = new WeakMap<FileTree, Check>();
   #timer: Timer | undefined;
 
@@ -38,6 +42,23 @@ export class RecentTrees {
 
   get(ref: FilesRef): FileTree | undefined {
     return ref.kind === 'tree' ? this.#trees.get(keyOf(ref)) : undefined;
+  }
+
+  /** Returns a list, calling `read` unless it is remembered or another caller is reading it. */
+  load(ref: FilesRef, read: (done: TreeDone) => void, done: TreeDone): void {
+    if (ref.kind !== 'tree') return read(done);
+    const known = this.get(ref);
+    if (known !== undefined) return done(undefined, this.add(ref, known));
+    const key = keyOf(ref);
+    const waiting = this.#reading.get(key);
+    if (waiting !== undefined) return void waiting.push(done);
+    const callers = [done];
+    this.#reading.set(key, callers);
+    read((error, decoded) => {
+      this.#reading.delete(key);
+      const tree = error === undefined ? this.add(ref, decoded) : decoded;
+      for (const each of callers) each(error, tree);
+    });
   }
 
   /** Remembers a list, and returns the instance that all executions should share. */

@@ -13,6 +13,7 @@ import {
   FETCHES_MAX,
   FETCHES_RESERVED,
   FETCHES_WAITING_MAX,
+  HINT_MS,
   PACK_BLOBS_MIN,
   PACK_SCAN_MAX,
   PACKS_MAX,
@@ -31,6 +32,8 @@ export type Urgency = 'waited' | 'background';
 interface Wish {
   /** Whether the blob has a single chunk, and so may be small enough for a pack. */
   readonly isRaw: boolean;
+  /** Whether the first caller expects the blob to fit into a pack. */
+  readonly isSmall: boolean;
   readonly listeners: Map<FetchDone, Urgency>;
   /** The nodes that have the blob, according to the callers. */
   readonly holders: Set<NodeId>;
@@ -73,6 +76,7 @@ export class FetchQueue {
    */
   #vain: { readonly giver: NodeId | undefined; left: number } = { giver: undefined, left: 0 };
   #bytesTaken = 0;
+  #isStartPlanned = false;
 
   constructor(
     context: NodeContext,
@@ -102,7 +106,13 @@ export class FetchQueue {
   }
 
   /** Requests a blob. Returns a function that cancels the request. */
-  add(cid: Cid, done: FetchDone, urgency: Urgency, holders: readonly NodeId[]): () => void {
+  add(
+    cid: Cid,
+    done: FetchDone,
+    urgency: Urgency,
+    holders: readonly NodeId[],
+    isSmall = false,
+  ): () => void {
     let wish = this.#wishes.get(cid);
     if (wish === undefined) {
       if (this.#wishes.size >= FETCHES_WAITING_MAX) {
@@ -119,6 +129,7 @@ export class FetchQueue {
       }
       wish = {
         isRaw: readCid(cid)?.kind === 'raw',
+        isSmall,
         listeners: new Map(),
         holders: new Set(),
         state: 'queued',
@@ -133,7 +144,8 @@ export class FetchQueue {
     const listener: FetchDone = (error, size) => done(error, size);
     listeners.set(listener, urgency);
     this.#enqueue(cid, wish);
-    this.#start();
+    if (isSmall) this.#startSoon();
+    else this.#start();
     return () => {
       listeners.delete(listener);
       if (this.#wishes.get(cid) !== wish) return;
@@ -191,6 +203,16 @@ export class FetchQueue {
     this.#enqueue(cid, wish);
   }
 
+  /** Starts fetches at the end of the turn, so that its small blobs share one pack. */
+  #startSoon(): void {
+    if (this.#isStartPlanned) return;
+    this.#isStartPlanned = true;
+    this.#context.settle(() => {
+      this.#isStartPlanned = false;
+      this.#start();
+    });
+  }
+
   #start(): void {
     // Background blobs are fetched in packs too, but only while no urgent blob is queued.
     this.#startPacks(this.#queues.waited.size > 0 ? 'waited' : 'background');
@@ -202,7 +224,7 @@ export class FetchQueue {
     const queue = this.#queues[urgency];
     if (this.#vain.giver === this.#packs.giver && this.#vain.left-- > 0) return;
     while (
-      queue.size >= PACK_BLOBS_MIN &&
+      (queue.size >= PACK_BLOBS_MIN || [...queue].some((cid) => this.#isPackedAnyway(cid))) &&
       this.#packs.underWay < places[urgency].packs &&
       !this.#context.stopped
     ) {
@@ -213,7 +235,18 @@ export class FetchQueue {
         this.#wishes.get(cid)!.state = 'packed';
       }
       this.#packs.ask(pack.node, pack.cids);
+      // A short pack only saves the search, so a silent node must not delay its blobs for long.
+      if (pack.cids.length < PACK_BLOBS_MIN)
+        this.#context.after(HINT_MS, () =>
+          this.unpacked(pack.node, { left: [], absent: [], failed: pack.cids }),
+        );
     }
+  }
+
+  /** Whether a queued blob is requested in a pack even if few others are. */
+  #isPackedAnyway(cid: Cid): boolean {
+    const { isRaw, isSmall, state } = this.#wishes.get(cid)!;
+    return isRaw && isSmall && state === 'queued';
   }
 
   /**
@@ -241,7 +274,9 @@ export class FetchQueue {
       if (node !== undefined && (known.length === 0 ? node === giver : known.includes(node)))
         cids.push(cid);
     }
-    if (node !== undefined && cids.length >= PACK_BLOBS_MIN) return { node, cids };
+    const packed =
+      cids.length >= PACK_BLOBS_MIN ? cids : cids.filter((cid) => this.#isPackedAnyway(cid));
+    if (node !== undefined && packed.length > 0) return { node, cids: packed };
     this.#vain = { giver, left: looked };
     return undefined;
   }
