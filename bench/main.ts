@@ -30,6 +30,7 @@ import { compareLatency, compareThroughput, describeComparison } from './peers/c
 import { describePlan, measurePlan } from './plan.bench.ts';
 import { describeProfile, measureProfile } from './profile.bench.ts';
 import { describePython, measurePython } from './python.bench.ts';
+import { describeItems, measureItems } from './items.bench.ts';
 import { describeScale, measureScale } from './scale.bench.ts';
 import { describeShellRun, measureShellRun } from './shell-run.bench.ts';
 import { describeShell, measureShell } from './shell.bench.ts';
@@ -75,6 +76,7 @@ const alone: readonly Bench[] = [
   bench('loop', (full) => measureLoop(full ? [1000, 10_000, 100_000] : [1000]), describeLoop),
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
   bench('scale', (full) => measureScale(full), describeScale),
+  bench('items', (full) => measureItems(full ? [10_000, 100_000] : [10_000]), describeItems),
   bench(
     'memory',
     (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(15_000, 5000)),

@@ -15,6 +15,7 @@ import type * as Library from '../src/io/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';
 import type { RunSpec } from '../src/core/cell/spec/types.ts';
+import { foreachFunctions, runForeach, type ListSource } from './foreach-run.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { noop, spec } from './specs.ts';
 
@@ -46,6 +47,13 @@ export type ProgramCommand =
       readonly runs: number;
       readonly modules: number;
       readonly atOnce: number;
+    }
+  /** Completes a run with one `foreach`, and replies with its duration in milliseconds. */
+  | {
+      readonly id: number;
+      readonly op: 'foreach';
+      readonly items: number;
+      readonly source: ListSource;
     }
   /** `profile` starts a CPU profile of this process, and `profileEnd` writes it to a file. */
   | { readonly id: number; readonly op: 'profile' }
@@ -130,6 +138,7 @@ const node = await createNode({
     },
   },
   modules: {
+    ...foreachFunctions,
     noop: () => undefined,
     pause: () => new Promise((resolve) => setTimeout(resolve, 20)),
     // Timers take whole milliseconds. Rounding to the nearest one keeps the total unbiased.
@@ -236,6 +245,8 @@ async function perform(command: ProgramCommand): Promise<unknown> {
     }
     case 'many':
       return many(command);
+    case 'foreach':
+      return runForeach(node.api, command.items, command.source);
     case 'submitIdle': {
       const run = spec(command.modules, { type: 'registered', function: 'nobody has this' });
       await sleep(10);

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
+import { describeItems, measureItems } from '../bench/items.bench.ts';
 import { describeLoop, measureLoop, type LoopFigures } from '../bench/loop.bench.ts';
 import { planAll } from '../bench/makespan.bench.ts';
 import { describeFiles, syntheticWorkloads, planFiles } from '../bench/makespan-files.ts';
@@ -59,6 +60,10 @@ test('the event loop benchmark measures how long each operation blocks [full]', 
     'cancel',
   ]);
   assert.match(describeLoop(figures), /^loop, 300 modules: longest stall in CPU ms: submit \d+, /);
+});
+
+test('the items benchmark gathers the values of a foreach [full]', async () => {
+  assert.match(describeItems(await measureItems([200], ['output'])), /^ {2}\d+ items\/s; /m);
 });
 
 test('the idle benchmark measures the CPU, memory and network use of three nodes [full]', async (t) => {

@@ -3,7 +3,8 @@
  * neither file metadata nor the original spelling of numbers in `foreach` items, and logs below
  * level 2 have no execution timings.
  */
-import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
+import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files.ts';
+import { withoutLongTexts } from '../core/cell/spec/long-lists.ts';
 import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { Command, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
@@ -11,7 +12,10 @@ import { kindOf } from '../records/actions.ts';
 import { changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
-import { LEGACY_VALUES_PER_MODULE_BYTES_MAX } from '../core/cell/spec/limits.ts';
+import {
+  LEGACY_FOREACH_ITEMS_MAX,
+  LEGACY_VALUES_PER_MODULE_BYTES_MAX,
+} from '../core/cell/spec/limits.ts';
 import { utf8Length } from '../core/lib/json-text.ts';
 import { withoutTypes } from '../core/lib/value-types.ts';
 
@@ -36,18 +40,34 @@ const UNKNOWN_ACTION = {
  * Returns a specification that a worker of this level can decode. The worker receives all modules of
  * a run, including those that it could not execute.
  */
-export function specForWorker(spec: RunSpec, level: number): RunSpec {
+export function specForWorker(given: RunSpec, level: number): RunSpec {
+  const spec = supports(level, 'longLists') ? given : withoutLongTexts(given);
   const modules = changed(spec.modules, (module) =>
     (kindOf(module.action).since ?? 0) > level ? { ...module, action: UNKNOWN_ACTION } : module,
   );
   return specAtLevel(modules === spec.modules ? spec : { ...spec, modules }, level);
 }
 
-/** Fails the results whose values may not fit into a log entry below level 6. */
+/**
+ * Fails the results whose values may not fit into a log entry below level 6, and removes the digests
+ * and names of long lists of files.
+ */
 export function withoutLargeValues<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
-  const items = changed(message.items, resultWithoutLargeValues);
+  const items = changed(changed(message.items, resultWithoutLongLists), resultWithoutLargeValues);
   return items === message.items ? message : { ...message, items };
+}
+
+function resultWithoutLongLists(item: ResultItem): ResultItem {
+  if (item.outcome.digests === undefined) return item;
+  const { digests, names = {}, ...outcome } = item.outcome;
+  const listed = Object.keys(digests).sort();
+  const due = digestedOutputs(listed, outcome.files, LEGACY_FOREACH_ITEMS_MAX);
+  if (due.length === listed.length) return item;
+  if (due.length === 0) return { ...item, outcome };
+  const kept = <T>(all: Readonly<Record<string, T>>): Record<string, T> =>
+    Object.fromEntries(Object.entries(all).filter(([output]) => due.includes(output)));
+  return { ...item, outcome: { ...outcome, digests: kept(digests), names: kept(names) } };
 }
 
 function resultWithoutLargeValues(item: ResultItem): ResultItem {

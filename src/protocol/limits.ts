@@ -18,6 +18,8 @@ export const SUBMIT_PART_BYTES = 192 * 1024;
 export const RUN_BYTES_MAX = PARTS_PER_SUBMIT_MAX * SUBMIT_PART_BYTES;
 /** Maximum size of one message on a channel, before framing. */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+/** Maximum size of a message on the work channel that is sent in parts. */
+export const LARGE_MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 /** Size of one snapshot chunk on the bulk channel. */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 /** Maximum size of a whole snapshot. */

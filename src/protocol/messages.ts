@@ -368,6 +368,8 @@ export const workMessage = union({
   backlog: struct({ cell, facts: backlogFacts }),
   /** Makes the recipient send a Wake-on-LAN packet to the named node. There is no reply. */
   wake: struct({ name, address: wakeAddress }),
+  /** One part of an encoded message that exceeds `MESSAGE_BYTES_MAX`, from level 6 on. */
+  messagePart: struct({ id: count, part: count, parts: count, bytes: bytes(MESSAGE_BYTES_MAX) }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

@@ -59,7 +59,7 @@ const specForm = formWithin({
   value: () => Infinity,
   length: (max) => {
     if (max <= NAME_LENGTH_MAX) return NAME_LENGTH_MAX;
-    return max <= TEXT_LENGTH_MAX ? TEXT_LENGTH_MAX : VALUE_BYTES_MAX;
+    return max <= TEXT_LENGTH_MAX ? TEXT_LENGTH_MAX : Math.max(max, VALUE_BYTES_MAX);
   },
   count: () => LIST_LENGTH_MAX,
 });

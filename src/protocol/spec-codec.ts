@@ -24,6 +24,7 @@ import { runRest } from '../records/run.ts';
 import {
   DIGEST_BYTES,
   FOREACH_ITEMS_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
   LISTED_NAMES_LENGTH_MAX,
   LOG_INDEX_INLINE_LENGTH_MAX,
 } from '../core/cell/spec/limits.ts';
@@ -85,9 +86,7 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   const numbers = new Int32Array(spec.modules.length);
   for (const [index, module] of spec.modules.entries()) {
     const fields = template.fields(module);
-    // `key` identifies equal templates. The CBOR encoder sorts object keys in `foreach` list
-    // values, so `key` must ignore their order too.
-    const key = module.foreach?.source.type === 'list' ? jsonText(fields) : JSON.stringify(fields);
+    const key = keyOf(module, index, fields);
     let number = templates.get(key);
     if (number === undefined) {
       number = table.length;
@@ -119,6 +118,16 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   const bytes = yield* writer.bytes(slice);
   encodedSpecs.set(spec, bytes);
   return bytes;
+}
+
+/**
+ * Returns a text that identifies equal templates. A module with a long list gets a template of its
+ * own, because comparing the list would take as long as encoding it.
+ */
+function keyOf({ foreach }: ModuleSpec, index: number, fields: unknown): string {
+  if (foreach?.source.type !== 'list') return JSON.stringify(fields);
+  // The CBOR encoder sorts the keys of objects in the list, so their order must not count here.
+  return foreach.source.values.length > LEGACY_FOREACH_ITEMS_MAX ? String(index) : jsonText(fields);
 }
 
 /** Returns the bundles that are stored inline in the log, as opposed to blobs. */

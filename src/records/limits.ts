@@ -52,7 +52,11 @@ export const PATTERN_LENGTH_MAX = 1_024;
  * Items in one `foreach`. @limit pipeline The same limit applies to the number of file digests in a
  * result.
  */
-export const FOREACH_ITEMS_MAX = 10_000;
+export const FOREACH_ITEMS_MAX = 100_000;
+/** The same limit below level 6. */
+export const LEGACY_FOREACH_ITEMS_MAX = 10_000;
+/** Combinations in one `matrix`. @limit pipeline */
+export const MATRIX_COMBINATIONS_MAX = 10_000;
 /** Bounds on the interval between two checkpoints of an execution. */
 export const CHECKPOINT_EVERY_MS_MIN = 1_000;
 export const CHECKPOINT_EVERY_MS_MAX = 24 * 3_600_000;
@@ -80,7 +84,7 @@ export const ALL_STATUSES_MASK = 15;
 export const ITEM_NAME_LENGTH_MAX = 80;
 /** A shorter limit on item names, used when the names of a long list would take too much space. */
 export const LONG_LIST_NAME_LENGTH_MAX = 32;
-/** Maximum total length of the file names in one list, counting a newline after each. */
+/** Maximum total length of the file names in the longest list, with a newline after each. */
 export const LISTED_NAMES_LENGTH_MAX = FOREACH_ITEMS_MAX * (LONG_LIST_NAME_LENGTH_MAX + 1);
 export const PRIORITY_MIN = 1;
 export const PRIORITY_MAX = 10;

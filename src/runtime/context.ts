@@ -1,16 +1,18 @@
 /** The state shared by all components of a node: identity, ports, timers and message sending. */
 import { Hasher } from '../core/lib/hash.ts';
-import { LEVEL } from '../core/cell/spec/level.ts';
+import { LEVEL, supports } from '../core/cell/spec/level.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import type { NoteLevel } from '../ports/observer.ts';
 import type { Timer } from '../ports/clock.ts';
 import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
+import { MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
+import { LargeMessages } from './large-messages.ts';
 import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
 import { NodeConditions } from './node-conditions.ts';
@@ -40,6 +42,7 @@ export class NodeContext {
   readonly troubles: NodeConditions;
   /** Sends potentially large payloads on the work channel. */
   readonly paced: PacedSender = new PacedSender(this);
+  readonly largeMessages: LargeMessages = new LargeMessages(this);
   /** The merges in which this node is the leader of either side, for `status`. */
   readonly merges: MergeReports = new MergeReports(this);
   readonly keyWait: KeyWait = new KeyWait(this);
@@ -125,14 +128,15 @@ export class NodeContext {
    */
   sendWork(to: NodeId, message: WorkMessage): boolean {
     const { transport } = this.ports;
-    if (to !== this.self)
-      return transport.send(
-        to,
-        'work',
-        encodeWork(message, Math.min(this.level, transport.levelOf(to))),
-      );
-    this.defer(() => this.receiveWork(this.self, message));
-    return true;
+    if (to === this.self) {
+      this.defer(() => this.receiveWork(this.self, message));
+      return true;
+    }
+    const level = Math.min(this.level, transport.levelOf(to));
+    const bytes = encodeWork(message, level);
+    return bytes.length > MESSAGE_BYTES_MAX && supports(level, 'longLists')
+      ? this.largeMessages.send(to, bytes)
+      : transport.send(to, 'work', bytes);
   }
 
   /** Whether `node` is reachable: it is the local node or a connected peer. */

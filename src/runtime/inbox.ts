@@ -6,6 +6,7 @@ import { decodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
 import { decodeBulk } from '../protocol/bulk-codec.ts';
 import type { LeaderHint, WorkMessage } from '../protocol/messages.ts';
 import { decodeRaft, withNodes } from '../protocol/raft-codec.ts';
+import { invalid } from '../protocol/reader.ts';
 import { decodeWork } from '../protocol/work-codec.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Caches } from './caches/caches.ts';
@@ -126,6 +127,14 @@ export class Inbox {
       case 'wake':
         parts.elastic.receive(message);
         return;
+      case 'messagePart': {
+        const whole = this.#context.largeMessages.receive(from, message);
+        const inner = whole && decodeWork(whole);
+        if (inner?.type === 'messagePart')
+          throw invalid('the parts of a message hold another part');
+        if (inner !== undefined) this.work(from, inner);
+        return;
+      }
       case 'pinReply':
         parts.pins.receive(from, message);
         return;

@@ -137,6 +137,7 @@ class Outgoing implements Transfer {
 interface SenderContext {
   readonly init: NodeRuntimeInit;
   readonly ports: NodePorts;
+  readonly largeMessages: { isSending(to: NodeId): boolean };
   now(): number;
   isThere(node: NodeId): boolean;
   after(delayMs: number, callback: () => void): Timer;
@@ -166,11 +167,12 @@ export class PacedSender {
   }
 
   /**
-   * Whether the peer's send queue is well above the pacing window. Callers should not resend then,
-   * because that would only add to the backlog.
+   * Whether the peer's send queue is well above the pacing window, or a large message is on its
+   * way. Callers should not resend then, because that would only add to the backlog.
    */
   isCongested(to: NodeId): boolean {
-    return this.#context.ports.transport.queued(to, 'work') > 2 * WINDOW_BYTES;
+    const { ports, largeMessages } = this.#context;
+    return ports.transport.queued(to, 'work') > 2 * WINDOW_BYTES || largeMessages.isSending(to);
   }
 
   /**

@@ -82,7 +82,8 @@ for (const { commit, level, said } of releases) {
     // These concern only the claims of containers, which an older node neither grants nor holds.
     const aboutImages = ['pin', 'pinReply'];
     // These are sent only to nodes of level 5.
-    const newer = level < 5 ? [...aboutImages, 'backlog', 'wake'] : [];
+    const ofLevel5 = level < 5 ? [...aboutImages, 'backlog', 'wake'] : [];
+    const newer = [...ofLevel5, 'messagePart'];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

@@ -545,6 +545,7 @@ export const workMessages: WorkMessage[] = [
     cell,
     facts: { modules: 3, cpu: 1.5, waitedSeconds: 30, demands: [{ modules: 3, cpu: 0.5 }] },
   },
+  { type: 'messagePart', id: 3, part: 1, parts: 70, bytes: Uint8Array.of(1, 2, 3) },
   { type: 'wake', name: 'anser', address: { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' } },
   {
     type: 'pinReply',

@@ -4,7 +4,13 @@ import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files.ts';
 import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
-import { needsNewer, reducedTo, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
+import { needsLongLists } from '../../core/cell/spec/long-lists.ts';
+import {
+  LONG_LISTS,
+  needsNewer,
+  reducedTo,
+  unknownAt,
+} from '../../core/cell/spec/versioned-fields.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
@@ -273,6 +279,8 @@ export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promis
         ? unknownAt(featureLevels.newestActions - 1, spec)
         : undefined;
       if (newAction !== undefined) throw needsNewer(newAction);
+      // An older node refuses a long list by its own limit, with the message of its schema library.
+      if (needsLongLists(spec) && /\bToo big\b/.test(error.message)) throw needsNewer(LONG_LISTS);
       if (!/Unrecognized key/.test(error.message)) throw error;
       const refused = known;
       while (known === refused && level > 0) known = reducedTo(--level, refused);

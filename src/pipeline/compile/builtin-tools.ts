@@ -8,6 +8,7 @@ import {
   ITEM_INDEXES_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
+  LONG_LISTS_TOOL,
   PYTHON_TOOL,
   SANDBOX_TOOL,
   SECRETS_TOOL,
@@ -15,6 +16,7 @@ import {
   STEPS_TOOL,
   STRICT_CACHE_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
+import { hasLongDigests } from '../../core/cell/spec/long-lists.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
@@ -37,6 +39,7 @@ export function withBuiltinTools(
   const { requires, foreach, files } = module;
   const own = {
     ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
+    ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
       ? { [SOURCE_TOOL]: '*' }

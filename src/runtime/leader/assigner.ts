@@ -13,7 +13,6 @@ import {
   listedFile,
   producersOf,
   valuesFor,
-  valuesForItem,
 } from '../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
@@ -26,43 +25,31 @@ import {
 import { idempotencyKeyOf } from '../../core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../core/cell/state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
-import type { FilesRef, Outcome, RunSpec } from '../../core/cell/spec/types.ts';
-import { jsonText, utf8Length } from '../../core/lib/json-text.ts';
+import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { own } from '../../core/lib/own.ts';
 import { absentSources } from '../../core/plan/absent-inputs.ts';
 import { specForWorker } from '../../protocol/downgrade.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, supports } from '../../core/cell/spec/level.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
 import { submitterOf } from '../../core/cell/submitter.ts';
-import { assignFields } from '../../protocol/assign-codec.ts';
-import { encodeWire } from '../../protocol/message-bytes.ts';
-import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
-import { INPUT_BYTES_MAX } from '../limits.ts';
+import { encodeWork } from '../../protocol/work-codec.ts';
+import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
+import { valuesForItem } from './item-values.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
  * handed to the transport.
  */
 const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
-/**
- * The limits of one message: the number of claims, and the bytes of their inputs. A single claim
- * may exceed the byte limit.
- */
+/** The maximum number of claims in one message. */
 const ITEMS_PER_MESSAGE_MAX = 256;
-const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
-
-/** The maximum size of an encoded claim. A number can take twice as many bytes as it does in JSON. */
-const CLAIM_BYTES_MAX = MESSAGE_BYTES_MAX - 1024;
-
-/** The estimated encoded size of one file reference: a CID, a name and a few numbers. */
-const REF_BYTES = 300;
 
 interface Assignment {
   readonly item: AssignItem;
@@ -110,25 +97,8 @@ export class Assigner {
     if (session.assigned.get(fence) === Infinity) return;
     session.assigned.set(fence, this.#context.now());
     const item = assignItemOf(state, module, fence);
-    const { needs, inputs, secrets } = item;
-    const inputBytes =
-      needs.reduce((sum, values) => sum + bytesOf(values), 0) +
-      inputs.flat().length * REF_BYTES +
-      (secrets === undefined ? 0 : JSON.stringify(secrets).length);
-    if (inputBytes > INPUT_BYTES_MAX) {
-      this.#init.refused(
-        item,
-        `the output values and file references of its dependencies${secrets === undefined ? '' : ' and its secrets'} total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}: pass large values as artifacts, or list a dependency whose outputs are not needed in \`after\``,
-      );
-      return;
-    }
-    const bytes = inputBytes + (item.item === null ? 0 : utf8Length(JSON.stringify(item.item)));
-    const encoded = bytes > INPUT_BYTES_PER_MESSAGE ? encodeWire(assignFields(item)).length : 0;
-    if (encoded > CLAIM_BYTES_MAX)
-      return this.#init.refused(
-        item,
-        `its input values take ${encoded} bytes when encoded; the limit for one module is ${CLAIM_BYTES_MAX}`,
-      );
+    const bytes = claimBytes(item, Math.min(this.#context.level, this.#levelOf(session.node)));
+    if (typeof bytes === 'string') return this.#init.refused(item, bytes);
     if (this.#queues.size === 0) this.#context.defer(() => this.#flush(state));
     const queue = this.#queues.get(session);
     if (queue === undefined) this.#queues.set(session, [{ item, inputBytes: bytes }]);
@@ -183,7 +153,8 @@ export class Assigner {
       let items: AssignItem[] = [];
       let bytes = 0;
       const send = (): void => {
-        if (items.length > 0) this.#sendClaims(state, session, items);
+        if (bytes > INPUT_BYTES_PER_MESSAGE) this.#sendLargeClaim(state, session, items[0]!);
+        else if (items.length > 0) this.#sendClaims(state, session, items);
         items = [];
         bytes = 0;
       };
@@ -196,6 +167,20 @@ export class Assigner {
       send();
     }
     this.#queues.clear();
+  }
+
+  /** Sends a claim in parts if its node supports that. It counts as sent after the last part. */
+  #sendLargeClaim(state: CellState, session: SoftSession, item: AssignItem): void {
+    const { node, id, assigned } = session;
+    const level = Math.min(this.#context.level, this.#levelOf(node));
+    if (node === this.#context.self || !supports(level, 'longLists'))
+      return this.#sendClaims(state, session, [item]);
+    assigned.set(item.fence, Infinity);
+    const message = { type: 'assign', cell: this.#cell, session: id, items: [item] } as const;
+    this.#context.largeMessages.send(node, encodeWork(message, level), {
+      isWanted: () => state.sessions.get(id)?.claims.has(item.fence) === true,
+      ended: () => void assigned.set(item.fence, this.#context.now()),
+    });
   }
 
   #sendClaims(state: CellState, session: SoftSession, all: readonly AssignItem[]): void {
@@ -249,9 +234,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
       module.item === -1
         ? null
         : { template: module.template, number: module.item, source: itemSource(module) },
-    ...(lost.size > 0 || mayLackNeeds(module)
-      ? { needEnds: spec.needs.map((need) => endWithout(run, need, lost)) }
-      : {}),
+    ...(lost.size > 0 || mayLackNeeds(module) ? { needEnds: needEndsOf(state, module, lost) } : {}),
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
@@ -289,6 +272,23 @@ function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<Module
     : new Set([...absentSources(state, module)].filter(isNeverRebuilt));
 }
 
+/** Memoises the results of a `foreach` module's dependencies, which may have many items themselves. */
+const sharedEnds = new WeakMap<ModuleRecord, { stamp: string; ends: readonly NeedEnd[] }>();
+
+function needEndsOf(
+  state: CellState,
+  module: ModuleRecord,
+  lost: ReadonlySet<ModuleRecord>,
+): readonly NeedEnd[] {
+  const { run, template } = module;
+  const find = (): NeedEnd[] => specOf(module).needs.map((need) => endWithout(run, need, lost));
+  if (module.item === -1 || lost.size > 0) return find();
+  const record = run.modules[template]!;
+  const stamp = `${inputsHashOf(state, run.number, template)} ${run.remade}`;
+  if (sharedEnds.get(record)?.stamp !== stamp) sharedEnds.set(record, { stamp, ends: find() });
+  return sharedEnds.get(record)!.ends;
+}
+
 /**
  * Returns the result of a dependency. Lost files are added to its failures, even if the dependency
  * succeeded.
@@ -313,24 +313,9 @@ function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[
           );
     return [...new Set(all)].slice(0, HOLDERS_MAX);
   });
-  // A `foreach` item uses a single file, which any of 10,000 modules may have produced. Add the
+  // A `foreach` item uses a single file, which any of 100,000 items may have produced. Add the
   // holders of that specific file.
   return module.item === -1
     ? holders
     : [...holders, presentHolders(state, { holders: listedFile(module)?.holders ?? [] })];
-}
-
-/**
- * Caches the size of output values. The combined values of many items are passed to many modules,
- * and are measured only once.
- */
-const sizes = new WeakMap<Outcome['values'], number>();
-
-function bytesOf(values: Outcome['values']): number {
-  const known = sizes.get(values);
-  if (known !== undefined) return known;
-  let bytes = 0;
-  for (const key in values) bytes += utf8Length(key) + utf8Length(jsonText(values[key]!));
-  sizes.set(values, bytes);
-  return bytes;
 }

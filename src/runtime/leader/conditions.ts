@@ -4,11 +4,19 @@
  * delays the others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
-import { isFiles, itemsAhead, pathsOfFiles, valuesFor } from '../../core/cell/state/foreach.ts';
+import {
+  countItems,
+  isFiles,
+  itemsAhead,
+  pathsOfFiles,
+  valuesFor,
+} from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { itemBase } from '../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
-import { ERROR_MESSAGE_LENGTH_MAX, LISTED_NAMES_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { namesLengthMax } from '../../core/cell/spec/file-names.ts';
+import { foreachItemsMax } from '../../core/cell/spec/long-lists.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
 import { awaitsStop } from '../../core/cell/state/permits.ts';
@@ -26,11 +34,10 @@ import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 import { withoutTypes } from '../../core/lib/value-types.ts';
 
-/**
- * The maximum number of decisions per log entry. A decision for a `foreach` module may need 10,000
- * bytes for its items.
- */
+/** The maximum number of decisions per log entry. */
 const DECISIONS_PER_ENTRY = 16;
+/** The maximum number of items that the decisions of one log entry cover. Each takes one byte. */
+const ITEMS_PER_ENTRY = 160_000;
 /** Collecting the result of one dependency costs this many steps of the `Slice` work budget. */
 const STEPS_PER_NEED = 10;
 
@@ -115,8 +122,7 @@ export class Conditions {
       this.#pending.delete(run);
       if (modules.size > 0) this.#pending.set(run, modules);
     }
-    for (let from = 0; from < decisions.length; from += DECISIONS_PER_ENTRY)
-      this.#init.propose(decisions.slice(from, from + DECISIONS_PER_ENTRY));
+    for (const batch of inBatches(decisions)) this.#init.propose(batch);
     if (this.#pending.size === 0) return;
     this.#timer ??= this.#init.context.after(0, () => {
       this.#timer = undefined;
@@ -155,6 +161,21 @@ export class Conditions {
   }
 }
 
+function* inBatches(decisions: readonly Decision[]): Generator<readonly Decision[]> {
+  let batch: Decision[] = [];
+  let items = 0;
+  for (const decision of decisions) {
+    items += decision.items.length;
+    if (batch.length === DECISIONS_PER_ENTRY || (batch.length > 0 && items > ITEMS_PER_ENTRY)) {
+      yield batch;
+      batch = [];
+      items = decision.items.length;
+    }
+    batch.push(decision);
+  }
+  if (batch.length > 0) yield batch;
+}
+
 /** Evaluates the condition of a module whose dependencies have ended. */
 export function* decisionOf(
   state: CellState,
@@ -171,7 +192,7 @@ export function* decisionOf(
   };
   const { condition } = specOf(module);
   const context = yield* contextOf(module, slice);
-  const items = (): readonly ConditionItem[] => itemsOf(module);
+  const items = (): readonly ConditionItem[] => itemsOf(module, foreachItemsMax(state.level));
   try {
     return {
       ...decision,
@@ -209,14 +230,17 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
 }
 
 /** @throws Error if the items are files whose paths are not in the log. */
-function itemsOf(module: ModuleRecord): readonly ConditionItem[] {
+function itemsOf(module: ModuleRecord, max: number): readonly ConditionItem[] {
   const { foreach } = specOf(module);
   if (foreach === undefined) return [];
+  // The reducer reports a list that is invalid or too long.
+  const count = countItems(module.run, specOf(module), max);
+  if (typeof count !== 'number') return [];
   if (!isFiles(foreach.source)) return itemsAhead(module.run, specOf(module));
   const paths = pathsOfFiles(module.run, foreach.source);
   if (paths === undefined)
     throw new Error(
-      `the paths of the files are not available; together they may have at most ${LISTED_NAMES_LENGTH_MAX} characters. Select the files with a pattern instead`,
+      `the paths of the files are not available; together they may have at most ${namesLengthMax(count)} characters. Select the files with a pattern instead`,
     );
   return paths.map((path) => ({ type: 'path', file: itemFileOf(path, itemBase({ foreach })) }));
 }

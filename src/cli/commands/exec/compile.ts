@@ -2,7 +2,7 @@
 import { shortened } from '../../../core/cell/spec/file-names.ts';
 import {
   COMMAND_LENGTH_MAX,
-  FOREACH_ITEMS_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
   ITEM_NAME_LENGTH_MAX,
 } from '../../../core/cell/spec/limits.ts';
 import { sourceParam } from '../../../core/cell/spec/source.ts';
@@ -121,11 +121,11 @@ function batchesOf(invocation: Invocation, items: readonly Item[] | undefined): 
   if (items === undefined) return [batch('command', 'command', [])];
   const kinds = Map.groupBy(items, ({ file }) => (file === undefined ? 'values' : 'files'));
   return [...kinds].flatMap(([kind, all]) =>
-    Array.from({ length: Math.ceil(all.length / FOREACH_ITEMS_MAX) }, (_, at) =>
+    Array.from({ length: Math.ceil(all.length / LEGACY_FOREACH_ITEMS_MAX) }, (_, at) =>
       batch(
         at === 0 ? kind : `${kind}${at + 1}`,
         kind,
-        all.slice(at * FOREACH_ITEMS_MAX, (at + 1) * FOREACH_ITEMS_MAX),
+        all.slice(at * LEGACY_FOREACH_ITEMS_MAX, (at + 1) * LEGACY_FOREACH_ITEMS_MAX),
       ),
     ),
   );

@@ -3,8 +3,11 @@
  * what its dependencies produced. A dependency without outputs can matter only through work done
  * elsewhere, such as on a share, so its own parts stand for its result.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
+import { Slice } from '../../lib/slice.ts';
+import { LEGACY_FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { filesOf, filesOfParam } from '../spec/files.ts';
 import { indexOfItem, requiresOfItems } from '../spec/foreach-spec.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
@@ -204,30 +207,61 @@ export function silentNeeds(record: ModuleRecord): ModuleRecord[] {
 }
 
 function workParts(state: CellState, record: ModuleRecord): CachePart[] {
-  return silentNeeds(record).map((need) => {
+  const needs = silentNeeds(record);
+  if (needs.length === 0) return [];
+  const { digests } = addWork(state, record.run, [...needs], new Slice(Infinity));
+  return needs.map((need) => {
     const isSameItem = record.item !== -1 && hasSameList(specOf(record), specOf(need));
     const item = isSameItem || openNeeds(need) !== 0 ? '' : itemTextOf(need);
-    return {
-      ...newPart('dependency', specOf(need).name, workOf(state, need) + item),
-      isWork: true,
-    };
+    return newWorkPart(specOf(need).name, digests.get(need)! + item);
   });
 }
 
-/** Memoises `workOf` until a module of the run is executed again. */
-const works = new WeakMap<RunRecord, { remade: number; digests: Map<ModuleRecord, string> }>();
+function newWorkPart(name: string, text: string): CachePart {
+  return Object.assign(newPart('dependency', name, text), { isWork: true });
+}
 
-/** Returns the digest of what an ended module was given, apart from its item. */
-function workOf(state: CellState, wanted: ModuleRecord): string {
-  const { run } = wanted;
-  let known = works.get(run);
-  if (known?.remade !== run.remade)
-    works.set(run, (known = { remade: run.remade, digests: new Map() }));
+/** The digests of what ended modules were given, apart from their items. */
+interface Works {
+  readonly remade: number;
+  readonly digests: Map<ModuleRecord, string>;
+  /** For each module that `prepareWork` has begun, the dependencies that are still to be done. */
+  readonly pending: Map<ModuleRecord, ModuleRecord[]>;
+}
+
+/** Memoises the digests until a module of the run is executed again. */
+const works = new WeakMap<RunRecord, Works>();
+/** The cost of one digest, in `Slice` steps. */
+const WORK_STEPS = 300;
+
+function worksOf(run: RunRecord): Works {
+  if (works.get(run)?.remade !== run.remade)
+    works.set(run, { remade: run.remade, digests: new Map(), pending: new Map() });
+  return works.get(run)!;
+}
+
+/**
+ * Continues to compute what a module's key needs from its dependencies without outputs. For a long
+ * list of such items, that would take seconds in one piece.
+ * @returns Whether the key can now be computed quickly.
+ */
+export function prepareWork(state: CellState, module: ModuleRecord, slice: Slice): boolean {
+  const { run, template } = module;
+  const record = run.modules[template]!;
+  if (run.modules.length <= LEGACY_FOREACH_ITEMS_MAX || openNeeds(record) !== 0) return true;
+  const stack = getOrCreate(worksOf(run).pending, record, () => silentNeeds(record));
+  addWork(state, run, stack, slice);
+  return stack.length === 0;
+}
+
+/** Computes the digests of the modules in `stack`, and removes them, until the slice is used up. */
+function addWork(state: CellState, run: RunRecord, stack: ModuleRecord[], slice: Slice): Works {
+  const known = worksOf(run);
   const { digests } = known;
   // A chain of dependencies can be too long for recursion, so its far end is computed first.
-  const stack = [wanted];
   for (let record; (record = stack.at(-1));) {
     if (digests.has(record)) stack.pop();
+    else if (slice.over) break;
     else if (isWorkUnknown(record)) digests.set(record, `${run.runId} ${run.remade}`);
     else {
       const template = run.modules[record.template]!;
@@ -241,9 +275,10 @@ function workOf(state: CellState, wanted: ModuleRecord): string {
       ];
       const hasher = new Hasher().text(digests.get(template) ?? surroundingsOf(state, template));
       digests.set(record, hashParts(parts.filter(describesWorkOf(record)), hasher));
+      slice.spent(WORK_STEPS);
     }
   }
-  return digests.get(wanted)!;
+  return known;
 }
 
 /** Describes the images, secrets and trigger of an ended module. */

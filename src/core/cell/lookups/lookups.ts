@@ -5,6 +5,8 @@
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { Slice, STEPS_PER_SLICE } from '../../lib/slice.ts';
+import { prepareWork } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
 import { basisOf, isCached, platformText } from '../rules/cache.ts';
@@ -36,6 +38,9 @@ import { resumedResult } from './resumed.ts';
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
 const LOOKUPS_PER_ENTRY_MAX = 2048;
 
+/** The work that one call may spend on the dependencies of cached modules, in `Slice` steps. */
+const PREPARE_STEPS = 50 * STEPS_PER_SLICE;
+
 /** A lookup that is never current, so that its claim is refused. */
 const undecided: Lookup = { at: 0, basis: '', key: '', earlier: 'none', source: 0, replaces: [] };
 
@@ -48,6 +53,7 @@ export function withLookups(state: CellState, command: Command): Command {
   const items: readonly (ResultItem | ClaimItem | Omit<ClaimItem, 'session'>)[] =
     type === 'results' ? command.items : type === 'workerClaim' ? [command] : command.claims;
   const lookups: Lookup[] = [];
+  const slice = new Slice(PREPARE_STEPS);
   items.forEach((item, at) => {
     const module = moduleAt(state, item.run, item.module);
     if (module === undefined || isFinal(module.phase)) return;
@@ -56,12 +62,19 @@ export function withLookups(state: CellState, command: Command): Command {
     const lookup =
       'outcome' in item
         ? lookUpResult(state, module, item)
-        : session === undefined || lookups.length >= LOOKUPS_PER_ENTRY_MAX
+        : session === undefined ||
+            lookups.length >= LOOKUPS_PER_ENTRY_MAX ||
+            !isPrepared(state, module, slice)
           ? undecided
           : lookUp(state, module, session);
     if (lookup !== undefined) lookups.push({ ...lookup, at });
   });
   return lookups.length === 0 ? command : { ...command, lookups };
+}
+
+/** Whether a module's key can be computed quickly. If not, it is looked up again later. */
+function isPrepared(state: CellState, module: ModuleRecord, slice: Slice): boolean {
+  return !isCached(specOf(module)) || prepareWork(state, module, slice);
 }
 
 /** Returns the key of the best cached result that a module could take on a session's node. */
@@ -193,9 +206,11 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
   const found: ClaimItem[] = [];
   if (state.cache.size === 0) return found;
   const platforms = new Map<string, Map<string, SessionRecord>>();
+  const slice = new Slice(PREPARE_STEPS);
   for (const module of modules) {
     const own = specOf(module);
     if (!isCached(own) || module.phase !== 'ready' || mustExecute(module)) continue;
+    if (!isPrepared(state, module, slice)) continue;
     const { key } = module.requirement;
     const sessions = getOrCreate(platforms, key, () => platformsFor(state, module));
     for (const session of sessions.values()) {

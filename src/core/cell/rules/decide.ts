@@ -6,7 +6,8 @@
 import type { CommandOf } from '../spec/commands.ts';
 import { begin, dropKeptEvent, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
+import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
+import { foreachItemsMax } from '../spec/long-lists.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
 import { ownFailure } from './outcome.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
@@ -43,7 +44,7 @@ export function applyDecision(
 ): void {
   const { run, index } = module;
   const isSound = Number.isInteger(under) && under >= 0 && under <= ALL_STATUSES_MASK;
-  if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
+  if (problem !== '' || !isSound || items.length > foreachItemsMax(state.level)) {
     const message = problem === '' ? sentence('conditionInvalid') : problem;
     dropKeptEvent(state, module);
     setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);

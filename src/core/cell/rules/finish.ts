@@ -7,6 +7,7 @@ import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
+import { foreachItemsMax } from '../spec/long-lists.ts';
 import {
   FINISHED_MODULES_MAX,
   LIVE_MODULES_MAX,
@@ -332,7 +333,7 @@ function expand(
   // (`mutants.ts`).
   if (template.waitingOn > 0) return false;
   const { run } = template;
-  const count = countItems(run, specOf(template));
+  const count = countItems(run, specOf(template), foreachItemsMax(state.level));
   const problem = typeof count !== 'number' ? count.problem : capacityProblem(state, run, count);
   if (typeof count !== 'number' || problem !== '') {
     setOutcome(state, template, ownFailure('MODULE_FOREACH', problem), 0);
@@ -499,7 +500,7 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;
-  const count = countItems(run, specOf(template));
+  const count = countItems(run, specOf(template), foreachItemsMax(state.level));
   if (count !== expansion.count) {
     const before = expansion.count;
     const message =

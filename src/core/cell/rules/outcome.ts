@@ -13,6 +13,7 @@ import {
   isSoundLog,
 } from '../spec/files.ts';
 import { supports } from '../spec/level.ts';
+import { foreachItemsMax } from '../spec/long-lists.ts';
 import { listedOutputs } from '../state/foreach.ts';
 import { specOf } from '../state/accessors.ts';
 import {
@@ -28,6 +29,7 @@ import {
   VALUES_PER_MODULE_BYTES_MAX,
   VALUES_PER_RUN_BYTES_MAX,
   VALUE_BYTES_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
   LEGACY_VALUE_BYTES_MAX,
   LEGACY_VALUES_PER_MODULE_BYTES_MAX,
 } from '../spec/limits.ts';
@@ -85,6 +87,23 @@ function keptError(error: ModuleError | null): ModuleError | null {
         clip(error.step ?? '', NAME_LENGTH_MAX),
         clip(error.keptDirectory ?? '', ERROR_MESSAGE_LENGTH_MAX),
       );
+}
+
+/**
+ * Returns the outputs whose digests a result must have. A node below level 6 reports none for a long
+ * list, whose items then depend on the whole list.
+ */
+function dueOutputs(
+  level: number,
+  { run, template }: ModuleRecord,
+  { files, digests }: Outcome,
+): readonly string[] {
+  const listed = listedOutputs(run.spec.modules, template);
+  if (listed.length === 0) return listed;
+  const required = digestedOutputs(listed, files, LEGACY_FOREACH_ITEMS_MAX);
+  return digestedOutputs(listed, files, foreachItemsMax(level)).filter(
+    (output) => required.includes(output) || own(digests, output) !== undefined,
+  );
 }
 
 /**
@@ -157,10 +176,8 @@ export function keptOutcome(
   module: ModuleRecord,
   reported: Outcome,
 ): KeptOutcome {
-  const { run, template } = module;
-  const due = reported.ok
-    ? digestedOutputs(listedOutputs(run.spec.modules, template), reported.files)
-    : [];
+  const { run } = module;
+  const due = reported.ok ? dueOutputs(level, module, reported) : [];
   const filesWrong = reported.ok
     ? filesProblem(specOf(module), reported.files) || digestsProblem(due, reported)
     : '';

@@ -10,6 +10,7 @@ import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
+import { exceedsLegacyLimits } from '../spec/long-lists.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import { firstOf, joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
@@ -101,6 +102,8 @@ function* prepareSpec(
   assert(state.cellId !== '', 'the cell must be initialised before a submit');
   const checked = yield* checkInSlices(spec, slice);
   if ('code' in checked) return checked;
+  if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
+    return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
   return yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },

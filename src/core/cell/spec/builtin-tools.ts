@@ -23,6 +23,9 @@ export const LEVEL_3_TOOL = 'skein:level-3';
 /** The tool that a node advertises if it gives selected items their `indexes` in the whole list. */
 export const ITEM_INDEXES_TOOL = 'skein:item-indexes';
 
+/** The tool that a node advertises if it can read the `itemDigests` of a long list. */
+export const LONG_LISTS_TOOL = 'skein:long-lists';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -87,6 +90,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [SOURCE_TOOL]: '',
   [ITEM_PATHS_TOOL]: '',
   [ITEM_INDEXES_TOOL]: '',
+  [LONG_LISTS_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',

@@ -5,10 +5,15 @@
 import { own } from '../../lib/own.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
-  LISTED_NAMES_LENGTH_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
   LONG_LIST_NAME_LENGTH_MAX,
 } from './limits.ts';
 import type { Outcome } from './types.ts';
+
+/** Returns the maximum total length of `count` names, with a newline after each. */
+export function namesLengthMax(count: number): number {
+  return Math.max(count, LEGACY_FOREACH_ITEMS_MAX) * (LONG_LIST_NAME_LENGTH_MAX + 1);
+}
 
 /**
  * Returns one name per line. A name includes its directory only if it would be ambiguous otherwise.
@@ -20,7 +25,7 @@ export function fileNames(paths: readonly string[]): string {
   for (const name of bare) counts.set(name, (counts.get(name) ?? 0) + 1);
   const names = bare.map((name, at) => (counts.get(name) === 1 ? name : paths[at]!));
   const length = names.reduce((sum, name) => sum + Math.min(name.length, ITEM_NAME_LENGTH_MAX), 0);
-  const isLong = length + names.length > LISTED_NAMES_LENGTH_MAX;
+  const isLong = length + names.length > namesLengthMax(names.length);
   return names
     .map((name) => shortened(name, isLong ? LONG_LIST_NAME_LENGTH_MAX : ITEM_NAME_LENGTH_MAX))
     .join('\n');
@@ -42,7 +47,7 @@ export function keptNames(due: readonly string[], { names, files }: Outcome): Ou
     const text = own(names, output);
     const count = own(files, output)?.count ?? 0;
     return text !== undefined &&
-      text.length <= LISTED_NAMES_LENGTH_MAX &&
+      text.length <= namesLengthMax(count) &&
       text.isWellFormed() &&
       namesIn(text).length === count
       ? [[output, text]]
@@ -63,7 +68,7 @@ export function namesIn(text: string): readonly string[] {
  */
 export function exactPaths(paths: readonly string[]): string {
   const text = `/${paths.map((path) => path.replaceAll('\n', '\\')).join('\n')}`;
-  return text.length <= LISTED_NAMES_LENGTH_MAX ? text : fileNames(paths);
+  return text.length <= namesLengthMax(paths.length) ? text : fileNames(paths);
 }
 
 /** Returns the paths that `exactPaths` encoded, or undefined if the text has only display names. */

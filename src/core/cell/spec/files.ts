@@ -13,6 +13,7 @@ import {
   NAME_LENGTH_MAX,
   DIGEST_BYTES,
   FOREACH_ITEMS_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
 } from './limits.ts';
 import type {
   FileMarks,
@@ -214,15 +215,24 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
  * Returns the outputs for which a worker reports one digest per file. These are the outputs that a
  * `foreach` iterates over, taken in name order for as long as they fit into one result. For an
  * output without digests, each item depends on the whole list instead of on its own file.
+ * @param filesMax The number of files that fit. The outputs that a node below level 6 would take are
+ * always included.
  */
-export function digestedOutputs(listed: readonly string[], files: Outcome['files']): string[] {
+export function digestedOutputs(
+  listed: readonly string[],
+  files: Outcome['files'],
+  filesMax = FOREACH_ITEMS_MAX,
+): string[] {
+  const taken = new Set<string>();
   let sum = 0;
-  return listed.filter((output) => {
-    const count = own(files, output)?.count ?? Infinity;
-    const fits = sum + count <= FOREACH_ITEMS_MAX;
-    if (fits) sum += count;
-    return fits;
-  });
+  for (const max of [LEGACY_FOREACH_ITEMS_MAX, filesMax])
+    for (const output of listed) {
+      const count = own(files, output)?.count ?? Infinity;
+      if (taken.has(output) || sum + count > max) continue;
+      sum += count;
+      taken.add(output);
+    }
+  return listed.filter((output) => taken.has(output));
 }
 
 /**

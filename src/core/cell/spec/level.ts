@@ -66,6 +66,7 @@
  *    - Modules store `noteCodes` beside their notes.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  *    - The table `placement` holds the placement policy.
+ *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
  */
 export const LEVEL = 6;
 
@@ -182,6 +183,8 @@ export const featureLevels = {
   dryRun: 6,
   /** The table `placement`. */
   placement: 6,
+  /** A list may have more than 10,000 items, and a message may be split into parts. */
+  longLists: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -9,6 +9,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams } from './files.ts';
 import { indexesOfItems, needsIndexes, requiresOf, requiresOfItems } from './foreach-spec.ts';
+import { needsLongLists, withoutLongTexts } from './long-lists.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
@@ -52,6 +53,9 @@ const executionFeatures: readonly {
   },
   { name: '`cache` with a key', usage: ({ caches }) => caches },
 ];
+
+/** Below level 6, a list has at most 10,000 items, and fewer if their paths or digests are stored. */
+export const LONG_LISTS = 'a `foreach` over such a long list';
 
 const features: readonly VersionedFeature[] = [
   {
@@ -185,6 +189,7 @@ const features: readonly VersionedFeature[] = [
       needsIndexes(module) ? indexesOfItems(module.foreach) : undefined,
     ),
   },
+  { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */
@@ -230,7 +235,7 @@ export function needsNewer(word: string): SkeinError {
  * none.
  */
 export function reducedTo(level: number, given: RunSpec): RunSpec {
-  const placeable = level < 6 ? withoutNumberTypesTool(given) : given;
+  const placeable = level < 6 ? withoutLongTexts(withoutNumberTypesTool(given)) : given;
   const spec = level < 2 ? withoutOrigin(placeable) : placeable;
   const params = level >= 1 ? spec.params : bareParams(spec.params);
   return specAtLevel(params === spec.params ? spec : { ...spec, params }, level);

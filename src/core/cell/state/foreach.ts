@@ -186,27 +186,19 @@ export function forgetGathered(template: ModuleRecord): void {
 }
 
 /**
- * Returns the output values that a `foreach` item receives from a dependency. The list that the
- * `foreach` iterates over is omitted.
- */
-export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
-  const spec = specOf(item);
-  const values = valuesFor(item.run, spec, position);
-  const list = Object.keys(withoutTypes(values)).find((name) => isOnlyList(spec, position, name));
-  if (list === undefined) return values;
-  const { [list]: _list, [typesName(list)]: _types, ...rest } = values;
-  return rest;
-}
-
-/**
  * Returns the number of items of a `foreach` module, or why its list is invalid. The dependencies
  * must have ended.
+ * @param max The limit, which is `foreachItemsMax` of the cell's level for anything that is stored.
  */
-export function countItems(run: RunRecord, module: ModuleSpec): number | ListProblem {
+export function countItems(
+  run: RunRecord,
+  module: ModuleSpec,
+  max = FOREACH_ITEMS_MAX,
+): number | ListProblem {
   const { source } = module.foreach!;
   const count = isFiles(source) ? countFiles(run, source) : countValues(run, module, source);
-  if (typeof count !== 'number' || count <= FOREACH_ITEMS_MAX) return count;
-  return { problem: sentence('listTooLong', { count, max: FOREACH_ITEMS_MAX }) };
+  if (typeof count !== 'number' || count <= max) return count;
+  return { problem: sentence('listTooLong', { count, max }) };
 }
 
 type FilesSource = Extract<ForeachSource, { type: 'files' | 'param' }>;
@@ -335,9 +327,13 @@ function valueItem(
  * Returns the items that a list of values will expand to, or none if the list is invalid or
  * consists of files.
  */
-export function itemsAhead(run: RunRecord, module: ModuleSpec): readonly ItemSource[] {
+export function itemsAhead(
+  run: RunRecord,
+  module: ModuleSpec,
+  max = FOREACH_ITEMS_MAX,
+): readonly ItemSource[] {
   const { source } = module.foreach!;
-  const count = countItems(run, module);
+  const count = countItems(run, module, max);
   if (isFiles(source) || typeof count !== 'number') return [];
   return Array.from({ length: count }, (_, at) => valueItem(run, module, source, at));
 }

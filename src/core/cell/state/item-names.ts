@@ -3,19 +3,21 @@
  * 3.10)`.
  */
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { changed } from '../../../records/level.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
 import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
+  LEGACY_FOREACH_ITEMS_MAX,
   LONG_LIST_NAME_LENGTH_MAX,
   SUMMARY_TEXT_LENGTH_MAX,
 } from '../spec/limits.ts';
 import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
-import { fieldsOfItems } from '../spec/foreach-spec.ts';
-import type { ModuleSpec } from '../spec/types.ts';
+import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
+import type { Json, ModuleSpec } from '../spec/types.ts';
 import { legacyValueName, valueNames } from './names/value-names.ts';
 
 /** Memoises the names of the items of each expansion. */
@@ -33,7 +35,7 @@ export function itemName(module: ModuleRecord): string {
   const { run, template } = module;
   const expansion = run.expansions.get(template)!;
   const names = getOrCreate(namesOfItems, expansion, () =>
-    distinct(namesOf(run, template, featureLevels.shortItemNames)),
+    distinctNamesOf(run, template, featureLevels.shortItemNames),
   );
   return names[module.item] ?? '';
 }
@@ -66,8 +68,8 @@ function titleOf(module: ModuleRecord, name: string): string {
 }
 
 /**
- * Returns a module's title for text that is stored in the state. It recomputes the item names,
- * because the memoised names could differ between replicas.
+ * Returns a module's title for text that is stored in the state. It names the current list,
+ * because the names that `itemName` has memoised could differ between replicas.
  */
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
   const { run, template, item } = module;
@@ -75,21 +77,59 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
   if (run.summary && supports(level, 'mergeFacts')) return titleOf(module, itemNames?.[item] ?? '');
   if (item === -1 || foreach === undefined || !supports(level, 'distinctItemNames'))
     return moduleName(module);
-  return titleOf(module, distinct(namesOf(run, template, level))[item] ?? '');
+  return titleOf(module, distinctNamesOf(run, template, level)[item] ?? '');
 }
 
 /** Returns the names that `level` gives to the items of a list. They may repeat. */
 export function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
+  return namesFrom(run.spec.modules[template]!.foreach!, namedValues(run, template), level);
+}
+
+/** Returns what the names of a list are derived from: its values, or the names of its files. */
+function namedValues(run: RunRecord, template: number): readonly Json[] {
   const module = run.spec.modules[template]!;
-  const foreach = module.foreach!;
-  if (isFiles(foreach.source)) return namesOfFiles(run, foreach.source);
-  const order = fieldsOfItems(foreach);
-  const values = itemsAhead(run, module).map((item) =>
+  const { source } = module.foreach!;
+  if (isFiles(source)) return namesOfFiles(run, source);
+  // A list that was rebuilt beyond the limit has no names. Only level 6 expands longer lists.
+  const max = Math.max(LEGACY_FOREACH_ITEMS_MAX, run.expansions.get(template)?.count ?? Infinity);
+  return itemsAhead(run, module, max).map((item) =>
     item.type === 'value' ? (item.written ?? item.value) : '',
   );
+}
+
+function namesFrom(
+  foreach: ForeachSpec,
+  values: readonly Json[],
+  level: number,
+): readonly string[] {
+  if (isFiles(foreach.source)) return values as readonly string[];
+  const order = fieldsOfItems(foreach);
   return supports(level, 'shortItemNames')
     ? valueNames(values, ITEM_NAME_LENGTH_MAX, order)
     : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
+}
+
+/** The last names of each list, with the values that they were derived from. */
+const lastNames = new WeakMap<ForeachSpec, { values: readonly Json[]; names: readonly string[] }>();
+/** The results of `distinctNamesOf` in which no name repeats. */
+const areDistinct = new WeakSet<readonly string[]>();
+
+/**
+ * Returns `distinct(namesOf(…))`. Naming a long list is slow, so the last result is reused if every
+ * value is still the same. The result therefore does not depend on earlier calls.
+ */
+function distinctNamesOf(run: RunRecord, template: number, level: number): readonly string[] {
+  if (!supports(level, 'shortItemNames')) return distinct(namesOf(run, template, level));
+  const foreach = run.spec.modules[template]!.foreach!;
+  const values = namedValues(run, template);
+  const last = lastNames.get(foreach);
+  if (last?.values.length === values.length && last.values.every((one, at) => one === values[at]))
+    return last.names;
+  const plain = namesFrom(foreach, values, level);
+  const names = distinct(plain);
+  if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
+  lastNames.set(foreach, { values, names });
+  return names;
 }
 
 /**
@@ -128,19 +168,22 @@ export function distinct(names: readonly string[]): readonly string[] {
 /**
  * Returns the item names that a finishing run keeps in its summary. If a list exceeds the budget,
  * its names are shortened; below level 3 they are dropped.
+ * @param itemsMax Longer lists get no names.
  */
 export function keptItemNames(
   run: RunRecord,
   level: number,
+  itemsMax = Infinity,
 ): (position: number) => Pick<ModuleSpec, 'itemNames'> {
   let left = SUMMARY_TEXT_LENGTH_MAX;
   const kept = new Map<number, readonly string[]>();
-  for (const { template } of run.expansions.values()) {
+  for (const { template, count } of run.expansions.values()) {
+    if (count > itemsMax) continue;
     const { foreach } = run.spec.modules[template]!;
     if (foreach === undefined || (isFiles(foreach.source) && !supports(level, 'distinctItemNames')))
       continue;
     const names = supports(level, 'distinctItemNames')
-      ? distinct(namesOf(run, template, level))
+      ? distinctNamesOf(run, template, level)
       : namesOf(run, template, level);
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {
@@ -148,7 +191,8 @@ export function keptItemNames(
       kept.set(template, names);
     } else if (supports(level, 'distinctItemNames')) {
       const cut = isFiles(foreach.source) ? shortened : clip;
-      kept.set(template, distinct(names.map((name) => cut(name, LONG_LIST_NAME_LENGTH_MAX))));
+      const short = changed(names, (name) => cut(name, LONG_LIST_NAME_LENGTH_MAX));
+      kept.set(template, short === names && areDistinct.has(names) ? names : distinct(short));
     }
   }
   return (position) => {

@@ -11,11 +11,8 @@ import {
 import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { specOf } from '../../../../src/core/cell/state/accessors.ts';
-import {
-  itemSource,
-  valuesForItem,
-  valuesOfNeed,
-} from '../../../../src/core/cell/state/foreach.ts';
+import { itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
+import { valuesForItem } from '../../../../src/runtime/leader/item-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
 import { moduleTemplate } from '../../../../src/records/module.ts';

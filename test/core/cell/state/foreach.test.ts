@@ -2,12 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { digestsOfFiles } from '../../../../src/core/cell/spec/files.ts';
-import {
-  filesOfNeed,
-  itemSource,
-  valuesForItem,
-  valuesOfNeed,
-} from '../../../../src/core/cell/state/foreach.ts';
+import { filesOfNeed, itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
+import { valuesForItem } from '../../../../src/runtime/leader/item-values.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
 import {
@@ -700,9 +696,9 @@ test('rejects invalid foreach specifications', () => {
     [
       [
         good,
-        module('b', [], over({ type: 'list', values: Array.from({ length: 10_001 }, () => 0) })),
+        module('b', [], over({ type: 'list', values: Array.from({ length: 100_001 }, () => 0) })),
       ],
-      /10001 entries/,
+      /100001 entries/,
     ],
     [[module('b', [], over(list(NaN)))], /foreach.values of module b/],
     [

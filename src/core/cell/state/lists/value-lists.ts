@@ -14,7 +14,7 @@ import {
   valueAsList,
   type SpelledList,
 } from '../../../lib/spelled-numbers.ts';
-import { FOREACH_ITEMS_MAX } from '../../spec/limits.ts';
+import { MATRIX_COMBINATIONS_MAX } from '../../spec/limits.ts';
 import type { RunRecord } from '../state.ts';
 import type { ForeachSource } from '../../spec/foreach-spec.ts';
 import type { Json, ModuleSpec, Outcome } from '../../spec/types.ts';
@@ -114,7 +114,7 @@ function parsedMatrix(text: string, what: OutputName, matching: Matching): Noted
     const given = parseSpelled(text);
     const problem = jsonProblem(given.value);
     return problem === undefined
-      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, matching))
+      ? spelledList(combinationsOfValue(given, MATRIX_COMBINATIONS_MAX, undefined, matching))
       : { problem: sentence('listInvalid', { ...what, problem }) };
   } catch (error) {
     if (error instanceof MatrixProblem)

@@ -4,6 +4,7 @@
  */
 import type { ModuleSpec, ModuleSummary } from '../../../../records/module.ts';
 import { featureLevels, supports } from '../../spec/level.ts';
+import { LEGACY_FOREACH_ITEMS_MAX } from '../../spec/limits.ts';
 import { isFiles } from '../foreach.ts';
 import { distinct, itemName, keptItemNames, namesOf } from '../item-names.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
@@ -38,7 +39,8 @@ export function legacyNamesIn(run: RunRecord): (module: ModuleRecord) => readonl
 export function keptNames(run: RunRecord, level: number): (position: number) => ModuleSummary {
   const current = keptItemNames(run, level);
   if (!supports(level, 'keptLegacyNames')) return current;
-  const legacy = keptItemNames(run, LEGACY_LEVEL);
+  // No script can have the old names of a list that was too long for those versions.
+  const legacy = keptItemNames(run, LEGACY_LEVEL, LEGACY_FOREACH_ITEMS_MAX);
   return (position) => {
     const kept = current(position);
     const { itemNames: legacyItemNames = [] } = legacy(position);

@@ -1,6 +1,6 @@
 /** Computes `foreach` lists and matrix combinations from the parameters when a run is submitted. */
 import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
-import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
+import { FOREACH_ITEMS_MAX, MATRIX_COMBINATIONS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../../core/cell/spec/types.ts';
 import {
   combinationsOf,
@@ -48,8 +48,8 @@ export function combinations(
     };
     const made =
       typeof matrix === 'string'
-        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix, { isTyped })
-        : combinationsOf({ ...matrix, isTyped }, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
+        ? combinationsOfValue(parsed(matrix), MATRIX_COMBINATIONS_MAX, chargeMatrix, { isTyped })
+        : combinationsOf({ ...matrix, isTyped }, evaluate, MATRIX_COMBINATIONS_MAX, chargeMatrix);
     for (const doubt of strayExcludes(matrix, parsed))
       onDoubt?.(`module ${quote(module)}: in the matrix built from the parameters, ${doubt}`);
     return spelledList(made);

@@ -2,7 +2,7 @@
  * Reads a module's `strategy`, which runs it once for each combination of a matrix, as in GitHub
  * Actions.
  */
-import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
+import { MATRIX_COMBINATIONS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
 import {
   combinationsOf,
   MatrixProblem,
@@ -147,7 +147,12 @@ function doubtExcludes(
 
 function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
   try {
-    const made = combinationsOf(matrix, () => ({ value: null }), FOREACH_ITEMS_MAX, chargeMatrix);
+    const made = combinationsOf(
+      matrix,
+      () => ({ value: null }),
+      MATRIX_COMBINATIONS_MAX,
+      chargeMatrix,
+    );
     return made.length === 0 ? 'has no combinations' : made;
   } catch (error) {
     if (error instanceof MatrixProblem) return error.message;

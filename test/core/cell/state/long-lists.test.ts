@@ -1,0 +1,229 @@
+/** Lists of more than 10,000 items, which only a cell of level 6 accepts. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import {
+  fromSections,
+  stateHash,
+  toSections,
+} from '../../../../src/core/cell/snapshot/snapshot.ts';
+import { exactPaths, fileNames } from '../../../../src/core/cell/spec/file-names.ts';
+import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../../../../src/core/cell/spec/limits.ts';
+import type {
+  FilesRef,
+  ModuleSpec,
+  Outcome,
+  RunSpec,
+} from '../../../../src/core/cell/spec/types.ts';
+import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
+import { moduleTitle } from '../../../../src/core/cell/state/item-names.ts';
+import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import { SkeinError } from '../../../../src/errors.ts';
+import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrade.ts';
+import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
+import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
+import { claimBytes } from '../../../../src/runtime/leader/claim-size.ts';
+import { hooks, module, spec, succeeded, TestCell } from '../support/cells.ts';
+import { cids, end, over, valueOf } from '../support/foreach-cells.ts';
+
+const LONG = 10_001;
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+const tree = (count: number): FilesRef => ({
+  kind: 'tree',
+  cid: cids[0]!,
+  name: '',
+  size: 1,
+  count,
+});
+const overList = (count: number, more: Partial<ModuleSpec> = {}): ModuleSpec => ({
+  ...module('each', [], over({ type: 'list', values: numbers(count) })),
+  ...more,
+});
+
+function cellAt(level: number): [TestCell, session: number] {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level });
+  return [cell, cell.open('a', { capabilities: { slots: 2000 } })];
+}
+
+/** Claims all items of a module, and gives each the outcome. */
+function endItems(
+  cell: TestCell,
+  run: RunNumber,
+  session: number,
+  template: number,
+  outcome: Outcome,
+): void {
+  const { first, count } = cell.state.runs.get(run)!.expansions.get(template)!;
+  for (let from = 0; from < count; from += 1000) {
+    const modules = numbers(Math.min(1000, count - from)).map((at) => first + from + at);
+    const fences = cell.claims(modules.map((module) => ({ run, module, session })));
+    const items = modules.map((module, at) => {
+      const inputsHash = inputsHashOf(cell.state, run, module);
+      return { run, module, generation: 1, fence: fences[at]!, inputsHash, outcome };
+    });
+    cell.apply({ type: 'results', jitter: 0, items });
+  }
+}
+
+function bytesAt(level: number, given: RunSpec): Uint8Array | SkeinError {
+  return runToCompletion((slice) => specBytesAt(level, encodeSpec(given), false, slice));
+}
+
+test('the limit on a list from an output depends on the level of the cell', () => {
+  for (const [level, count, problem] of [
+    [5, LONG - 1, undefined],
+    [5, LONG, /10001 items, at most 10000\b/],
+    [6, FOREACH_ITEMS_MAX, undefined],
+    [6, FOREACH_ITEMS_MAX + 1, /100001 items, at most 100000\b/],
+  ] as const) {
+    const [cell, session] = cellAt(level);
+    const outputs = [{ name: 'parts', pattern: '*' }];
+    const isFiles = level === 5;
+    const run = cell.submit([
+      module('a', [], isFiles ? { files: { inputs: [], outputs } } : {}),
+      module('b', [0], over(isFiles ? { type: 'files', module: 0, output: 'parts' } : valueOf(0))),
+    ]);
+    const digests = { parts: new Uint8Array(count * DIGEST_BYTES) };
+    const ofFiles = { ...succeeded(), files: { parts: tree(count) }, digests };
+    end(cell, run, 0, session, isFiles ? ofFiles : succeeded({ list: numbers(count) }));
+    if (problem === undefined) assert.equal(cell.state.runs.get(run)!.modules.length, 2 + count);
+    else assert.match(cell.module(run, 1).outcome!.error!.message, problem);
+  }
+});
+
+test('a long literal list is refused below level 6, and survives a snapshot at level 6', () => {
+  const long = spec([overList(LONG)]);
+  const refused = bytesAt(5, long);
+  assert.ok(refused instanceof SkeinError && refused.code === 'VERSION_MISMATCH');
+  assert.ok(bytesAt(5, spec([overList(LONG - 1)])) instanceof Uint8Array);
+  // A released leader may have written such a command, and its members refused it.
+  assert.equal(
+    cellAt(5)[0].refusal({ type: 'submit', requestKey: 'k', spec: long }),
+    'LIMIT_EXCEEDED',
+  );
+
+  const [cell, session] = cellAt(6);
+  const run = cell.submit(long.modules);
+  endItems(cell, run, session, 0, succeeded());
+  assert.equal(cell.phase(run), 'succeeded');
+  const { header, runs } = toSections(cell.state);
+  const restored = fromSections(
+    header,
+    runs.map(({ encode }) => encode()),
+    hooks,
+  );
+  assert.equal(stateHash(restored), stateHash(cell.state));
+  assert.equal(moduleTitle(restored.runs.get(run)!.modules.at(-1)!), 'each (10000)');
+});
+
+test('the names and digests of a file parameter can be decoded, and older nodes do not get them', () => {
+  const paths = numbers(8000).map((at) => `recording-number-${at}.wav`);
+  const withFiles = (
+    names: string,
+    more: Partial<ModuleSpec> = {},
+    count = paths.length,
+  ): RunSpec => ({
+    ...spec([{ ...module('each', [], over({ type: 'param', param: 'files', names })), ...more }]),
+    params: { files: { ...tree(count) } },
+  });
+  const itemDigests = 'ab'.repeat(DIGEST_BYTES * paths.length);
+  const cacheHints = { reads: [], pipelineFile: '', sourceDigest: '', itemDigests, listParams: [] };
+  const cached = withFiles(fileNames(paths), { cache: true, cacheHints });
+  assert.deepEqual(decodeSpec(encodeSpec(cached)).modules, cached.modules);
+  assert.ok(encodeSpec(specForWorker(cached, 5)).length < 1000);
+
+  const unnamed = bytesAt(5, withFiles(fileNames(paths)));
+  assert.ok(unnamed instanceof Uint8Array && unnamed.length < 1000);
+  for (const needed of [cached, withFiles(exactPaths(paths)), withFiles('', {}, LONG)])
+    assert.equal((bytesAt(5, needed) as SkeinError).code, 'VERSION_MISMATCH');
+});
+
+test('a long list of files has digests and names, unless an older node reported it', () => {
+  const outputs = ['few', 'many'].map((name) => ({ name, pattern: name }));
+  const listed = (count: number): [Uint8Array, string] => [
+    new Uint8Array(count * DIGEST_BYTES),
+    fileNames(numbers(count).map((at) => `file-${at}`)),
+  ];
+  const [few, many] = [listed(2), listed(LONG)];
+  const outcome = {
+    ...succeeded(),
+    files: { few: tree(2), many: tree(LONG) },
+    digests: { few: few[0], many: many[0] },
+    names: { few: few[1], many: many[1] },
+  };
+  const item = { run: 1 as RunNumber, module: 0, generation: 1, fence: 1, inputsHash: '', outcome };
+  const old = commandAtLevel({ type: 'results', now: 0, jitter: 0, items: [item] }, 5);
+  assert.ok(old.type === 'results');
+  assert.deepEqual(Object.keys(old.items[0]!.outcome.digests!), ['few']);
+  assert.deepEqual(Object.keys(old.items[0]!.outcome.names!), ['few']);
+  for (const [reported, title] of [
+    [outcome, 'many (file-10000)'],
+    [old.items[0]!.outcome, 'many[10000]'],
+  ] as const) {
+    const [cell, session] = cellAt(6);
+    const run = cell.submit([
+      module('a', [], { files: { inputs: [], outputs } }),
+      ...outputs.map(({ name }) =>
+        module(name, [0], over({ type: 'files', module: 0, output: name })),
+      ),
+    ]);
+    end(cell, run, 0, session, reported);
+    assert.equal(moduleTitle(cell.state.runs.get(run)!.modules.at(-1)!), title);
+  }
+});
+
+test('a command over a long list gets only the gathered values that it names', () => {
+  const [cell, session] = cellAt(6);
+  const reader = (name: string, more: Partial<ModuleSpec>): ModuleSpec => ({
+    ...module(name, [0], over(valueOf(0, 'x'))),
+    ...more,
+  });
+  const run = cell.submit([
+    overList(1001),
+    reader('none', {}),
+    reader('named', { env: { Y: '${{ needs.each.outputs.Y }}' } }),
+    reader('all', { env: { ALL: '${{ toJSON(needs) }}' } }),
+    reader('indexed', { env: { Z: "${{ needs.each.outputs['z'] }}" } }),
+    reader('function', { action: { type: 'registered', function: 'f' } }),
+  ]);
+  endItems(cell, run, session, 0, succeeded({ x: 1, y: 2, z: 3 }));
+  const { expansions } = cell.state.runs.get(run)!;
+  const given = [1, 2, 3, 4, 5].map((template) => {
+    const item = cell.module(run, expansions.get(template)!.first);
+    return Object.keys(assignItemOf(cell.state, item, 1).needs[0]!).join();
+  });
+  assert.deepEqual(given, ['', 'y', 'y,z', 'y,z', 'y,z']);
+});
+
+test('a claim may gather the files of 100,000 items, unless its node is older', () => {
+  const [cell] = cellAt(6);
+  const claim = assignItemOf(cell.state, cell.module(cell.submit([module('a')]), 0), 1);
+  const gathering = (count: number) => ({ ...claim, inputs: [numbers(count).map(() => tree(1))] });
+  assert.equal(typeof claimBytes(gathering(FOREACH_ITEMS_MAX), 6), 'number');
+  assert.equal(typeof claimBytes(gathering(10_000), 5), 'number');
+  assert.match(String(claimBytes(gathering(11_000), 5)), /until all nodes are upgraded/);
+  assert.match(String(claimBytes(gathering(200_001), 6)), /200001 artifacts; the limit .* 200000/);
+  const large = { ...claim, needs: [{ text: 'x'.repeat(16 * 1024 * 1024) }] };
+  assert.match(String(claimBytes(large, 6)), /the limit for one module is 16777216/);
+});
+
+test('the key of a module behind a long list without outputs is computed over several claims [full]', () => {
+  const [cell, session] = cellAt(6);
+  const runBehind = (values: readonly number[]): string => {
+    const each = module('each', [], over({ type: 'list', values }));
+    const run = cell.submit([each, module('last', [0], { cache: true })]);
+    endItems(cell, run, session, 0, succeeded());
+    let claims = 0;
+    let fence = 0;
+    for (; cell.module(run, 1).phase === 'ready'; claims += 1) fence = cell.claim(run, 1, session);
+    assert.ok(claims > 2 && claims < 10, `${claims} claims`);
+    const { phase } = cell.module(run, 1);
+    if (phase === 'claimed') cell.result(run, 1, fence, succeeded(), { holders: [nodeId('a')] });
+    return phase;
+  };
+  assert.equal(runBehind(numbers(LONG)), 'claimed');
+  assert.equal(runBehind(numbers(LONG)), 'succeeded');
+  assert.equal(runBehind(numbers(LONG).with(5000, -1)), 'claimed');
+});
