@@ -44,8 +44,8 @@ export const PLAN_RUNS_SEARCHED_MAX = 1000;
 /** Number of columns that `runs results` prints as a table or as CSV. @limit results */
 export const RESULT_COLUMNS_MAX = 256;
 /** Items of one `skein exec`. @limit cli */
-export const EXEC_ITEMS_MAX = 50_000;
+export const EXEC_ITEMS_MAX = 100_000;
 /** Size of one item of `skein exec`. @limit cli */
 export const EXEC_ITEM_BYTES_MAX = 4 * 1024;
 /** Size of all items of one `skein exec`. @limit cli */
-export const EXEC_LIST_BYTES_MAX = 8 * 1024 * 1024;
+export const EXEC_LIST_BYTES_MAX = 12 * 1024 * 1024;

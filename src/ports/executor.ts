@@ -216,11 +216,14 @@ export interface Executor {
   /**
    * Starts one execution. It never throws and calls `done` exactly once, even after `cancel`.
    * @param kept Receives each checkpoint once it is stored on this node, before `done` is called.
+   * @param exited Called before `done` if the module's processes have ended, but its files or its log
+   * are still being stored. The execution then uses no more CPU slots, memory or GPUs.
    */
   start(
     execution: Execution,
     done: (outcome: Outcome) => void,
     kept?: (checkpoint: FilesRef) => void,
+    exited?: () => void,
   ): void;
   /**
    * Announces an execution whose inputs are being fetched, so that the executor can get ready

@@ -11,6 +11,7 @@ import {
 import { gpuRequest } from './gpus.ts';
 import { container, serviceContainer } from './container.ts';
 import { workerAction } from './http-workers.ts';
+import { invocation } from './invocation.ts';
 import * as limits from './limits.ts';
 import {
   added,
@@ -481,6 +482,8 @@ export const moduleTemplate = struct({
    * file nor its item's position.
    */
   strictCache: added(6, flag),
+  /** The command of `skein exec`. An older cell or node drops it, and runs `action` instead. */
+  invocation: added(6, invocation),
 });
 
 export type ModuleAction = Infer<typeof action>;

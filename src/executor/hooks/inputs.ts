@@ -1,7 +1,7 @@
 /** Places an execution's input files under `in/<variable>/<path>` before it starts. */
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
-import type { PlacedInput } from '../shared/messages.ts';
+import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
@@ -14,7 +14,12 @@ const PICKLE_VARIABLE = /^SKEIN_CALL_[0-9A-F]{32}$/;
 const LINKED_PICKLE_BYTES_MIN = 4 * 1024 * 1024;
 
 export const inputsHook: HookFactory = (head) => {
-  const inputs = head.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
+  // The source, and the item of a program, go into the working directory instead.
+  const inputs = head.inputs.filter(
+    ({ variable }) =>
+      variable !== SOURCE_VARIABLE &&
+      (variable !== ITEM_PATH_VARIABLE || head.program === undefined),
+  );
   if (inputs.length === 0) return undefined;
   let placement: Placement | undefined;
   return {

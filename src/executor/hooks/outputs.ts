@@ -2,43 +2,54 @@
  * Moves an execution's output files to a staging directory, where no module can change them any
  * more.
  */
-import { opendirSync } from 'node:fs';
-import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
+import { lstatSync, mkdirSync, opendirSync, realpathSync, renameSync } from 'node:fs';
+import { chmod, lstat, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
+import { STAMPS_PER_TURN } from '../workdir/file-stamps.ts';
 import {
-  NothingFound,
+  InvalidEntry,
   OutputFinder,
   OutputProblem,
   type FoundOutput,
 } from '../workdir/find-outputs.ts';
+import { watchFiles, type IsUnchanged } from '../workdir/unchanged-files.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import type { StagedFile } from '../shared/messages.ts';
-import type { HookFactory } from './hook.ts';
+import type { Hook, HookFactory } from './hook.ts';
+import { itemFilesOf } from './program.ts';
+import { sourceFilesOf } from './source.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
-export const outputsHook: HookFactory = (
-  { outputs, outputsOnFailure },
-  id,
-  { folder, onRemark },
-) => {
+/** Up to this many files are staged without a directory of their own, and without the thread pool. */
+const FEW_FILES_MAX = 8;
+
+export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
+  const { outputs, outputsOnFailure, program } = head;
   if (outputs.length === 0) return undefined;
-  return {
+  let isUnchanged: IsUnchanged | undefined;
+  const hook: Hook = {
     async afterExit({ work }, succeeded) {
       if (!succeeded && outputsOnFailure !== true) return undefined;
       if (outputs.every(({ optional }) => optional) && isEmptyDirectory(work)) return undefined;
-      const taken = path.join(folder, `t${id}`);
-      try {
-        return await collectOutputs(work, outputs, taken, succeeded, (remark) =>
-          onRemark?.(id, { remark }),
-        );
-      } catch (error) {
-        await rm(taken, { recursive: true, force: true }).catch(() => undefined);
-        throw error;
-      }
+      return await collectOutputs(work, outputs, path.join(folder, `t${id}`), {
+        isWhole: succeeded,
+        skipsInvalid: !succeeded && program !== undefined,
+        isUnchanged,
+        report: (remark) => onRemark?.(id, { remark }),
+      });
+    },
+  };
+  if (program?.omitsUnchanged !== true) return hook;
+  return {
+    ...hook,
+    async beforeStart({ work }) {
+      isUnchanged = await watchFiles(work, [...sourceFilesOf(head.inputs), ...itemFilesOf(head)]);
+      return undefined;
     },
   };
 };
@@ -71,11 +82,21 @@ interface Source {
 /** The setuid and setgid bits of a file mode. */
 const OTHER_USER_BITS = 0o6000;
 
+interface CollectOptions {
+  /** If false, outputs that are missing or invalid are skipped. */
+  readonly isWhole?: boolean;
+  /** Whether only the invalid entries of an output are skipped, instead of all of it. */
+  readonly skipsInvalid?: boolean;
+  /** Tells which files to leave out. */
+  readonly isUnchanged?: IsUnchanged | undefined;
+  /** Receives a remark for each output whose wildcards passed over hidden files. */
+  readonly report?: (remark: string) => void;
+}
+
 /**
- * Moves the outputs from the working directory `work` to `taken`.
- * @param taken A directory to create. The caller owns its content.
- * @param isWhole If false, outputs that are missing or invalid are skipped.
- * @param report Receives a remark for each output whose wildcards passed over hidden files.
+ * Moves the outputs out of the working directory `work`.
+ * @param taken An unused path. Many files go into a new directory there, and a few beside it, with
+ * names that begin like it. The caller owns them.
  * @returns The files and then the directories of each output.
  * @throws OutputProblem if a required output has no file or contains a special file. Also throws
  * file-system errors.
@@ -84,33 +105,22 @@ export async function collectOutputs(
   work: string,
   outputs: readonly ResolvedOutput[],
   taken: string,
-  isWhole = true,
-  report?: (remark: string) => void,
+  { isWhole = true, skipsInvalid = false, isUnchanged, report }: CollectOptions = {},
 ): Promise<StagedFile[]> {
-  await mkdir(taken, { recursive: true, mode: 0o700 });
-  const finder = new OutputFinder(
-    await realpath(work).catch((error: unknown) => refuseNoFolder(error)),
-  );
-  const list = new TakenList();
+  const finder = new OutputFinder(realDirectory(work), skipsInvalid);
   // Find all files before moving any, because one file may belong to several outputs.
-  const sources = new Map<string, Source>();
+  const all = new Map<string, FoundOutput>();
   for (const { name, pattern, pieces, optional } of outputs) {
-    const found = await finder.find(name, pattern, pieces).catch((error: unknown) => {
-      const isFine = optional === true && error instanceof NothingFound;
-      if (!isFine && (isWhole || !(error instanceof OutputProblem))) throw error;
+    const found = await finder.find(name, pattern, pieces, optional).catch((error: unknown) => {
+      if (isWhole || !(error instanceof OutputProblem)) throw error;
     });
-    if (found === undefined) continue;
-    // Symlinks to the same file share one source. Each source gets a numbered file in `taken`.
-    const places = new Map(Array.from(found.files, ([where, { real }]) => [real, where]));
-    await inParallel(
-      [...places].filter(([real]) => !sources.has(real)),
-      async ([real, where]) => {
-        const source = await sourceOf(name, where, real);
-        sources.set(real, { ...source, target: path.join(taken, String(sources.size)) });
-      },
-    );
-    list.add(name, found, sources);
+    if (found !== undefined)
+      all.set(name, isUnchanged ? await changesOf(found, isUnchanged) : found);
   }
+  const isFew = [...all.values()].reduce((sum, { files }) => sum + files.size, 0) <= FEW_FILES_MAX;
+  const sources = await sourcesOf(all, isFew ? `${taken}-` : taken + path.sep, skipsInvalid);
+  const list = new TakenList();
+  for (const [name, found] of all) list.add(name, found, sources);
   const kept = new Set(list.files.map((file) => file.path));
   let isFirst = true;
   for (const { name } of outputs) {
@@ -120,32 +130,76 @@ export async function collectOutputs(
     report?.(isFirst ? `output "${name}" ${notice}` : `so does "${name}"`);
     isFirst = false;
   }
-  if (sources.size === 0) await rmdir(taken);
-  await inParallel([...sources], ([real, source]) => move(real, source));
+  try {
+    if (isFew) for (const [real, source] of sources) await move(real, source, renameSync);
+    else if (sources.size > 0) {
+      mkdirSync(taken, { recursive: true, mode: 0o700 });
+      await inParallel([...sources], ([real, source]) => move(real, source, rename));
+    }
+  } catch (error) {
+    for (const staged of isFew ? Array.from(sources.values(), ({ target }) => target) : [taken])
+      await rm(staged, { recursive: true, force: true }).catch(() => undefined);
+    throw error;
+  }
   return list.files;
 }
 
-function refuseNoFolder(error: unknown): never {
-  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  throw new OutputProblem('the module deleted its working directory, including its outputs');
+function realDirectory(work: string): string {
+  try {
+    return realpathSync.native(work);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    throw new OutputProblem('the module deleted its working directory, including its outputs');
+  }
 }
 
-async function sourceOf(
-  output: string,
-  where: string,
-  real: string,
-): Promise<Omit<Source, 'target'>> {
-  const problem = (why: string): OutputProblem =>
-    new OutputProblem(`output "${output}": ${JSON.stringify(where.slice(0, 200))} ${why}`);
-  const stats = await lstat(real, { bigint: true }).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    // Invalid UTF-8 in a name is decoded as U+FFFD, so the decoded name does not exist.
+/** Leaves out the unchanged files, except those that a symlink needs. */
+async function changesOf(found: FoundOutput, isUnchanged: IsUnchanged): Promise<FoundOutput> {
+  if ([...found.folders.values()].some(({ link }) => link !== undefined)) return found;
+  const linked = new Set(Array.from(found.files.values(), ({ link }) => link));
+  const files = new Map(found.files);
+  for (const [at, where] of [...files.keys()].entries()) {
+    if ((at + 1) % STAMPS_PER_TURN === 0) await setImmediate();
+    if (!linked.has(where) && isUnchanged(where)) files.delete(where);
+  }
+  return { files, folders: files.size === 0 ? new Map() : found.folders };
+}
+
+/**
+ * Returns the sources by real path. Symlinks to the same file share one.
+ * @param prefix Each source is staged under this prefix and a number.
+ */
+async function sourcesOf(
+  all: ReadonlyMap<string, FoundOutput>,
+  prefix: string,
+  skipsInvalid: boolean,
+): Promise<Map<string, Source>> {
+  const sources = new Map<string, Source>();
+  let seen = 0;
+  for (const [name, { files }] of all)
+    for (const [where, { real }] of files) {
+      if (++seen % STAMPS_PER_TURN === 0) await setImmediate();
+      if (sources.has(real)) continue;
+      try {
+        sources.set(real, { ...sourceOf(name, where, real), target: prefix + sources.size });
+      } catch (error) {
+        if (!skipsInvalid || !(error instanceof InvalidEntry)) throw error;
+      }
+    }
+  return sources;
+}
+
+function sourceOf(output: string, where: string, real: string): Omit<Source, 'target'> {
+  const problem = (why: string): InvalidEntry =>
+    new InvalidEntry(`output "${output}": ${JSON.stringify(where.slice(0, 200))} ${why}`);
+  const stats = lstatSync(real, { bigint: true, throwIfNoEntry: false });
+  // Invalid UTF-8 in a name is decoded as U+FFFD, so the decoded name does not exist.
+  if (stats === undefined)
     throw problem(
       where.includes('\ufffd')
         ? 'has a name that is not UTF-8: rename it'
         : 'disappeared while the outputs were being collected',
     );
-  });
   if ((Number(stats.mode) & OTHER_USER_BITS) !== 0)
     throw problem(
       'has the setuid or setgid bit, which artifacts cannot have: run `chmod ug-s` on it, or pack it into an archive',
@@ -167,7 +221,9 @@ class TakenList {
 
   add(output: string, { files, folders }: FoundOutput, sources: ReadonlyMap<string, Source>): void {
     for (const [where, { real, link }] of files) {
-      const { target, executable, marks } = sources.get(real)!;
+      const source = sources.get(real);
+      if (source === undefined) continue;
+      const { target, executable, marks } = source;
       this.#add({ output, path: where, taken: target, executable, marks }, link);
     }
     for (const [where, { marks, link }] of folders)
@@ -185,10 +241,12 @@ class TakenList {
   }
 }
 
-async function move(file: string, source: Source): Promise<void> {
+type Rename = (from: string, to: string) => Promise<void> | void;
+
+async function move(file: string, source: Source, renameFile: Rename): Promise<void> {
   if (!source.shared) {
     try {
-      return await moveOut(file, source.target);
+      return await moveOut(file, source.target, renameFile);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
     }
@@ -201,13 +259,13 @@ async function move(file: string, source: Source): Promise<void> {
  * Renames a file, first making its directory writable if needed. Package managers leave read-only
  * directories.
  */
-async function moveOut(file: string, target: string): Promise<void> {
+async function moveOut(file: string, target: string, renameFile: Rename): Promise<void> {
   try {
-    await rename(file, target);
+    await renameFile(file, target);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'EACCES' && code !== 'EPERM') throw error;
     await chmod(path.dirname(file), 0o700);
-    await rename(file, target);
+    await renameFile(file, target);
   }
 }

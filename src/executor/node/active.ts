@@ -28,6 +28,8 @@ export interface ActiveExecution {
   /** The index of the finished log, if it is short enough to be part of the result. */
   logIndex?: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
+  /** See `Executor.start`. */
+  readonly exited: (() => void) | undefined;
   readonly startedWall: number;
   readonly startedAt: number;
   /**

@@ -107,6 +107,7 @@ class NodeExecutor implements ProcessExecutor {
     given: Execution,
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
+    exited?: () => void,
   ): void {
     const execution = withNodeSecrets(given);
     const mask = maskOf(execution.secrets);
@@ -122,6 +123,7 @@ class NodeExecutor implements ProcessExecutor {
       },
       remark: '',
       checkpointed,
+      exited,
       startedWall: this.#clock.wall(),
       startedAt: this.#clock.now(),
       handle: undefined,

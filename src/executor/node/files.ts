@@ -2,7 +2,7 @@
  * The node's side of a module's files: it resolves input blobs to paths, and stores outputs, logs,
  * caches and checkpoints as blobs.
  */
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type {
@@ -27,6 +27,7 @@ import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../sha
 import type { KeptLog } from '../process/output-log.ts';
 import { clipText } from '../shared/tail.ts';
 import { namedPath } from '../workdir/find-outputs.ts';
+import { isSupervisorDirectoryName } from '../workdir/working-directory.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
 const TAKEN = 'taken-';
@@ -110,18 +111,23 @@ async function moved<T>(
   files: readonly StagedFile[],
   use: (files: readonly StagedFile[]) => Promise<T>,
 ): Promise<T> {
-  const first = files.find((file) => !isFolder(file));
-  if (first === undefined) return await use(files);
-  const folder = keptFolder(path.dirname(first.taken));
+  const staged = [...new Set(files.flatMap((file) => (isFolder(file) ? [] : [file.taken])))];
+  if (staged.length === 0) return await use(files);
+  const parent = path.dirname(staged[0]!);
+  // A few files are staged in the supervisor's directory itself.
+  const folder = isSupervisorDirectoryName(path.basename(parent)) ? undefined : keptFolder(parent);
+  const kept = new Map(
+    staged.map((file) => [
+      file,
+      folder === undefined ? keptFolder(file) : path.join(folder, path.basename(file)),
+    ]),
+  );
   try {
-    return await use(
-      files.map((file) =>
-        isFolder(file) ? file : { ...file, taken: path.join(folder, path.basename(file.taken)) },
-      ),
-    );
+    return await use(files.map((file) => ({ ...file, taken: kept.get(file.taken) ?? '' })));
   } finally {
     // Delete the files even if storing them failed, or they would keep a full disk full.
-    await rm(folder, { recursive: true, force: true });
+    for (const left of folder === undefined ? kept.values() : [folder])
+      if (existsSync(left)) await rm(left, { recursive: true, force: true });
   }
 }
 
@@ -247,7 +253,7 @@ export async function recordLog(
     const log = { cid: named!.cid, size: named!.size, cut, cutAt };
     return index === undefined ? log : { ...log, index: { cid: index.cid, size: index.size } };
   } finally {
-    for (const file of files) await rm(file, { force: true });
+    for (const file of files) if (existsSync(file)) await rm(file, { force: true });
   }
 }
 

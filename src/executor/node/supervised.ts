@@ -399,6 +399,7 @@ export class SupervisedExecutions {
       const { durationMs } = timesOf(active, clock);
       this.#finish(active, hasFiles ? { ...whole, durationMs } : whole);
     });
+    active.exited?.();
   }
 
   /** Stores an execution's checkpoints one at a time, so that the newest is reported last. */

@@ -11,6 +11,7 @@ import type { FileMarks } from '../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { SecretValue } from '../../ports/executor.ts';
 import type { GpuDevice } from '../../records/gpus.ts';
+import type { InvocationSpec } from '../../records/invocation.ts';
 import type { KeyedCache } from '../../records/module.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
 import type { NodeAction } from '../../records/actions.ts';
@@ -72,6 +73,15 @@ export interface JobHead {
   readonly gpus?: readonly GpuDevice[];
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
+  readonly program?: ProgramHead;
+}
+
+/** The invocation of a `skein exec` module (`records/invocation.ts`), resolved for one item. */
+export interface ProgramHead extends Omit<InvocationSpec, 'words' | 'env' | 'isNumbered'> {
+  readonly argv: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** The path of the item's file in the working directory, or '' if there is none. */
+  readonly itemPath: string;
 }
 
 /** An execution's checkpoint directory, and the files to restore into it. */

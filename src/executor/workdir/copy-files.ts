@@ -3,22 +3,20 @@
  * synchronously, on worker threads if there are many. Large files, symlinks and directories are
  * handled by `Placer`, as inputs are.
  */
-import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { availableParallelism } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { programPath } from '../../programs.ts';
 import type { PlacedFile } from '../shared/messages.ts';
-import { copySmall } from './copy-small.ts';
-import { placeOf, Placer } from './place-files.ts';
+import { copySmall, FILES_PER_TURN } from './copy-small.ts';
+import { makeDirectories, placeOf, Placer } from './place-files.ts';
 
 /**
  * Up to this many files are copied on the main thread, in batches. With more files, starting worker
  * threads pays off.
  */
 const ALONE_MAX = 2000;
-const FILES_PER_TURN = 50;
 /** The number of files per message to a thread. An abort takes effect between messages. */
 const FILES_PER_MESSAGE = 500;
 const THREADS_MAX = 4;
@@ -34,8 +32,7 @@ export async function copyFiles(
 ): Promise<void> {
   const isCopied = ({ source, link }: PlacedFile): boolean => source !== '' && link === undefined;
   const copied = files.filter(isCopied);
-  for (const folder of new Set(copied.map((file) => path.dirname(placeOf(work, file.path)))))
-    await mkdir(folder, { recursive: true });
+  await makeDirectories(copied.map((file) => path.dirname(placeOf(work, file.path))));
   over.throwIfAborted();
   const left =
     copied.length <= ALONE_MAX

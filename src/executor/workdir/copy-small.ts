@@ -3,16 +3,19 @@
  * on a worker thread or for few files.
  */
 import fs from 'node:fs';
+import { join } from 'node:path';
 import { isSealed, isUnsynced } from '../../io/blobs/layout.ts';
 import { secondsOf } from '../../io/file-metadata.ts';
 import type { PlacedFile } from '../shared/messages.ts';
-import { placeOf } from './place-files.ts';
 
 /**
  * Only files up to this size are copied here. Larger files are copied by `Placer`, which keeps
  * sparse files sparse and can clone blocks.
  */
-const COPIED_BYTES_MAX = 128 * 1024;
+export const COPIED_BYTES_MAX = 128 * 1024;
+
+/** The number of files that the main thread copies per turn of its event loop. */
+export const FILES_PER_TURN = 50;
 
 const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
 
@@ -21,15 +24,17 @@ const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
  * The caller passes these to `Placer`, which reports any error.
  */
 export function copySmall(root: string, files: readonly PlacedFile[]): PlacedFile[] {
-  return files.filter((file) => {
-    const target = placeOf(root, file.path);
-    try {
-      return !copy(file, target);
-    } catch {
-      fs.rmSync(target, { force: true });
-      return true;
-    }
-  });
+  return files.filter((file) => !copyIfSmall(file, join(root, file.path)));
+}
+
+/** Returns whether the file was copied. A failed copy leaves nothing at `target`. */
+export function copyIfSmall(file: PlacedFile, target: string): boolean {
+  try {
+    return copy(file, target);
+  } catch {
+    fs.rmSync(target, { force: true });
+    return false;
+  }
 }
 
 /** Returns whether the file was copied. */

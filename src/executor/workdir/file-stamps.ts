@@ -2,11 +2,27 @@
  * Detects changes to files without reading them. A module can preserve a file's size and
  * modification time, but not its change time (ctime).
  */
-import { lstatSync, statSync, utimesSync, type Stats } from 'node:fs';
+import { lstatSync, statfsSync, statSync, utimesSync, type Stats } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 
 export type Stamp = Pick<Stats, 'ctimeMs' | 'mtimeMs' | 'ino' | 'size' | 'mode'>;
+
+/** The number of files that are examined per turn of the event loop. */
+export const STAMPS_PER_TURN = 500;
+/** The longest wait for a tick of the file system's clock. Linux ticks at least every 10 ms. */
+export const TICK_MS_MAX = 20;
+
+/**
+ * The `statfs` types of ext4, XFS, Btrfs, F2FS and overlayfs. They update a file's ctime on every
+ * change. Others may not: tmpfs misses writes through `mmap`, and NFS caches attributes.
+ */
+const RELIABLE_FILE_SYSTEMS = new Set([0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x794c7630]);
+
+/** Whether every change to a file shows in its stamp on the file system of `folder`. */
+export function hasReliableStamps(folder: string): boolean {
+  return process.platform === 'linux' && RELIABLE_FILE_SYSTEMS.has(statfsSync(folder).type);
+}
 
 /** Returns undefined if the file does not exist. It does not follow a symlink. */
 export function readStamp(file: string): Stamp | undefined {

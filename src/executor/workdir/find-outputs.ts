@@ -1,10 +1,12 @@
 /**
  * Finds the files of a declared output. If a file or directory has exactly the declared path, it is
- * used. Otherwise the path is treated as a glob pattern.
+ * used. Otherwise the path is treated as a glob pattern. The module has just written these entries,
+ * so they are read synchronously, which costs a fraction of a call of the thread pool.
  */
-import type { Dirent } from 'node:fs';
-import { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { chmodSync, lstatSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
+import { readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { escapePattern } from '../../core/patterns/pattern.ts';
@@ -13,12 +15,16 @@ import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
+import { STAMPS_PER_TURN } from './file-stamps.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
 
 /** No file matches an output's pattern. */
 export class NothingFound extends OutputProblem {}
+
+/** One entry of an output cannot be an artifact. */
+export class InvalidEntry extends OutputProblem {}
 
 interface FoundFile {
   /** The absolute path, with all symlinks resolved. */
@@ -83,31 +89,39 @@ export class OutputFinder {
     string,
     { readonly real: string; readonly marks: FileMarks } | undefined
   >();
+  readonly #skipsInvalid: boolean;
+  #visited = 0;
 
-  /** @param root The working directory, with all symlinks resolved. */
-  constructor(root: string) {
+  /**
+   * @param root The working directory, with all symlinks resolved.
+   * @param skipsInvalid Whether an entry that cannot be an artifact is left out instead of refused.
+   */
+  constructor(root: string, skipsInvalid = false) {
     this.#root = root;
+    this.#skipsInvalid = skipsInvalid;
     this.#search = new GlobSearch(root);
   }
 
   /**
-   * Throws NothingFound if no file matches, OutputProblem if a match cannot be an artifact, and
-   * file-system errors.
+   * Throws NothingFound if no file matches an output that is not optional, OutputProblem if a match
+   * cannot be an artifact, and file-system errors.
    */
   async find(
     output: string,
     pattern: string,
     pieces: readonly string[] = [pattern],
+    isOptional = false,
   ): Promise<FoundOutput> {
     const found = new Findings(output);
     const named = namedPath(pattern, pieces);
-    const there = named === undefined ? undefined : await this.#kindOf(named);
+    const there = named === undefined ? undefined : this.#kindOf(named);
     if (named === undefined || there === undefined)
       this.#tried.set(output, await this.#match(found, pieces));
     else if (there.isDirectory()) await this.#all(found, named);
     else await this.#add(found, named, there);
-    const ended = found.end();
+    const ended = found.end(this.#skipsInvalid);
     if (found.hasFiles) return ended;
+    if (isOptional) return { files: new Map(), folders: new Map() };
     const hidden = await this.hiddenNotice(output, new Set());
     const hint = hidden === '' ? await this.#nearest(pattern) : `; it ${hidden}`;
     throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(pattern)}${hint}`);
@@ -147,10 +161,16 @@ export class OutputFinder {
    * Returns the type of the entry at this path, if any. A symlink to a directory counts as a
    * directory.
    */
-  async #kindOf(where: string): Promise<FileKind | undefined> {
+  #kindOf(where: string): FileKind | undefined {
     const file = this.#absolute(where);
-    const behind = await stat(file).catch(() => undefined);
-    return behind?.isDirectory() === true ? behind : await lstat(file).catch(() => undefined);
+    let own: FileKind | undefined;
+    try {
+      own = lstatSync(file, { throwIfNoEntry: false });
+      const behind = own?.isSymbolicLink() === true ? statSync(file) : undefined;
+      return behind?.isDirectory() === true ? behind : own;
+    } catch {
+      return own;
+    }
   }
 
   /**
@@ -162,8 +182,8 @@ export class OutputFinder {
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
       for await (const [where, entry] of this.#search.find(tried)) {
-        if (!entry.isDirectory()) await this.#add(found, where, entry);
-        else if (isDeep && where !== '') await this.#addFolder(found, where);
+        if (!entry.isDirectory()) await this.#add(found, where, entry).catch(this.#skip);
+        else if (isDeep && where !== '') await this.#addFolder(found, where).catch(this.#skip);
       }
       if (found.hasFiles) return [tried];
     }
@@ -173,12 +193,17 @@ export class OutputFinder {
   /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */
   async #all(found: Findings, where: string): Promise<void> {
     if (where !== '') await this.#addFolder(found, where);
-    for (const entry of await entriesOf(this.#absolute(where))) {
+    for (const entry of entriesOf(this.#absolute(where))) {
+      if (++this.#visited % STAMPS_PER_TURN === 0) await setImmediate();
       const below = where === '' ? entry.name : `${where}/${entry.name}`;
-      if (entry.isDirectory()) await this.#all(found, below);
-      else await this.#add(found, below, entry);
+      if (entry.isDirectory()) await this.#all(found, below).catch(this.#skip);
+      else await this.#add(found, below, entry).catch(this.#skip);
     }
   }
+
+  readonly #skip = (error: unknown): void => {
+    if (!this.#skipsInvalid || !(error instanceof InvalidEntry)) throw error;
+  };
 
   /**
    * Adds a file or symlink. A symlink must resolve inside the working directory, so that a module
@@ -186,7 +211,7 @@ export class OutputFinder {
    */
   async #add(found: Findings, where: string, kind: FileKind): Promise<void> {
     found.check(where);
-    const folder = await this.#above(found, where);
+    const folder = this.#above(found, where);
     const file = path.join(folder, path.posix.basename(where));
     if (kind.isFile()) return found.addFile(where, { real: file });
     if (!kind.isSymbolicLink())
@@ -204,15 +229,15 @@ export class OutputFinder {
 
   async #addFolder(found: Findings, where: string): Promise<void> {
     found.check(where);
-    await this.#above(found, `${where}/`);
+    this.#above(found, `${where}/`);
   }
 
   /** Adds the parent directories of a path, and returns the real path of the innermost one. */
-  async #above(found: Findings, where: string): Promise<string> {
+  #above(found: Findings, where: string): string {
     let real = this.#root;
     for (let at = where.indexOf('/'); at !== -1; at = where.indexOf('/', at + 1)) {
       const above = where.slice(0, at);
-      const folder = await this.#folder(this.#absolute(above));
+      const folder = this.#folder(this.#absolute(above));
       if (folder === undefined) throw found.refuse(where, 'points outside the working directory');
       found.addFolder(above, { marks: folder.marks });
       ({ real } = folder);
@@ -220,13 +245,11 @@ export class OutputFinder {
     return real;
   }
 
-  async #folder(
-    folder: string,
-  ): Promise<{ readonly real: string; readonly marks: FileMarks } | undefined> {
+  #folder(folder: string): { readonly real: string; readonly marks: FileMarks } | undefined {
     if (this.#folders.has(folder)) return this.#folders.get(folder);
-    const real = await realpath(folder);
+    const real = realpathSync.native(folder);
     const known = isWithin(this.#root, real)
-      ? { real, marks: readFileMetadata(await stat(real, { bigint: true })) }
+      ? { real, marks: readFileMetadata(statSync(real, { bigint: true })) }
       : undefined;
     this.#folders.set(folder, known);
     return known;
@@ -251,8 +274,8 @@ class Findings {
     return this.#files.size > 0;
   }
 
-  refuse(where: string, why: string): OutputProblem {
-    return new OutputProblem(
+  refuse(where: string, why: string): InvalidEntry {
+    return new InvalidEntry(
       `output "${this.#output}": ${JSON.stringify(where.slice(0, 200))} ${why}`,
     );
   }
@@ -284,16 +307,19 @@ class Findings {
   }
 
   /** Returns the sorted result. A symlink to a file outside this output becomes a regular file. */
-  end(): FoundOutput {
+  end(skipsInvalid: boolean): FoundOutput {
     const isHere = (link: string): boolean => this.#files.has(link) || this.#folders.has(link);
     for (const [where, { real, link }] of this.#files)
       if (link !== undefined && !isHere(link)) this.#files.set(where, { real });
-    for (const [where, { link }] of this.#folders)
-      if (link !== undefined && (!isHere(link) || `${where}/`.startsWith(`${link}/`)))
+    for (const [where, { link }] of this.#folders) {
+      if (link === undefined || (isHere(link) && !`${where}/`.startsWith(`${link}/`))) continue;
+      if (!skipsInvalid)
         throw this.refuse(
           where,
           'is a symlink to a directory that is outside the output or contains the link: replace it with a directory, or remove it',
         );
+      this.#folders.delete(where);
+    }
     return { files: sorted(this.#files), folders: sorted(this.#folders) };
   }
 }
@@ -303,12 +329,12 @@ function sorted<T>(found: ReadonlyMap<string, T>): Map<string, T> {
 }
 
 /** Lists a directory, first restoring read permission if the module removed it. */
-async function entriesOf(folder: string): Promise<Dirent[]> {
+function entriesOf(folder: string): Dirent[] {
   try {
-    return await readdir(folder, { withFileTypes: true });
+    return readdirSync(folder, { withFileTypes: true });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    await chmod(folder, 0o700);
-    return await readdir(folder, { withFileTypes: true });
+    chmodSync(folder, 0o700);
+    return readdirSync(folder, { withFileTypes: true });
   }
 }

@@ -1,9 +1,10 @@
 /**
  * Recreates files from blobs, preserving permissions, timestamps, symlinks, directories and holes.
  */
-import { constants, statSync, type Stats } from 'node:fs';
-import { chmod, copyFile, link, mkdir, rm, stat, symlink } from 'node:fs/promises';
+import { constants, mkdirSync, statSync, type Stats } from 'node:fs';
+import { chmod, copyFile, link, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { SkeinError } from '../../errors.ts';
 import { sameOnWindows, windowsProblem } from '../../protocol/tree-codec.ts';
 import { isSealed, isUnsynced } from '../../io/blobs/layout.ts';
@@ -11,6 +12,7 @@ import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { applyFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
+import { COPIED_BYTES_MAX, copyIfSmall, FILES_PER_TURN } from './copy-small.ts';
 
 /**
  * Files of at least this size are hard-linked if the file system cannot clone them, so that a
@@ -30,6 +32,14 @@ const SHARED_MODE = 0o444;
 
 export function placeOf(root: string, where: string): string {
   return path.join(root, ...where.split('/'));
+}
+
+/** Creates directories with their parents, without the thread pool. Throws file-system errors. */
+export async function makeDirectories(folders: readonly string[]): Promise<void> {
+  for (const [at, folder] of [...new Set(folders)].entries()) {
+    if ((at + 1) % FILES_PER_TURN === 0) await setImmediate();
+    mkdirSync(folder, { recursive: true });
+  }
 }
 
 export class Placer {
@@ -67,9 +77,8 @@ export class Placer {
   async place(root: string, files: readonly PlacedFile[], over: AbortSignal): Promise<void> {
     const folders = files.filter(({ source, link: to }) => source === '' && to === undefined);
     const above = files.map((file) => path.dirname(placeOf(root, file.path)));
-    for (const folder of new Set([root, ...above, ...folders.map((at) => placeOf(root, at.path))]))
-      await mkdir(folder, { recursive: true });
-    await inParallel(files, async (file) => {
+    await makeDirectories([root, ...above, ...folders.map((at) => placeOf(root, at.path))]);
+    await inParallel(await this.#copySmall(root, files, over), async (file) => {
       over.throwIfAborted();
       const target = placeOf(root, file.path);
       if (file.link !== undefined) await this.#link(file, file.link, target);
@@ -79,6 +88,23 @@ export class Placer {
     // read-only directory.
     for (const { path: where, marks } of folders.toSorted((a, b) => b.path.length - a.path.length))
       await applyFileMetadata(placeOf(root, where), { executable: true, marks });
+  }
+
+  /** Copies the small regular files without the thread pool, and returns the other entries. */
+  async #copySmall(
+    root: string,
+    files: readonly PlacedFile[],
+    over: AbortSignal,
+  ): Promise<readonly PlacedFile[]> {
+    if (this.#links && this.#linkedBytesMin <= COPIED_BYTES_MAX) return files;
+    const left: PlacedFile[] = [];
+    for (const [at, file] of files.entries()) {
+      if ((at + 1) % FILES_PER_TURN === 0) await setImmediate();
+      over.throwIfAborted();
+      const isRegular = file.source !== '' && file.link === undefined;
+      if (!isRegular || !copyIfSmall(file, placeOf(root, file.path))) left.push(file);
+    }
+    return left;
   }
 
   /** Creates a relative symlink, so that the whole tree can be moved or copied. */

@@ -13,6 +13,7 @@ import { removeTree } from '../../io/disk/remove-tree.ts';
 import { DirectoryUsers } from '../process/directory-users.ts';
 import type { PlacedFile } from '../shared/messages.ts';
 import { copyFiles } from './copy-files.ts';
+import { hasReliableStamps } from './file-stamps.ts';
 import { layoutOf, overlapOf, type SourceLayout } from './source-layout.ts';
 import { SourceTree } from './source-tree.ts';
 
@@ -42,17 +43,6 @@ export const sourcePoolLimits: SourcePoolLimits = {
 
 /** A pooled directory is used only if it has this fraction of the wanted files. */
 const OVERLAP_MIN = 0.5;
-
-/**
- * The `statfs` types of ext4, XFS, Btrfs, F2FS and overlayfs. They update a file's ctime on every
- * change. Others may not: tmpfs misses writes through `mmap`, and NFS caches attributes.
- */
-const RELIABLE_FILE_SYSTEMS = new Set([0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x794c7630]);
-
-/** Whether working directories can be reused on the file system of `folder`. */
-export function supportsReuse(folder: string): boolean {
-  return process.platform === 'linux' && RELIABLE_FILE_SYSTEMS.has(statfsSync(folder).type);
-}
 
 interface Pooled {
   readonly tree: SourceTree;
@@ -99,7 +89,7 @@ export class SourcePool {
   ): Promise<SourceTree | undefined> {
     const { filesMin } = this.#limits;
     const layout =
-      files.length >= filesMin && supportsReuse(this.#folder) ? layoutOf(files) : undefined;
+      files.length >= filesMin && hasReliableStamps(this.#folder) ? layoutOf(files) : undefined;
     const tree = layout && this.#take(layout);
     if (layout !== undefined && tree !== undefined) {
       try {

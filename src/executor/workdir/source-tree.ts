@@ -12,13 +12,16 @@ import { setImmediate } from 'node:timers/promises';
 import { removeTree } from '../../io/disk/remove-tree.ts';
 import type { PlacedFile } from '../shared/messages.ts';
 import { copyFiles } from './copy-files.ts';
-import { fileTimeAfter, isSameStamp, readStamp, type Stamp } from './file-stamps.ts';
+import {
+  fileTimeAfter,
+  isSameStamp,
+  readStamp,
+  STAMPS_PER_TURN,
+  TICK_MS_MAX,
+  type Stamp,
+} from './file-stamps.ts';
 import { isSameEntry, type SourceEntry, type SourceLayout } from './source-layout.ts';
 
-/** The number of entries that are examined per turn of the event loop. */
-const ENTRIES_PER_TURN = 500;
-/** The longest wait for a tick of the file system's clock. Linux ticks at least every 10 ms. */
-const TICK_MS_MAX = 20;
 const OWNER_BITS = 0o700;
 
 /** The state of one call of `restore`. */
@@ -129,7 +132,7 @@ export class SourceTree {
     const from = isKept ? here : moveAside(here, state);
     if (!isKept) mkdirSync(here);
     for (const [name, child] of wanted.children!) {
-      if (++this.#examined % ENTRIES_PER_TURN === 0) {
+      if (++this.#examined % STAMPS_PER_TURN === 0) {
         await setImmediate();
         state.over.throwIfAborted();
       }
@@ -162,7 +165,7 @@ export class SourceTree {
     const stamped: string[] = [];
     let newestMs = 0;
     for (const entry of entries) {
-      if (++this.#examined % ENTRIES_PER_TURN === 0) await setImmediate();
+      if (++this.#examined % STAMPS_PER_TURN === 0) await setImmediate();
       const stamp = readStamp(this.#pathOf(entry));
       if (stamp === undefined) throw new Error(`${entry.path} disappeared after it was copied`);
       if (entry.path === '') this.#rootInode = stamp.ino;

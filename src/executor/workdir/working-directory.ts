@@ -2,8 +2,17 @@
  * The private directory of one execution. It holds the working directory, the inputs, and the files
  * through which the module communicates with Skein.
  */
-import { closeSync, mkdirSync, openSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
-import { rmdir } from 'node:fs/promises';
+import {
+  closeSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  rmdirSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { rmdir, unlink } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { removeTree } from '../../io/disk/remove-tree.ts';
 import { DirectoryPool } from './directory-pool.ts';
@@ -175,10 +184,8 @@ class Leftovers {
     this.#lanes += 1;
     for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
       const { path, isAbandoned } = next;
-      // Deleting a non-empty directory may take long, so `removeFilled` is not awaited.
-      await (isAbandoned ? keepUntouched(path) : removeUntouched(next)).catch(() =>
-        removeFilled(path),
-      );
+      // Deleting a large directory may take long, so `removeFilled` is not awaited.
+      await (isAbandoned ? keepUntouched(path) : removeSmall(path)).catch(() => removeFilled(path));
     }
     this.#lanes -= 1;
   }
@@ -190,6 +197,10 @@ class Leftovers {
  */
 const LANES = 2;
 const WAITING_MAX = 1000;
+/** The limits of a directory that `removeSmall` deletes. */
+const SMALL_ENTRIES_MAX = 64;
+const SMALL_DIRECTORY_BYTES_MAX = 4096;
+const SMALL_FILE_BYTES_MAX = 16 * 1024 * 1024;
 const leftovers = new Leftovers();
 const spare = new DirectoryPool(KEPT_FOLDERS, removeFilled);
 
@@ -203,10 +214,23 @@ async function keepUntouched(path: string): Promise<void> {
   spare.give(path);
 }
 
-/** Deletes a directory that holds only its empty subdirectories. Rejects otherwise. */
-async function removeUntouched({ path, folders }: Leftover): Promise<void> {
-  for (const name of folders) await rmdir(join(path, name));
-  await rmdir(path);
+/**
+ * Deletes a small directory with one call of the thread pool per entry, where `removeTree` needs
+ * several. Rejects if the directory is large, or on any error.
+ */
+async function removeSmall(path: string): Promise<void> {
+  const entries: { readonly path: string; readonly isDirectory: boolean }[] = [];
+  const add = (entry: string): void => {
+    const stats = lstatSync(entry);
+    const isDirectory = stats.isDirectory();
+    // The size of a directory grows with its entries, so a long one is never read here.
+    const bytesMax = isDirectory ? SMALL_DIRECTORY_BYTES_MAX : SMALL_FILE_BYTES_MAX;
+    if (entries.push({ path: entry, isDirectory }) > SMALL_ENTRIES_MAX || stats.size > bytesMax)
+      throw new Error('the directory is large');
+    if (isDirectory) for (const name of readdirSync(entry)) add(`${entry}${sep}${name}`);
+  };
+  add(path);
+  for (const entry of entries.toReversed()) await (entry.isDirectory ? rmdir : unlink)(entry.path);
 }
 
 /**

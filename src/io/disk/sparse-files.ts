@@ -105,8 +105,7 @@ export async function copyWithHoles(
   target: string,
   { size, blocks }: Stats,
 ): Promise<void> {
-  if (size < HOLE_BYTES || blocks * BLOCK_BYTES >= size)
-    return await copyFile(source, target, constants.COPYFILE_FICLONE);
+  if (size < HOLE_BYTES || blocks * BLOCK_BYTES >= size) return await copyWhole(source, target);
   try {
     return await copyFile(source, target, constants.COPYFILE_FICLONE_FORCE);
   } catch {
@@ -122,6 +121,19 @@ export async function copyWithHoles(
     }
   } finally {
     await from.close();
+  }
+}
+
+/**
+ * Without COPYFILE_EXCL, even a new target is truncated first. That makes ext4 write it to disk at
+ * once, although most copies are deleted within seconds.
+ */
+async function copyWhole(source: string, target: string): Promise<void> {
+  try {
+    await copyFile(source, target, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    await copyFile(source, target, constants.COPYFILE_FICLONE);
   }
 }
 

@@ -147,9 +147,9 @@ test('warns about hidden files that no output pattern includes', async (t) => {
   const remarksOf = async (...patterns: string[]): Promise<string> => {
     const remarks: string[] = [];
     const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern, optional: true }));
-    await collectOutputs(treeOf(t, site), outputs, join(treeOf(t, []), 'taken'), true, (remark) =>
-      remarks.push(remark),
-    );
+    await collectOutputs(treeOf(t, site), outputs, join(treeOf(t, []), 'taken'), {
+      report: (remark) => remarks.push(remark),
+    });
     return remarks.join('\n');
   };
   assert.match(

@@ -22,7 +22,7 @@ import { SupervisorLink } from '../../../src/executor/node/supervisor-link.ts';
 import { killQuietly } from '../../../src/executor/process/process-killer.ts';
 import { FILES_PER_LINE, KEPT_DIRECTORIES_CHECK_MS } from '../../../src/executor/shared/limits.ts';
 import { KeptDirectories } from '../../../src/executor/workdir/kept-directories.ts';
-import { supportsReuse } from '../../../src/executor/workdir/source-pool.ts';
+import { hasReliableStamps } from '../../../src/executor/workdir/file-stamps.ts';
 import type { ExecutionCache } from '../../../src/ports/executor.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
@@ -217,7 +217,7 @@ test('a new supervisor receives the source file list, and stays alive while a so
   assert.equal(await count(1), files.length);
   await retirement();
   assert.equal(await count(0), files.length);
-  if (!supportsReuse(workDir)) return;
+  if (!hasReliableStamps(workDir)) return;
   await sleep(10 * IDLE_MS);
   assert.notEqual(executor.supervisorPid, undefined);
   // The pool empties itself when its directory is gone.

@@ -7,16 +7,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { placedFile } from '../../../src/executor/node/files.ts';
+import { hasReliableStamps } from '../../../src/executor/workdir/file-stamps.ts';
 import {
   SourcePool,
   sourcePoolLimits,
-  supportsReuse,
   type SourcePoolLimits,
 } from '../../../src/executor/workdir/source-pool.ts';
 import { bench, command, temporaryFolder, until } from '../harness.ts';
 import { blobStore, inputOf } from './fixtures.ts';
 
-const skip = !supportsReuse(tmpdir()) && 'the temporary directory does not support reuse';
+const skip = !hasReliableStamps(tmpdir()) && 'the temporary directory does not support reuse';
 
 async function pooling(t: TestContext, limits: Partial<SourcePoolLimits> = {}) {
   const [folder, store] = [temporaryFolder(t), blobStore(t)];

@@ -6,7 +6,14 @@ import {
   ITEM_NAME_LENGTH_MAX,
 } from '../../../core/cell/spec/limits.ts';
 import { sourceParam } from '../../../core/cell/spec/source.ts';
-import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import type {
+  BlobFile,
+  InvocationSpec,
+  Json,
+  ModuleSpec,
+  RunSpec,
+} from '../../../core/cell/spec/types.ts';
+import { listedPath, numberedValue } from '../../../core/lib/paths/exec-item.ts';
 import { isSkeinError, usageError } from '../../../errors.ts';
 import { compileRun } from '../../../pipeline/compile/compile.ts';
 import { withOverrides } from '../../../pipeline/compile/policy.ts';
@@ -18,11 +25,10 @@ import type { Pipeline } from '../../../pipeline/model.ts';
 import type { Problem } from '../../../pipeline/text/problems.ts';
 import type { ExecFlags } from './flags.ts';
 import { remotePath, type Item, type LocalFiles } from './local-files.ts';
+import { itemVariables, legacyScriptOf } from './legacy-script.ts';
 import {
   FILES,
-  itemVariables,
-  listedPath,
-  scriptOf,
+  invocationSpecOf,
   STDIN,
   STDOUT,
   type Invocation,
@@ -40,6 +46,8 @@ export interface Task {
 interface Batch {
   readonly name: string;
   readonly kind: ModuleKind;
+  readonly invocation: InvocationSpec;
+  /** What older nodes run instead of `invocation`. */
   readonly script: string;
   readonly items: readonly Item[];
 }
@@ -63,14 +71,17 @@ export async function planRun(
   local: LocalFiles,
   flags: ExecFlags,
 ): Promise<Plan> {
-  const batches = batchesOf(invocation, local.items);
+  const batches = batchesOf(
+    invocationSpecOf(invocation, local.items !== undefined, flags.out === undefined),
+    local.items,
+  );
   const named = local.outputs.map((output) => remotePath(local.root, output));
   const patterns = flags.out === undefined ? [FILES] : named;
   const outputs = new Map(patterns.map((pattern, at) => [`out${at + 1}`, pattern]));
   const declared = [...outputs, ...(invocation.capturesStdout ? [[STDOUT, STDOUT] as const] : [])];
   const common = {
     ...settingsOf(flags),
-    // `compilePlan` inserts the scripts and the values, so that `${{ … }}` in them stays text.
+    // `compilePlan` inserts the command and the values, so that `${{ … }}` in them stays text.
     run: 'true',
     ...(declared.length > 0 && {
       outputs: Object.fromEntries(declared.map(([name, path]) => [name, { path, optional: true }])),
@@ -108,15 +119,15 @@ export async function planRun(
   return { local, pipeline, batches, outputs, tasks: tasks ?? [{ module: 'command' }] };
 }
 
-function batchesOf(invocation: Invocation, items: readonly Item[] | undefined): Batch[] {
+function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefined): Batch[] {
   const batch = (name: string, kind: ModuleKind, own: readonly Item[]): Batch => {
-    const script = scriptOf(invocation, kind);
+    const script = legacyScriptOf(invocation, kind);
     if (Buffer.byteLength(script) > COMMAND_LENGTH_MAX)
       throw usageError(
         `The command and its environment variables are longer than ${COMMAND_LENGTH_MAX} bytes`,
         'Put them into a script, and send it with --in.',
       );
-    return { name, kind, script, items: own };
+    return { name, kind, invocation, script, items: own };
   };
   if (items === undefined) return [batch('command', 'command', [])];
   const kinds = Map.groupBy(items, ({ file }) => (file === undefined ? 'values' : 'files'));
@@ -175,10 +186,10 @@ export async function compilePlan(
   const sent = await upload(local, place);
   const params: Record<string, Json> = {};
   for (const { name, items } of batches.filter(({ kind }) => kind === 'files')) {
-    const files = items.map(({ argument, file }, at): BlobFile => {
-      const { executable, marks } = file!;
-      const { cid, size } = sent.get(file!.file)!;
-      return { path: listedPath(at, marks.mode, argument), cid, size, executable, marks };
+    const files = items.map((item): BlobFile => {
+      const { file, executable, marks } = item.file!;
+      const { cid, size } = sent.get(file)!;
+      return { path: listedPath(item, marks.mode), cid, size, executable, marks };
     });
     params[name] = { ...(await putTree({ files, folders: [] }, place)) };
   }
@@ -217,14 +228,13 @@ async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, 
   }
 }
 
-function withBatch(module: ModuleSpec, { kind, script, items }: Batch): ModuleSpec {
-  const action = { type: 'run', command: script } as const;
-  if (kind !== 'values') return { ...module, action };
-  const values = items.map(({ argument }) => argument);
+function withBatch(module: ModuleSpec, { kind, invocation, script, items }: Batch): ModuleSpec {
+  const running = { ...module, invocation, action: { type: 'run', command: script } } as const;
+  if (kind !== 'values') return running;
+  const values = items.map((item) => (invocation.isNumbered ? numberedValue(item) : item.argument));
   return {
-    ...module,
-    action,
+    ...running,
     foreach: { ...module.foreach!, source: { type: 'list', values } },
-    itemNames: values.map((value) => shortened(value, ITEM_NAME_LENGTH_MAX)),
+    itemNames: items.map(({ argument }) => shortened(argument, ITEM_NAME_LENGTH_MAX)),
   };
 }

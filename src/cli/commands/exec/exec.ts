@@ -9,7 +9,7 @@ export const execCommand = defineCommand({
   summary: 'Run one command on the cluster, without a pipeline file',
   details: [
     'The arguments arrive exactly as typed. The command starts in a directory that contains only the files of `--in`, and the files that it creates or changes are downloaded to the current directory. Ctrl-C cancels it.',
-    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line and `{.}` by the line without its extension. A line that names a local file sends that file to its command.',
+    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command.',
     "On a terminal, output is shown as it is printed. Otherwise the command's standard output is written once, when it has ended. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.",
   ],
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },

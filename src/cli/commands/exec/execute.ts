@@ -17,13 +17,12 @@ import { readItems } from './items.ts';
 import { findLocalFiles, remotePath } from './local-files.ts';
 import { reportFailures, writeStdout } from './outcome.ts';
 import { downloadChanges, type Delivery } from './results.ts';
-import { hasPlaceholder, type Invocation } from './script.ts';
+import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
+import type { Invocation } from './script.ts';
 import { watchRun } from './watch.ts';
 import { uploading, namedBlob } from '../../client/remote-blobs.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
-/** The placeholders of GNU parallel that would otherwise reach the command as text. */
-const FOREIGN_PLACEHOLDER = /(?<!\$)\{(?:\/[./]?|#)\}/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
 const UNMASKED_STDOUT =
   'skein: warning: secrets are not masked in redirected standard output, which is stored as an artifact that viewers can read. Print anything that may contain a secret to standard error';
@@ -41,6 +40,8 @@ export async function execute(
   flags: ExecFlags,
 ): Promise<number> {
   checkWords(typed, flags);
+  const foreign = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
+  if (foreign !== undefined) line(io.stderr, foreign);
   const env = environmentOf(io, flags);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
   const hasItems = isPlaced || flags.null === true || flags.values === true;
@@ -72,7 +73,7 @@ export async function execute(
   });
 }
 
-function checkWords(words: readonly string[], { shell, literal }: ExecFlags): void {
+function checkWords(words: readonly string[], { shell }: ExecFlags): void {
   // Node.js has already replaced the bytes that are not UTF-8.
   if (words.some((word) => word.includes('\ufffd')))
     throw usageError(
@@ -83,12 +84,6 @@ function checkWords(words: readonly string[], { shell, literal }: ExecFlags): vo
     throw usageError(
       `${JSON.stringify(words[0])} is not the name of a program`,
       'Options of `skein exec` go before `--`.',
-    );
-  const foreign = literal === true ? null : FOREIGN_PLACEHOLDER.exec(words.join(' '));
-  if (foreign !== null)
-    throw usageError(
-      `${foreign[0]} is not a placeholder of \`skein exec\`, which has only {} and {.}`,
-      'With --shell, write "$(basename {})" or "$(dirname {})". To pass the text as it is, add --literal.',
     );
 }
 

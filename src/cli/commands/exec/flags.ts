@@ -15,7 +15,10 @@ export const execOptions = {
   '-i, --stdin': { help: 'Send standard input to the command', conflicts: ['null', 'values'] },
   '-0, --null': 'Read items that end with a NUL byte instead of a newline',
   '--values': 'Use the items only as text, even if they name local files',
-  '--literal': { help: 'Keep `{}` as it is, and read no items', conflicts: ['null', 'values'] },
+  '--literal': {
+    help: 'Keep `{}` and other placeholders as they are, and read no items',
+    conflicts: ['null', 'values'],
+  },
   '-j, --max-parallel <n>': {
     help: 'Run at most this many items at once',
     parse: wholeNumber(0, PARALLEL_MAX),

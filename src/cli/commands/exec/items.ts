@@ -1,11 +1,15 @@
 /** Reads the items of `skein exec` from standard input. */
 import { isUtf8 } from 'node:buffer';
+import { excerpt } from '../../../core/text/phrase.ts';
 import { SkeinError, usageError } from '../../../errors.ts';
+import { decodeText } from '../../../pipeline/text/decode-text.ts';
 import type { CliIo } from '../../io.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX, EXEC_LIST_BYTES_MAX } from '../../limits.ts';
 
+const NOT_UTF8_HINT = 'If a file has such a name, rename it, for example with `convmv`.';
+
 /**
- * Returns the items in order. Empty lines are skipped, but an empty item before a NUL byte is not.
+ * Returns the items in order. Blank lines are skipped, but an empty item before a NUL byte is not.
  * @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED
  */
 export async function readItems(input: CliIo['stdin'], endsWithNul: boolean): Promise<string[]> {
@@ -16,17 +20,41 @@ export async function readItems(input: CliIo['stdin'], endsWithNul: boolean): Pr
     length += chunks.at(-1)!.length;
     if (length > EXEC_LIST_BYTES_MAX) throw tooMany(`${EXEC_LIST_BYTES_MAX} bytes`);
   }
-  const bytes = Buffer.concat(chunks);
-  if (!isUtf8(bytes)) throw usageError('The items on standard input are not UTF-8 text');
-  if (!endsWithNul && bytes.includes(0))
-    throw usageError('Standard input contains NUL bytes; if they separate the items, add -0');
-  const text = bytes.toString();
-  const items = endsWithNul ? text.split('\0') : text.split(/\r?\n/).filter((item) => item !== '');
-  if (items.at(-1) === '') items.pop();
+  const items = (endsWithNul ? splitAtNul : splitLines)(Buffer.concat(chunks));
   if (items.length > EXEC_ITEMS_MAX) throw tooMany(`${EXEC_ITEMS_MAX} items`);
   const long = items.findIndex((item) => Buffer.byteLength(item) > EXEC_ITEM_BYTES_MAX);
   if (long !== -1) throw usageError(`Item ${long + 1} is longer than ${EXEC_ITEM_BYTES_MAX} bytes`);
   return items;
+}
+
+/** Such a list is the output of a program, so every byte of an item counts. */
+function splitAtNul(bytes: Buffer): string[] {
+  if (!isUtf8(bytes)) {
+    const items = bytes.toString('latin1').split('\0');
+    const odd = items.findIndex((item) => !isUtf8(Buffer.from(item, 'latin1')));
+    throw usageError(
+      `Item ${odd + 1} is not UTF-8 text; it may be ${JSON.stringify(excerpt(items[odd]!, 200))}`,
+      NOT_UTF8_HINT,
+    );
+  }
+  const items = bytes.toString().split('\0');
+  return items.at(-1) === '' ? items.slice(0, -1) : items;
+}
+
+/** Such a list may have been saved by an editor or a spreadsheet. */
+function splitLines(bytes: Buffer): string[] {
+  // Without a byte-order mark, UTF-16 cannot be told from short items that end with NUL bytes.
+  const hasMark = ['fffe', 'feff'].includes(bytes.toString('hex', 0, 2));
+  const decoded = hasMark || !bytes.includes(0) ? decodeText(bytes) : undefined;
+  if (decoded !== undefined && 'fault' in decoded)
+    throw usageError(`The list on standard input ${decoded.fault}`, NOT_UTF8_HINT);
+  if (decoded === undefined || decoded.text.includes('\0'))
+    throw usageError(
+      'Standard input contains NUL bytes; if they separate the items, add -0',
+      'If the list is UTF-16 text, save it with a byte-order mark or as UTF-8.',
+    );
+  // Lists that were joined with `cat` have a mark at the start of each.
+  return decoded.text.split(/\r?\n\ufeff?/).filter((item) => /[^ \t\r]/.test(item));
 }
 
 function tooMany(limit: string): SkeinError {

@@ -5,17 +5,17 @@
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder } from '../../../core/cell/spec/types.ts';
+import type { ExecItem } from '../../../core/lib/paths/exec-item.ts';
 import { usageError } from '../../../errors.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import { FilesProblem, findFiles, type FoundFile } from '../../../pipeline/files/find-files.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import type { ExecFlags } from './flags.ts';
 import { itemDirectories } from './mentioned-paths.ts';
-import { hasPlaceholder, MIRROR } from './script.ts';
+import { hasPlaceholder } from './placeholders.ts';
+import { MIRROR } from './script.ts';
 
-export interface Item {
-  /** The text that replaces `{}`. */
-  readonly argument: string;
+export interface Item extends ExecItem {
   /** The item's file, whose `path` is absolute. It is undefined for a value. */
   readonly file?: FoundFile;
 }
@@ -61,7 +61,8 @@ export async function findLocalFiles(
   }
   const items: Item[] = [];
   await inParallel([...(lines ?? []).entries()], async ([at, text]) => {
-    items[at] = flags.values === true ? { argument: text } : await itemOf(cwd, text, inputs);
+    const item = flags.values === true ? { argument: text } : await itemOf(cwd, text, inputs);
+    items[at] = { ...item, number: at + 1 };
   });
   const directories = new Set<string>();
   for (const named of lines === undefined ? [] : itemDirectories(words)) {
@@ -112,11 +113,17 @@ function resolveOption(cwd: string, option: string, given: string): string {
 }
 
 /** @param inputs The absolute paths of `--in`. */
-async function itemOf(cwd: string, text: string, inputs: readonly string[]): Promise<Item> {
-  // `path.resolve` would drop `link/..` without following the symlink.
-  const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
+async function itemOf(
+  cwd: string,
+  text: string,
+  inputs: readonly string[],
+): Promise<Omit<Item, 'number'>> {
+  const typed = typedPath(cwd, text);
   const there = text === '' ? undefined : await stat(typed).catch(unlessDenied);
-  if (there === undefined) return { argument: text };
+  if (there === undefined) {
+    await checkNotPadded(cwd, text);
+    return { argument: text };
+  }
   const local = /(?:^|\/)(?!\.\.\/)[^/]+\/\.\.\//.test(text)
     ? path.join(await realpath(path.dirname(typed)), path.basename(typed))
     : path.resolve(typed);
@@ -132,6 +139,22 @@ async function itemOf(cwd: string, text: string, inputs: readonly string[]): Pro
     `The item ${JSON.stringify(text)} is ${there.isDirectory() ? 'a directory' : 'a special file'}, and only regular files are sent`,
     'List only files (`find . -type f`), send the directory with --in, or pass the items as text with --values.',
   );
+}
+
+/** `path.resolve` would drop `link/..` without following the symlink. */
+function typedPath(cwd: string, text: string): string {
+  return path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
+}
+
+/** Refuses a file name with spaces or quotes around it, whose command would run without its file. */
+async function checkNotPadded(cwd: string, text: string): Promise<void> {
+  const name = text.trim().replace(/^"(.*)"$/s, '$1');
+  if (name === text) return;
+  if ((await stat(typedPath(cwd, name)).catch(() => undefined))?.isFile() === true)
+    throw usageError(
+      `The item ${JSON.stringify(text)} is not a file, but ${JSON.stringify(name)} is`,
+      'Remove the spaces or quotes around the name, or pass the items as text with --values.',
+    );
 }
 
 function unlessDenied(error: NodeJS.ErrnoException): undefined {

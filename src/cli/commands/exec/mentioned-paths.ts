@@ -1,5 +1,6 @@
 /** Guesses which local paths a command mentions, to create directories and to explain failures. */
 import path from 'node:path';
+import { PLACEHOLDER } from './placeholders.ts';
 
 /** Returns the arguments and their pieces that could be relative paths, without duplicates. */
 export function mentionedPaths(words: readonly string[]): string[] {
@@ -14,7 +15,7 @@ export function mentionedPaths(words: readonly string[]): string[] {
 /** Returns the directories that precede a placeholder, such as `out` for `out/{.}.mp4`. */
 export function itemDirectories(words: readonly string[]): string[] {
   return mentionedPaths(words).flatMap((text) => {
-    const start = text.search(/\{\.?\}/);
+    const start = text.search(PLACEHOLDER);
     const end = start === -1 ? -1 : text.lastIndexOf('/', start);
     return end === -1 ? [] : [text.slice(0, end)];
   });

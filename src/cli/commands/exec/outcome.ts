@@ -10,6 +10,7 @@ import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { hasColour, line } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { mentionedPaths } from './mentioned-paths.ts';
+import { expandPlaceholders } from './placeholders.ts';
 import { nameOf, type Delivery, type EndedTask } from './results.ts';
 import { STDOUT, type Invocation } from './script.ts';
 import { formatCount } from '../../../core/text/count.ts';
@@ -101,7 +102,7 @@ function missingPathAdvice(
     const local = path.resolve(io.cwd, text);
     return existsSync(local) && !known.some((other) => isWithin(local, other));
   };
-  const paths = mentionedPaths(words).map((text) => (item ? expanded(text, item.argument) : text));
+  const paths = mentionedPaths(words).map((text) => (item ? expandPlaceholders(text, item) : text));
   const sentOrExpected = [...present, ...outputs];
   const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
   if (unsent !== undefined) return `${unsent} exists here but was not sent; to send it, use --in`;
@@ -113,9 +114,4 @@ function missingPathAdvice(
     parent &&
     `the directory ${parent} exists here but not on the node; create it in the command, or send it with --in`
   );
-}
-
-function expanded(text: string, argument: string): string {
-  const stem = argument.slice(0, argument.length - path.posix.extname(argument).length);
-  return text.replaceAll(/\{\.?\}/g, (placeholder) => (placeholder === '{}' ? argument : stem));
 }

@@ -67,6 +67,7 @@
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  *    - The table `placement` holds the placement policy.
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
+ *    - The modules of `skein exec` have an `invocation`.
  */
 export const LEVEL = 6;
 

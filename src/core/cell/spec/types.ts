@@ -20,6 +20,7 @@ export type {
   Requires,
   RetrySpec,
 } from '../../../records/module.ts';
+export type { InvocationSpec } from '../../../records/invocation.ts';
 export type { Concurrency, GitFacts, RunPolicy } from '../../../records/run.ts';
 export type {
   ClaimItem,

@@ -243,6 +243,7 @@ export class CommandJob implements Job {
   #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
     const process = this.#startProcess({
       command: this.#services?.command() ?? this.#head.command,
+      program: this.#head.program,
       folder,
       env: { ...this.#envIn(folder), ...places },
       mark: this.#mark,

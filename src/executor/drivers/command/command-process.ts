@@ -14,13 +14,14 @@ import { spillLongValues } from './long-values.ts';
 import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
 import { withGpus } from '../../shared/gpus.ts';
-import { MARKER_VARIABLE } from '../../shared/messages.ts';
+import { MARKER_VARIABLE, type ProgramHead } from '../../shared/messages.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { killQuietly } from '../../process/process-killer.ts';
 import { fatalSignalOf, groupLives, recordTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
+import { directStart, shellCommand } from './program-start.ts';
 import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import { withTemporaryHome } from './temporary-home.ts';
@@ -44,6 +45,8 @@ export interface CommandTools extends JobTools {
 
 export interface CommandInit {
   readonly command: string;
+  /** The program to run instead of `command`. */
+  readonly program?: ProgramHead | undefined;
   /**
    * Whether the shell gets the command with `-c`, so that its last program takes over the process.
    * The command then appears in the process list.
@@ -82,7 +85,8 @@ export interface CommandInit {
  */
 export function startCommand(init: CommandInit): ShellProcess | undefined {
   const { log, tools } = init;
-  const start = startOnNode(init);
+  const direct = directStartOf(init);
+  const start = direct ?? startOnNode(init);
   const pipe: OutputPipe = new OutputPipe(
     tools.pipes,
     (bytes) => {
@@ -98,12 +102,34 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
     process?.ended(end);
     init.onExit();
   };
-  const pid = launched(start, pipe, tools.launchers, onEnd) ?? spawned(start, pipe, init, onEnd);
+  const pid =
+    launched(start, pipe, tools.launchers, onEnd) ??
+    spawned(() => (direct === undefined ? start : startOnNode(init)), pipe, init, onEnd);
   const process = pid === undefined ? undefined : new ShellProcess(pid, pipe, init);
   return process;
 }
 
 type Start = Omit<LaunchRequest, 'output'>;
+
+/** Returns the request with which a launcher starts a program without a shell, if that is possible. */
+function directStartOf(init: CommandInit): Start | undefined {
+  const { program, folder, tools } = init;
+  const { shell, isSandboxed, hasTemporaryHome } = tools;
+  if (program === undefined || shell === undefined) return undefined;
+  if (isSandboxed === true || hasTemporaryHome === true) return undefined;
+  const { openFiles } = tools.init;
+  return directStart(program, folder, environmentOf(init), { shell, openFiles });
+}
+
+function environmentOf({ folder, env, mark, tools }: CommandInit): CommandInit['env'] {
+  const merged = mergeEnvironments([
+    tools.init.env,
+    env,
+    shellPaths(folder.env),
+    { [MARKER_VARIABLE]: mark },
+  ]);
+  return withGpus(merged, tools.gpus);
+}
 
 function startOnNode(init: CommandInit): Start {
   const { folder, tools } = init;
@@ -118,17 +144,13 @@ function startOnNode(init: CommandInit): Start {
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
  */
-export function startOf({ command, isInline, folder, env, mark, log, tools }: CommandInit): Start {
+export function startOf(init: CommandInit): Start {
+  const { program, isInline, folder, env, log, tools } = init;
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);
-  const { openFiles, env: nodeEnv } = tools.init;
-  const merged = mergeEnvironments([
-    nodeEnv,
-    env,
-    shellPaths(folder.env),
-    { [MARKER_VARIABLE]: mark },
-  ]);
-  const whole = withGpus(merged, tools.gpus);
+  const command = program === undefined ? init.command : shellCommand(program, folder, shell);
+  const { openFiles } = tools.init;
+  const whole = environmentOf(init);
   // A value that contains a secret stays in the environment, because it must not reach the disk.
   const movable = Object.keys(env).filter(
     (name) => whole[name] === env[name] && log.mask?.nameIn(env[name]!) === undefined,
@@ -165,13 +187,15 @@ function launched(
 
 /** Spawns the shell directly. Returns its process ID, or undefined if spawning failed. */
 function spawned(
-  { argv: [program = '', ...args], env, cwd }: Start,
+  start: () => Start,
   pipe: OutputPipe,
   { onStartFailed, tools }: CommandInit,
   onEnd: (end: CommandEnd) => void,
 ): number | undefined {
   let child: ChildProcess;
   try {
+    const { argv, env, cwd } = start();
+    const [program = '', ...args] = argv;
     child = tools.killer.spawnRoot(
       program,
       args,

@@ -11,6 +11,7 @@ import { CommandJob, type RunHead } from './command-job.ts';
 import type { CommandTools } from './command-process.ts';
 import { DaemonSweeper } from './daemon-sweeper.ts';
 import { Launchers } from './launchers.ts';
+import { programOf, withoutScriptVariables } from './program.ts';
 import { findPerl, findShell } from './shell.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 
@@ -18,10 +19,20 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
     start(task) {
       const { execution, action, env, startJob } = task;
-      const { command, services, env: all } = decodeServices({ command: action.command, env });
-      const { env: own, ...containers } = requestContainers(task, services, all);
-      const head: Omit<RunHead, keyof JobHead> = {
+      const { invocation } = execution.spec;
+      const {
         command,
+        services,
+        env: all,
+      } = decodeServices(
+        invocation === undefined
+          ? { command: action.command, env }
+          : { command: '', env: withoutScriptVariables(env) },
+      );
+      const { env: own, ...containers } = requestContainers(task, services, all);
+      const head: Omit<RunHead, Exclude<keyof JobHead, 'program'>> = {
+        command,
+        ...(invocation && { program: programOf(invocation, execution.item) }),
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
         ...(services.length > 0 &&

@@ -23,7 +23,6 @@ test('`skein exec` rejects invalid input with exit code 125', async (t) => {
     ['--in missing true', /--in missing cannot be read/],
     [`--in ${join(bed.home, 'directory')} true`, /absolute path.*\nhint: Write directory,/],
     ['--out {}.gz gzip {}', /without placeholders/, 'a'],
-    ['cp {} out/{/.}.bak', /\{\/\.\} is not a placeholder/, 'a'],
     ['--stdin cat {}', /both the items/],
     ['--shell echo \\{}', /does not expand variables/, 'a'],
     [`echo ${'x'.repeat(70_000)}`, /longer than 65536 bytes/],
@@ -31,7 +30,7 @@ test('`skein exec` rejects invalid input with exit code 125', async (t) => {
     ['cat {}', /not valid on every platform/, 'back\\slash'],
     ['echo {}', /add -0/, 'a\0b'],
     ['echo {}', /Item 2 is longer/, `a\n${'x'.repeat(EXEC_ITEM_BYTES_MAX + 1)}`],
-    ['echo {}', /more than 50000 items/, 'a\n'.repeat(EXEC_ITEMS_MAX + 1)],
+    ['echo {}', /more than 100000 items/, 'a\n'.repeat(EXEC_ITEMS_MAX + 1)],
   ];
   for (const [words, message, stdin = ''] of cases) {
     const { code, stdout, stderr } = await bed.run(`exec ${words}`.trim().split(' '), { stdin });
@@ -47,7 +46,10 @@ test('`skein exec` runs nothing if its input list is empty', async (t) => {
 });
 
 test('`skein exec` preserves all items in order when a list exceeds the foreach limit', async () => {
-  const items = Array.from({ length: 10_002 }, (_, at) => ({ argument: String(at) }));
+  const items = Array.from({ length: 10_002 }, (_, at) => ({
+    argument: String(at),
+    number: at + 1,
+  }));
   const { batches, tasks } = await planRun(
     {
       words: ['echo', '{}'],

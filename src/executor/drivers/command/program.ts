@@ -1,0 +1,63 @@
+/** Resolves the invocation of a `skein exec` module to the program that runs for one item. */
+import { posix } from 'node:path';
+import {
+  itemOfListedPath,
+  itemOfNumberedValue,
+  placeholderVariables,
+  variablesOfItem,
+  type ExecItem,
+} from '../../../core/lib/paths/exec-item.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { ExecutionItem } from '../../../ports/executor.ts';
+import { isSafePath } from '../../../protocol/tree-codec.ts';
+import type { InvocationSpec } from '../../../records/invocation.ts';
+import type { ProgramHead } from '../../shared/messages.ts';
+
+const ASSIGNMENT = /^([A-Za-z_]\w*)=(.*)$/s;
+
+/** @throws SkeinError MODULE_SPAWN if `skein exec` cannot have written the invocation. */
+export function programOf(spec: InvocationSpec, given: ExecutionItem | undefined): ProgramHead {
+  const { isShell, directory, directories, stdin, stdout, omitsUnchanged } = spec;
+  const item = given && (decodeItem(given, spec) ?? refuse('its item cannot be decoded'));
+  const variables = new Map<string, string>(item && Object.entries(variablesOfItem(item)));
+  if (!spec.isNumbered) variables.delete(placeholderVariables['{#}']);
+  const valueOf = (name: string): string => variables.get(name) ?? refuse(`${name} has no value`);
+  const argv = spec.words.map(({ pieces }) =>
+    pieces.map((piece, at) => (at % 2 === 0 ? piece : valueOf(piece))).join(''),
+  );
+  if (argv.length === 0) refuse('it names no program');
+  for (const assignment of spec.env) {
+    const [, name, value] = ASSIGNMENT.exec(assignment) ?? refuse('a variable has no valid name');
+    variables.set(name!, value!);
+  }
+  const itemPath = item && given.file !== null ? posix.join(directory, item.argument) : '';
+  for (const path of [directory, ...directories, ...[stdin, stdout, itemPath].filter(Boolean)])
+    if (!isSafePath(path)) refuse(`${JSON.stringify(path)} is not a path in the working directory`);
+  const env = Object.fromEntries(variables);
+  return { argv, isShell, env, directory, directories, stdin, stdout, itemPath, omitsUnchanged };
+}
+
+function decodeItem(
+  { file, value, index }: ExecutionItem,
+  { isNumbered }: InvocationSpec,
+): ExecItem | undefined {
+  if (file !== null) return itemOfListedPath(file.path);
+  if (typeof value !== 'string') return undefined;
+  return isNumbered ? itemOfNumberedValue(value) : { argument: value, number: index + 1 };
+}
+
+function refuse(why: string): never {
+  throw new SkeinError('MODULE_SPAWN', `the module's invocation is invalid: ${why}`);
+}
+
+/**
+ * Removes the variables from which the script for older nodes takes its item, so that the program's
+ * environment is the same on every node.
+ */
+export function withoutScriptVariables({
+  EXEC_ITEM: _item,
+  EXEC_FILE: _file,
+  ...env
+}: Readonly<Record<string, string>>): Record<string, string> {
+  return env;
+}

@@ -1,0 +1,42 @@
+/**
+ * Prepares the working directory for the program of `skein exec`: its directories, and its item's
+ * file at the path that the program is given.
+ */
+import { lstatSync, mkdirSync, rmSync } from 'node:fs';
+import { ITEM_PATH_VARIABLE, type JobHead, type PlacedFile } from '../shared/messages.ts';
+import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
+import type { HookFactory } from './hook.ts';
+import { sourceFilesOf } from './source.ts';
+
+export const programHook: HookFactory = (head) => {
+  const { program } = head;
+  if (program === undefined) return undefined;
+  return {
+    async beforeStart({ work }, over) {
+      for (const directory of [program.directory, ...program.directories])
+        mkdirSync(placeOf(work, directory), { recursive: true });
+      const files = itemFilesOf(head);
+      if (files.length === 0) return undefined;
+      if (process.platform === 'win32')
+        checkForWindows({ variable: ITEM_PATH_VARIABLE, single: true, files });
+      const target = placeOf(work, program.itemPath);
+      // `--in` may have sent the same file.
+      if (!sourceFilesOf(head.inputs).some((file) => file.path === program.itemPath))
+        await new Placer(false).place(work, files, over);
+      return { [ITEM_PATH_VARIABLE]: target };
+    },
+    async afterExit({ work }) {
+      if (program.stdout === '') return undefined;
+      // A missing output needs no blob. Only a shell creates the file before there is output.
+      const stdout = placeOf(work, program.stdout);
+      if (lstatSync(stdout, { throwIfNoEntry: false })?.size === 0) rmSync(stdout);
+      return undefined;
+    },
+  };
+};
+
+/** Returns the item's file, if there is one, with its path in the working directory. */
+export function itemFilesOf({ program, inputs }: JobHead): PlacedFile[] {
+  const files = inputs.find(({ variable }) => variable === ITEM_PATH_VARIABLE)?.files ?? [];
+  return program === undefined ? [] : files.map((file) => ({ ...file, path: program.itemPath }));
+}

@@ -1,0 +1,36 @@
+/**
+ * Declares the command of `skein exec` as data. A node that knows the record ignores the module's
+ * `run` command, which does the same in shell code for older nodes.
+ */
+import { COMMAND_LENGTH_MAX } from './limits.ts';
+import { flag, list, struct, text, values, type Infer } from './shape.ts';
+
+const anyText = text(COMMAND_LENGTH_MAX);
+const texts = values(anyText, COMMAND_LENGTH_MAX);
+
+/** Paths are relative to the working directory, with `/` as the separator. */
+export const invocation = struct({
+  /**
+   * The program and its arguments. The pieces of a word alternate between text and the name of one
+   * of the item's variables (`core/lib/paths/exec-item.ts`).
+   */
+  words: list(struct({ pieces: texts }), COMMAND_LENGTH_MAX),
+  /** Whether the only word is a script for bash, or for `sh` without it. */
+  isShell: flag,
+  /** Environment variables as `NAME=VALUE`. They contain no expressions, and override all others. */
+  env: texts,
+  /** The directory in which the program starts, and to which the item's path is relative. */
+  directory: anyText,
+  /** Further directories to create before the program starts. */
+  directories: texts,
+  /** The file for standard input, or '' for none. */
+  stdin: anyText,
+  /** The file that receives standard output, or '' for the log. */
+  stdout: anyText,
+  /** Whether the program gets its item's number. An item that is a value then begins with it. */
+  isNumbered: flag,
+  /** Whether files that the program has not changed may be left out of the outputs. */
+  omitsUnchanged: flag,
+});
+
+export type InvocationSpec = Infer<typeof invocation>;
