@@ -68,6 +68,26 @@ export function cidsOf(module: string, output: string, sum: number): Cid[] {
   return partsOf(module, output, sum).parts.map(({ cid }) => cid);
 }
 
+/** The files of the lists that `listOf` has made, by the CID of the list. */
+const lists = new Map<Cid | undefined, readonly SimBlob[]>();
+
+/** Returns a file list for a parameter, in which the files keep their order. */
+export function listOf(files: readonly SimBlob[]): SimBlob {
+  const entries = files.map(({ cid, bytes }, at) => ({
+    path: String(at).padStart(6, '0'),
+    cid,
+    size: bytes.byteLength,
+    executable: false,
+  }));
+  const list = simBlobOf(encodeTree(entries));
+  lists.set(list.cid, files);
+  return list;
+}
+
+export function listedCid(list: Cid | undefined, position: number): Cid | undefined {
+  return lists.get(list)?.[position]?.cid;
+}
+
 /** Notifies the node of a new blob on its disk. */
 export type BlobAdded = (cid: Cid, size: number) => void;
 

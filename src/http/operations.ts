@@ -30,6 +30,7 @@ import { sessionOperations } from './routes/session.ts';
 import { specOperations } from './routes/spec.ts';
 import { submitOperations } from './routes/submit.ts';
 import { tableOperations } from './routes/tables.ts';
+import { uploadOperations } from './routes/uploads.ts';
 import { claimFileOperations } from './workers/files.ts';
 import { workerOperations } from './workers/routes.ts';
 import { acceptUnread, acceptUntypedJson } from './server/json-body.ts';
@@ -42,6 +43,7 @@ export const operations = [
   ...runOperations,
   ...inScope((scope) => acceptUnread(scope, 'application/json'), submitOperations),
   ...blobOperations,
+  ...uploadOperations,
   ...answerOperations,
   ...cacheOperations,
   ...receiverOperations,

@@ -513,9 +513,12 @@ export type LeaderHint = Infer<typeof leaderHint>;
 export type { ClientRequest };
 /**
  * The requests that are deduplicated by a write ID. The excluded ones have a request key (`submit`,
- * `rerun`) or belong to a merge (`adopt`).
+ * `rerun`) or a sequence number (`upload`), or belong to a merge (`adopt`).
  */
-export type WriteRequest = Exclude<ClientRequest, { type: 'submit' | 'rerun' | 'adopt' | 'fire' }>;
+export type WriteRequest = Exclude<
+  ClientRequest,
+  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' }
+>;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];

@@ -31,6 +31,7 @@ import {
   triggerValue,
   triggerWithdrawals,
 } from './automation/trigger.ts';
+import { uploadValue } from './upload.ts';
 
 export interface TableDefinition {
   /**
@@ -279,6 +280,14 @@ export const tables = {
     keysMax: 1,
     isSetting: true,
     since: 6,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/rules/requests/uploads.ts`). */
+  uploads: {
+    kind: 'object',
+    key: 'request key',
+    value: uploadValue,
+    keysMax: REQUEST_FACTS_MAX,
+    isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 

@@ -22,6 +22,7 @@ import type { Read } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
 import { noteRemoved } from './blobs/needs.ts';
 import { nameOfflineHolders } from './blobs/offline-holders.ts';
+import { RunUploads } from './blobs/run-uploads.ts';
 import { gatherSubmitted } from './blobs/submitted.ts';
 import { BLOB_QUOTA, retentionMsOf } from './blobs/quota.ts';
 import { Caches } from './caches/caches.ts';
@@ -95,6 +96,7 @@ export class NodeRuntime {
   readonly watches: WatchClient;
   readonly followers: RunFollowers;
   readonly blobs: Blobs;
+  readonly uploads: RunUploads;
   readonly #packs: PackStore;
   readonly caches: Caches;
   readonly images: ClusterImages;
@@ -151,6 +153,9 @@ export class NodeRuntime {
     this.cutOff = this.#newCutOff();
     this.discovery = this.#newDiscovery();
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
+    this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
+      this.request(request, done),
+    );
     this.#packs = new PackStore(this.context, this.blobs);
     this.blobs.explain = (error, done) =>
       nameOfflineHolders(
@@ -615,11 +620,13 @@ export class NodeRuntime {
     by?: Actor,
     isAbandoned?: IsAbandoned,
   ): void {
-    gatherSubmitted(this.context, this.blobs, spec, (error) => {
+    const gathered = (error?: SkeinError): void => {
       if (error === undefined)
         this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by, isAbandoned);
       else done(error);
-    });
+    };
+    const awaited = this.uploads.awaitedLists(requestKey);
+    gatherSubmitted(this.context, this.blobs, spec, gathered, awaited);
   }
 
   /** Sends a request that is safe to repeat, and passes on its reply. */

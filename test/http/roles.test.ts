@@ -46,6 +46,7 @@ const granted = {
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
     POST /jobs /api/distributed/execute ~/triggers:compile
     DELETE ~/triggers/{trigger}
+    POST ~/uploads:report
     GET ~/uploads/{upload} ~/secrets`,
 };
 

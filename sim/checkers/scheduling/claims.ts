@@ -2,6 +2,7 @@
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
  */
+import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { isRejected, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
@@ -28,7 +29,7 @@ import {
   ITEM_ONLY_VARIABLE,
   VARIES_VARIABLE,
 } from '../../workload/behaviour.ts';
-import { cidsOf } from '../../workload/files.ts';
+import { cidsOf, listedCid } from '../../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
@@ -617,7 +618,9 @@ export class ClaimChecker implements Checker {
    */
   #item(cell: CellId, run: RunRecord, reader: ModuleSpec, item: number): Json {
     const source = reader.foreach?.source;
-    if (source === undefined || source.type === 'param') return null;
+    if (source === undefined) return null;
+    if (source.type === 'param')
+      return listedCid(filesOfParam(run.spec.params, source.param)?.cid, item) ?? null;
     if (source.type === 'list') return source.values[item] ?? null;
     const expansion = run.expansions.get(source.module);
     const producers = this.#givers(

@@ -91,7 +91,7 @@ type Sendable<T> = {
 
 /** A replicated write must carry a request key, because it is retried. */
 export type CallInput<N extends OperationName> = OperationInput<N> &
-  Pick<Call, 'signal' | 'oneNode'> &
+  Pick<Call, 'signal' | 'oneNode' | 'isRepeatable'> &
   (N extends WriteName ? { readonly requestKey: string } : unknown);
 
 interface Call {
@@ -108,6 +108,8 @@ interface Call {
    * another node.
    */
   readonly oneNode?: true;
+  /** Set if sending the request twice does no harm, so that it may use an idle connection. */
+  readonly isRepeatable?: boolean;
 }
 
 const REQUEST_MS = 15_000;
@@ -153,7 +155,7 @@ export class Client {
    * @throws SkeinError API_UNREACHABLE if the connection breaks
    */
   async upload<P extends UploadPath>(path: P, bytes: Readable): Promise<Stored<P>> {
-    return this.#sent(path, () => bytes);
+    return this.#sent(path, () => bytes, false);
   }
 
   /**
@@ -234,8 +236,8 @@ export class Client {
     }
   }
 
-  async #sent<T>(path: string, bytes: () => Readable): Promise<T> {
-    const response = await this.#anyEndpoint('POST', path, { bytes });
+  async #sent<T>(path: string, bytes: () => Readable, isRepeatable = true): Promise<T> {
+    const response = await this.#anyEndpoint('POST', path, { bytes, isRepeatable });
     if ((response.statusCode ?? 0) >= 300) throw await failure(response);
     return (await readJson(response)) as T;
   }
@@ -493,7 +495,7 @@ export class Client {
     if ((endpoint.token ?? '') !== '') headers['authorization'] = `Bearer ${endpoint.token}`;
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     // If a write failed on an idle connection, nobody would know whether the node had received it.
-    const isPooled = isRead(method, path);
+    const isPooled = isRead(method, path) || call.isRepeatable === true;
     if (isPooled) headers['connection'] = 'keep-alive';
     const idle = isPooled ? this.#pool.take(endpoint) : undefined;
     const opened = idle ?? (await this.#connect(endpoint, call));

@@ -5,7 +5,8 @@ import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError } from '../../errors.ts';
-import { Uploads, type BlobClient } from '../../io/blobs/uploads.ts';
+import type { BlobClient } from '../../io/blobs/upload/blob-client.ts';
+import { Uploads } from '../../io/blobs/uploads.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import type { Client } from './client.ts';
 import type { CliIo } from '../io.ts';
@@ -49,14 +50,19 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
     },
     missing: async (cids) => {
       try {
-        return (await client.call('POST /api/v1/blobs:missing', { body: { cids } })).cids as Cid[];
+        const input = { body: { cids }, isRepeatable: true };
+        return (await client.call('POST /api/v1/blobs:missing', input)).cids as Cid[];
       } catch (error) {
         // An older node does not have this route, so treat every blob as missing.
         if (isSkeinError(error, 'REQUEST_INVALID')) return cids;
         throw error;
       }
     },
-    upload: (bytes) => client.uploadBytes('/api/v1/blobs', bytes).then(namedBlob),
+    upload: (bytes) => {
+      const metered = meter.add(bytes.byteLength);
+      const wrap = (content: Readable): Readable => metered(0, content);
+      return client.uploadBytes('/api/v1/blobs', bytes, wrap).then(namedBlob);
+    },
     uploadFile: (file) => {
       const metered = meter.add(file.size);
       const open = (offset: number): Readable => metered(offset, file.from(offset));

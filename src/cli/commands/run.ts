@@ -13,12 +13,13 @@ import {
 } from '../../core/cell/spec/versioned-fields.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
+import { DryRunUploads } from '../../io/blobs/uploads.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../client/remote-blobs.ts';
+import { RunUpload } from '../client/run-upload.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
@@ -43,7 +44,6 @@ import { downloadAfter, outputDirectory, prefetching } from '../download/results
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
 import { downloadedInto } from '../download/download-record.ts';
-import { UploadMeter } from '../output/upload-meter.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
 import { localOption, prepareLocalRun, withClient } from '../local/local-node.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
@@ -146,7 +146,7 @@ async function submitAndFollow(
   folder: string | undefined,
 ): Promise<ExitCode> {
   const isLocal = flags.local === true;
-  const { accepted, spec } = await submit(client, io, file, flags);
+  const { accepted, spec, upload } = await submit(client, io, file, flags);
   for (const text of [...unplaceableLines(spec.unplaceable), ...unplaceableWarnings(spec)])
     line(io.stderr, text);
   if (flags.detach === true) {
@@ -160,7 +160,7 @@ async function submitAndFollow(
       file: file === '-' ? undefined : file,
       isLocal,
       onArtifacts: prefetch?.listener(spec),
-    });
+    }).finally(() => upload.finish(accepted.runId));
     const download = isLocal ? downloadBeforeExit : downloadAfter;
     return download(io, client, ending, { run: accepted.runId, spec, folder, prefetch });
   });
@@ -171,21 +171,34 @@ async function submit(
   io: CliIo,
   file: string,
   flags: RunFlags,
-): Promise<{ readonly accepted: AcceptedJson; readonly spec: RunSpec }> {
+): Promise<{
+  readonly accepted: AcceptedJson;
+  readonly spec: RunSpec;
+  readonly upload: RunUpload;
+}> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   const prepare = await preparer(client, io, file, flags);
+  // These options rely on the files being there once the run is accepted.
+  const needsFilesFirst = [flags.detach, flags.requestKey, flags.timeout, flags.placeTimeout].some(
+    (option) => option !== undefined,
+  );
   for (let left = SUBMITS_MAX - 1; ; left--) {
-    const spec = await prepare();
+    const upload = new RunUpload(io, client, !needsFilesFirst && left === SUBMITS_MAX - 1);
+    const spec = await prepare(upload);
     if (flags.local === true) await prepareLocalRun(io, client, spec);
+    await upload.begin(spec, requestKey);
     try {
       const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
       const warn = warnerOf(io);
-      const { warnings = [], ...accepted } = await sendWithFallback(spec, send, warn);
+      const { warnings = [], ...accepted } = await upload.submit(() =>
+        sendWithFallback(spec, send, warn),
+      );
       for (const warning of warnings) warn(warning);
-      return { accepted, spec };
+      return { accepted, spec, upload };
     } catch (error) {
       if (
         left === 0 ||
+        upload.hasFailed ||
         [...submittedBlobs(spec)].length === 0 ||
         !isSkeinError(error, 'BLOB_NOT_FOUND')
       )
@@ -197,7 +210,7 @@ async function submit(
 async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
   const { dryRunOf, printDryRun } = await import('./resume/dry-run.ts');
   const prepare = await preparer(client, io, file, flags);
-  const spec = await prepare();
+  const spec = await prepare(new RunUpload(io, client, false));
   for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
   const predicted = await sendWithFallback(spec, (known) => dryRunOf(client, known), warnerOf(io));
   printDryRun(io, flags.output, predicted);
@@ -217,7 +230,7 @@ async function preparer(
   io: CliIo,
   file: string,
   flags: RunFlags,
-): Promise<() => Promise<RunSpec>> {
+): Promise<(upload: RunUpload) => Promise<RunSpec>> {
   // Standard input can be read only once.
   const source = await pipelineSource(io, file, flags);
   const given = await givenParams(flags, io);
@@ -225,11 +238,10 @@ async function preparer(
     flags.resume === undefined
       ? undefined
       : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
-  return async () => {
-    const meter = new UploadMeter(io);
+  return async ({ meter, place: uploads }) => {
     const [node, hashes] = [remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files')];
     const unsent = flags.dryRun === true ? new HashedFiles(node, hashes) : undefined;
-    const place = unsent ?? new Uploads(node, hashes);
+    const place = unsent ?? uploads;
     const onSource = meter.source.bind(meter);
     const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
     const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };

@@ -15,6 +15,7 @@ export class UploadMeter {
   #total = 0;
   #sent = 0;
   #hasNamedSkipped = false;
+  #isClosed = false;
   #source: SourceProgress | undefined;
 
   constructor(io: CliIo) {
@@ -34,7 +35,7 @@ export class UploadMeter {
     const reached = (position: number): void => {
       this.#sent += position - at;
       at = position;
-      this.#line.update(() => this.#text());
+      if (!this.#isClosed) this.#line.update(() => this.#text());
     };
     return (offset, content) => {
       reached(offset);
@@ -54,6 +55,17 @@ export class UploadMeter {
       this.#line.end();
       line(this.#io.stderr, leftOutText(leftOut));
     } else if (done < files) this.#line.update(() => this.#text());
+  }
+
+  /** Shows the progress of hashing files that are uploaded later. */
+  hashed(bytes: number, total: number): void {
+    this.#line.update(() => `hashed ${shortSize(bytes)} of ${shortSize(total)}`);
+  }
+
+  /** Clears the progress line for good, because the run's own progress takes its place. */
+  close(): void {
+    this.#isClosed = true;
+    this.end();
   }
 
   /** Clears the progress line when the uploads have completed or failed. */

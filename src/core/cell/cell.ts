@@ -21,6 +21,7 @@ import { invalidate } from './rules/invalidate.ts';
 import { pauseRules } from './rules/pause.ts';
 import { runRules } from './rules/requests/runs.ts';
 import { rowRules } from './rules/table-rows.ts';
+import { uploadRules } from './rules/requests/uploads.ts';
 import { commands, type CommandOf } from './spec/commands.ts';
 import { supports } from './spec/level.ts';
 import { NAME_LENGTH_MAX, NOW_MAX_MS } from './spec/limits.ts';
@@ -140,6 +141,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...runRules,
   ...pauseRules,
   ...rowRules,
+  ...uploadRules,
   ...divergedCellRules,
   sessionOpen: (state, command, index) => sessionOpen(state, index, command),
   sessionExpire,

@@ -14,6 +14,7 @@ import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/collections/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
+import { AwaitedUploads } from './awaited-uploads.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import { assumedDurationMs, knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';
@@ -63,6 +64,7 @@ export class ReadyModules {
   private readonly runs = new Map<RunNumber, PlannedRun>();
   private readonly queues = new Queues();
   private retries = newRetries();
+  private readonly uploads = new AwaitedUploads();
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
@@ -78,6 +80,7 @@ export class ReadyModules {
     this.runs.clear();
     this.queues.clear();
     this.touched.clear();
+    this.uploads.clear();
     this.retries = newRetries();
     this.agedAt = -Infinity;
   }
@@ -117,6 +120,7 @@ export class ReadyModules {
     if (run === undefined) return;
     this.runs.delete(number);
     this.touched.delete(run);
+    this.uploads.drop(number);
     this.unapplied.leave(run.change);
     for (const queue of run.queues.values()) this.queues.takeOut(queue);
     if (run.queued > 0) this.retries.filter((retry) => retry.module.run.number !== number);
@@ -176,7 +180,7 @@ export class ReadyModules {
     if (run.marks[module.index] !== IDLE) return;
     run.marks[module.index] = QUEUED;
     run.queued++;
-    this.file(run, module, state.now);
+    if (!this.uploads.holds(state, module)) this.file(run, module, state.now);
   }
 
   /**
@@ -198,12 +202,16 @@ export class ReadyModules {
       top = this.retries.peek()
     ) {
       this.retries.pop();
-      const { module } = top;
-      const run = this.runs.get(module.run.number);
-      if (run === undefined) continue;
-      if (this.isWaiting(module)) this.file(run, module, now);
-      else this.forget(run, module);
+      this.refile(top.module, now);
     }
+  }
+
+  /** Puts a module that has waited outside the queues back, unless it is no longer ready. */
+  private refile(module: ModuleRecord, now: number): void {
+    const run = this.runs.get(module.run.number);
+    if (run === undefined) return;
+    if (this.isWaiting(module)) this.file(run, module, now);
+    else this.forget(run, module);
   }
 
   /** Returns the wall-clock ms at which the next retry is due, or Infinity if there is none. */
@@ -222,6 +230,7 @@ export class ReadyModules {
    * @returns the buckets that may have claimable modules.
    */
   buckets(state: CellState, now: number): Iterable<Bucket> {
+    for (const module of this.uploads.release(state)) this.refile(module, now);
     for (const run of this.touched) this.review(state, run, now);
     this.touched.clear();
     if (now - this.agedAt >= AGE_EVERY_MS) {
@@ -243,6 +252,10 @@ export class ReadyModules {
       }
       const module = queue.modules.peek()!;
       const waits = this.isWaiting(module);
+      if (waits && this.uploads.holds(state, module)) {
+        this.shorten(queue, now);
+        continue;
+      }
       const isAbsent = waits && module.notBefore <= now && waitsForInputs(state, module, now);
       if (waits && module.notBefore <= now && !isAbsent) return queue;
       this.shorten(queue, now);

@@ -6,7 +6,8 @@ import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';
 import { decodeTree } from '../../protocol/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { hashBytes, hashFile } from './import-file.ts';
-import { Uploads, type BlobClient } from './uploads.ts';
+import type { BlobClient } from './upload/blob-client.ts';
+import { Uploads } from './uploads.ts';
 
 interface TreeRef {
   readonly cid: string;

@@ -12,6 +12,7 @@ import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
+import { chunksOf } from './upload/chunks.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { isSealed, SEAL } from './layout.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
@@ -96,16 +97,13 @@ export class IncomingFile {
   }
 
   async #write(handle: FileHandle, source: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const chunk of chunksOf(source)) {
+    for await (const { chunk, digest } of chunksOf(source)) {
       // A resumed upload has no data left if everything had arrived before the interruption.
       if (chunk.byteLength === 0 && this.received > 0) continue;
       if (this.received + chunk.byteLength > BLOB_BYTES_MAX) throw tooLarge();
       await this.#store.makeRoom(chunk.byteLength, this.received);
-      // Hash and write concurrently. Waiting for both applies backpressure to the source.
-      const [digest] = await Promise.all([
-        sha256(chunk),
-        stored(writeParts(handle, chunk, this.received)),
-      ]);
+      // Waiting for the write applies backpressure to the source.
+      await stored(writeParts(handle, chunk, this.received));
       this.#digests.push(digest);
       this.received += chunk.byteLength;
     }
@@ -246,31 +244,6 @@ function joined(digests: readonly Uint8Array[]): Uint8Array {
 interface Written {
   readonly size: number;
   readonly digests: Uint8Array;
-}
-
-/**
- * Regroups a stream into chunks of BLOB_CHUNK_BYTES. The last chunk may be shorter, and an empty
- * stream yields one empty chunk.
- */
-async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let chunk = new Uint8Array(BLOB_CHUNK_BYTES);
-  let filled = 0;
-  let given = false;
-  for await (const piece of source) {
-    let at = 0;
-    while (at < piece.byteLength) {
-      const taken = Math.min(piece.byteLength - at, BLOB_CHUNK_BYTES - filled);
-      chunk.set(piece.subarray(at, at + taken), filled);
-      filled += taken;
-      at += taken;
-      if (filled < BLOB_CHUNK_BYTES) continue;
-      yield chunk;
-      given = true;
-      chunk = new Uint8Array(BLOB_CHUNK_BYTES);
-      filled = 0;
-    }
-  }
-  if (filled > 0 || !given) yield chunk.subarray(0, filled);
 }
 
 async function stored<T>(operation: Promise<T>): Promise<T> {

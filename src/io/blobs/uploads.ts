@@ -3,7 +3,8 @@
  * measures files.
  */
 import { hash } from 'node:crypto';
-import { open, stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
@@ -11,7 +12,7 @@ import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
-import { encodePack, packedBytes } from '../../protocol/pack-codec.ts';
+import { encodePack } from '../../protocol/pack-codec.ts';
 import { encodeTree } from '../../protocol/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
@@ -19,23 +20,15 @@ import { sha256 } from './directory-store.ts';
 import { hashBytes, hashFile } from './import-file.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';
-import { SourceFile } from './source-file.ts';
-import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
-
-/** The blob operations of a node's API. */
-export interface BlobClient {
-  /** Returns whether the node has the complete blob. */
-  has(cid: Cid): Promise<boolean>;
-  /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */
-  missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
-  upload(bytes: Uint8Array): Promise<NamedBlob>;
-  uploadFile(file: SourceFile): Promise<NamedBlob>;
-  /** Uploads a pack of small files (see pack.ts) and returns their blobs in order. */
-  uploadPack(pack: Uint8Array): Promise<readonly NamedBlob[]>;
-  /** Resolves once the node has the blob. */
-  fetch(cid: string): Promise<NamedBlob>;
-  files(cid: string): Promise<readonly BlobFile[]>;
-}
+import type { BlobClient } from './upload/blob-client.ts';
+import {
+  GROUPS_IN_FLIGHT,
+  groupsOf,
+  sendGroup,
+  sendResumably,
+  type Group,
+  type SizedFile,
+} from './upload/groups.ts';
 
 export class Uploads implements BlobPlace {
   readonly #door: BlobClient;
@@ -55,25 +48,34 @@ export class Uploads implements BlobPlace {
     const place: UploadTarget = {
       missing: (cids) => this.#door.missing(cids),
       putSmall: (small) => this.#door.uploadPack(encodePack(small)),
-      putLarge: (file) => this.#send(file),
+      putLarge: (file) => sendResumably(this.#door, file),
     };
     return putKnown(files, await FileHashCache.of(this.#cache, folder), place, tell);
   }
 
   async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {
+    return this.putSized(sized(files));
+  }
+
+  protected async putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
+    if (files.length === 1) return [await this.#put(files[0]!)];
     const named: NamedBlob[] = [];
-    const small: number[] = [];
-    await inParallel([...files.entries()], async ([at, file]) => {
-      // Small files are batched into packs, unless there is only one file to upload.
-      if (files.length > 1 && (await stat(file)).size <= PACKED_BYTES_MAX) small.push(at);
-      else named[at] = await this.#put(file);
-    });
-    for (let first = 0; first < small.length;) {
-      const { bytes, positions } = await packFrom(files, small, first);
-      first += positions.length;
-      const stored = await this.#door.uploadPack(bytes);
-      for (const [i, position] of positions.entries()) named[position] = stored[i]!;
-    }
+    const send = async ({ first, end }: Group): Promise<void> => {
+      const positions = Array.from({ length: end - first }, (_, offset) => first + offset);
+      const { small = [], large = [] } = Object.groupBy(positions, (at) =>
+        files[at]!.size < BLOB_CHUNK_BYTES ? 'small' : 'large',
+      );
+      const stored = await sendGroup(
+        this.#door,
+        small.map((at) => files[at]!),
+      );
+      for (const [index, blob] of stored.entries()) {
+        if (blob instanceof Error) throw blob;
+        named[small[index]!] = blob;
+      }
+      for (const at of large) named[at] = await this.#put(files[at]!);
+    };
+    await inParallel(groupsOf(files), send, GROUPS_IN_FLIGHT);
     return named;
   }
 
@@ -81,21 +83,12 @@ export class Uploads implements BlobPlace {
    * Uploads a file. A large file is hashed first, because the node often has it from an earlier
    * attempt or run.
    */
-  async #put(file: string): Promise<NamedBlob> {
-    if ((await stat(file)).size >= BLOB_CHUNK_BYTES) {
+  async #put({ file, size }: SizedFile): Promise<NamedBlob> {
+    if (size >= BLOB_CHUNK_BYTES) {
       const named = await hashFile(file);
       if (await this.#door.has(named.cid)) return named;
     }
-    return this.#send(file);
-  }
-
-  async #send(file: string): Promise<NamedBlob> {
-    const source = await SourceFile.open(file);
-    try {
-      return await this.#door.uploadFile(source);
-    } finally {
-      await source.close();
-    }
+    return sendResumably(this.#door, file);
   }
 
   putTree(files: readonly BlobFile[]): Promise<NamedBlob> {
@@ -122,42 +115,8 @@ export class Uploads implements BlobPlace {
   }
 }
 
-/** Builds a pack from as many files as fit, starting at index `first`. */
-async function packFrom(
-  files: readonly string[],
-  small: readonly number[],
-  first: number,
-): Promise<{ readonly bytes: Uint8Array; readonly positions: readonly number[] }> {
-  const read: Uint8Array[] = [];
-  let total = 0;
-  for (const position of small.slice(first, first + PACK_FILES_MAX)) {
-    const bytes = await readSmall(files[position]!);
-    total += packedBytes(bytes.byteLength);
-    if (total > PACK_BYTES_MAX) break;
-    read.push(bytes);
-  }
-  return { bytes: encodePack(read), positions: small.slice(first, first + read.length) };
-}
-
-/**
- * Reads at most `PACKED_BYTES_MAX` bytes of a file. A file that has grown beyond that size is
- * truncated here, and the caller detects the change.
- */
-async function readSmall(file: string): Promise<Uint8Array> {
-  const handle = await open(file, 'r');
-  try {
-    const { size } = await handle.stat();
-    const buffer = new Uint8Array(Math.min(size, PACKED_BYTES_MAX));
-    let filled = 0;
-    while (filled < buffer.byteLength) {
-      const { bytesRead } = await handle.read(buffer, filled, buffer.byteLength - filled, filled);
-      if (bytesRead === 0) break;
-      filled += bytesRead;
-    }
-    return buffer.subarray(0, filled);
-  } finally {
-    await handle.close();
-  }
+export function sized(files: readonly string[]): SizedFile[] {
+  return files.map((file) => ({ file, size: statSync(file).size }));
 }
 
 /**

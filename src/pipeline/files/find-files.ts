@@ -1,10 +1,11 @@
 /**
  * Finds the local files that a parameter names, and their paths in a module's working directory.
  */
-import type { BigIntStats } from 'node:fs';
-import { lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { lstatSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
@@ -263,7 +264,7 @@ class FolderWalk {
       const file = path.join(real, name);
       const where = inTree === '' ? name : `${inTree}/${name}`;
       if (isSystemFile(name) && this.#found.skipsSystemFile(where)) continue;
-      const { behind, link, there } = await this.#lookAt(file);
+      const { behind, link, there } = await this.#lookAt(file, true);
       if (!there.isDirectory()) {
         this.#found.add(foundFile(behind, where, there, link));
         continue;
@@ -290,14 +291,20 @@ class FolderWalk {
     return true;
   }
 
-  async #lookAt(file: string): Promise<{
+  /** @param isParentReal Whether the path has no symlink before its last part. */
+  async #lookAt(
+    file: string,
+    isParentReal = false,
+  ): Promise<{
     readonly behind: string;
     readonly link: string | undefined;
     readonly there: BigIntStats;
   }> {
-    const itself = await lstat(file, { bigint: true }).catch((error: unknown) =>
+    const itself = await briefly(() => lstatSync(file, { bigint: true })).catch((error: unknown) =>
       missing(file, error),
     );
+    if (isParentReal && itself?.isSymbolicLink() === false)
+      return { behind: file, link: undefined, there: itself };
     const there = itself?.isSymbolicLink() === true ? await statOf(file) : itself;
     if (there === undefined) throw nothingThere(file);
     const behind = await realpath(file).catch((error: unknown) => refuse(file, error));
@@ -313,7 +320,26 @@ const windows = process.platform === 'win32';
 
 /** Returns undefined if the path does not exist. */
 function statOf(file: string): Promise<BigIntStats | undefined> {
-  return stat(file, { bigint: true }).catch((error: unknown) => missing(file, error));
+  return briefly(() => statSync(file, { bigint: true })).catch((error: unknown) =>
+    missing(file, error),
+  );
+}
+
+function realpath(file: string): Promise<string> {
+  return briefly(() => realpathSync.native(file));
+}
+
+/** Synchronous calls yield to the event loop after this long. */
+const TURN_MS = 10;
+let turnEndsAt = 0;
+
+/** Makes a synchronous call, which takes a fraction of the time of a trip to the thread pool. */
+async function briefly<T>(call: () => T): Promise<T> {
+  if (performance.now() > turnEndsAt) {
+    await setImmediate();
+    turnEndsAt = performance.now() + TURN_MS;
+  }
+  return call();
 }
 
 function missing(file: string, error: unknown): undefined {

@@ -2,7 +2,8 @@
  * Finds the local files of a run's file parameters, uploads them, and replaces them with references
  * to their content.
  */
-import { access, constants, open } from 'node:fs/promises';
+import { accessSync, constants } from 'node:fs';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -124,7 +125,7 @@ async function located(
     );
   const found = await findFiles(given.paths, directory, type);
   for (const { file, size } of found.files) {
-    await access(file, constants.R_OK).catch(() => refuseUnreadable(file));
+    checkReadable(file);
     if (size === 0 && (await hasBytes(file)))
       throw new FilesProblem(
         `refers to ${quote(file)}, which reports a size of 0 but has content; upload its content with \`skein blob put -\` and pass blob:CID`,
@@ -143,8 +144,12 @@ async function hasBytes(file: string): Promise<boolean> {
   }
 }
 
-function refuseUnreadable(file: string): never {
-  throw new FilesProblem(`refers to ${quote(file)}, which cannot be read: permission denied`);
+function checkReadable(file: string): void {
+  try {
+    accessSync(file, constants.R_OK);
+  } catch {
+    throw new FilesProblem(`refers to ${quote(file)}, which cannot be read: permission denied`);
+  }
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
+import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import type { NodeContext } from '../context.ts';
@@ -21,17 +22,21 @@ interface Brought {
   readonly data: Readonly<Record<string, string>>;
   /** The error code to use if the blob does not match the run's specification. */
   readonly code: ErrorCode;
+  /** Whether only the list is needed now, without its files. */
+  readonly isAwaited?: boolean;
 }
 
 /**
  * Calls `done` once all files submitted with the run are stored locally, or with the first error.
  * Calls it synchronously if the run has no files.
+ * @param awaited The file lists whose files the client uploads later (`run-uploads.ts`).
  */
 export function gatherSubmitted(
   context: NodeContext,
   blobs: Blobs,
   { params, bundles }: Pick<RunSpec, 'params' | 'bundles'>,
   done: (error?: SkeinError) => void,
+  awaited?: ReadonlySet<Cid>,
 ): void {
   const brought: Brought[] = [
     ...Array.from(submittedFiles(params), ([param, ref]): Brought => ({
@@ -39,6 +44,7 @@ export function gatherSubmitted(
       what: `parameter ${JSON.stringify(param)}`,
       data: { param },
       code: 'PARAM_INVALID',
+      isAwaited: awaited?.has(ref.cid) === true,
     })),
     ...Array.from(bundleBlobs(bundles).values(), (ref): Brought => ({
       ref,
@@ -57,7 +63,8 @@ export function gatherSubmitted(
   next(0);
 }
 
-function gather(context: NodeContext, blobs: Blobs, { ref, code }: Brought, done: Done): void {
+function gather(context: NodeContext, blobs: Blobs, brought: Brought, done: Done): void {
+  const { ref, code } = brought;
   try {
     checkedCid(ref.cid);
   } catch (error) {
@@ -65,7 +72,7 @@ function gather(context: NodeContext, blobs: Blobs, { ref, code }: Brought, done
   }
   blobs.fetch(ref.cid, (error, size) => {
     if (error !== undefined) return done(error);
-    if (ref.kind === 'tree') return gatherTree(context, blobs, ref, done);
+    if (ref.kind === 'tree') return gatherTree(context, blobs, brought, done);
     done(
       size === ref.size
         ? undefined
@@ -77,11 +84,16 @@ function gather(context: NodeContext, blobs: Blobs, { ref, code }: Brought, done
   });
 }
 
-function gatherTree(context: NodeContext, blobs: Blobs, ref: FilesRef, done: Done): void {
+function gatherTree(
+  context: NodeContext,
+  blobs: Blobs,
+  { ref, isAwaited }: Brought,
+  done: Done,
+): void {
   fetchAll(blobs, ref.details === undefined ? [] : [ref.details.cid], {}, (missing) => {
     if (missing !== undefined) return done(missing);
     readFiles(context, blobs, ref, (error, { files }) => {
-      if (error === undefined)
+      if (error === undefined && isAwaited !== true)
         fetchAll(
           blobs,
           files.map((file) => file.cid),

@@ -92,7 +92,7 @@ export class RequestHandler {
     this.#large.perform(
       message,
       taken.length,
-      (done) => this.perform(request, taken, isNewer, done),
+      (done) => this.perform(request, taken, isNewer, done, from),
       answer,
     );
   }
@@ -107,10 +107,12 @@ export class RequestHandler {
     bytes: Uint8Array,
     isNewer: boolean,
     done: (reply: Reply | undefined) => void,
+    from = this.#context.self,
   ): void {
     const leader = this.#hooks.leader();
     if (leader === undefined || request.type !== 'submit')
       return this.#command(request, bytes, done);
+    leader.acceptedBy(request.requestKey, from);
     // First remove the fields that the cell's protocol level does not support. In a multi-part
     // submission, members with different versions would decode such fields differently.
     inTurns(

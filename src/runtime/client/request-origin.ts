@@ -10,5 +10,7 @@ export function isClientQuery(query: string): boolean {
 export function isClientWrite(request: ClientRequest): boolean {
   if (request.type === 'fire') return request.kind !== 'files';
   if (request.type === 'put') return request.reseals === undefined;
+  // Only the first report stands for a submission. A later one must not split the cluster.
+  if (request.type === 'upload') return request.sequence === 0;
   return !requestRow(request).isInternal;
 }

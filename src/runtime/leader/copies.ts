@@ -193,6 +193,15 @@ export class Copies {
     }
   }
 
+  acceptedBy(requestKey: string, node: NodeId): void {
+    this.#loose.acceptedBy(requestKey, node);
+  }
+
+  /** Copies the files of a run whose upload to `node` has finished after the run began. */
+  uploaded(run: RunNumber, node: NodeId): void {
+    this.#loose.came(run, node);
+  }
+
   /** Handles a new run, which may come with files or reuse the results of earlier runs. */
   submitted(run: RunNumber): void {
     const state = this.#init.state();

@@ -34,6 +34,7 @@ import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
 import { DivergedCells } from './diverged-cells.ts';
 import { omitsGpus, SessionOpenings } from './session-openings.ts';
+import { UploadWatch } from './upload-watch.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
@@ -82,6 +83,7 @@ export class Leader {
   readonly #reuse: Reuse;
   readonly #conditions: Conditions;
   readonly #waits: WaitKeeper;
+  readonly #uploads: UploadWatch;
   readonly #scaler: Scaler;
   readonly #results: ResultIntake;
   readonly planning: Planning;
@@ -184,6 +186,15 @@ export class Leader {
     this.#waits = new WaitKeeper((runs) =>
       replica.propose({ type: 'waits', now: replica.stamp(), runs }),
     );
+    this.#uploads = new UploadWatch({
+      context,
+      replica,
+      progressed: () => this.planning.planSoon(),
+      finished: (run, { node }) => {
+        this.#copies.uploaded(run, node as NodeId);
+        this.#repair.changed(run, SUBMITTED);
+      },
+    });
     this.#openings = new SessionOpenings({
       context,
       replica,
@@ -281,7 +292,10 @@ export class Leader {
   }
 
   applied(_index: LogIndex, events: readonly CellEvent[]): void {
-    if (events.length === 0) return this.#conditions.onEvents(events);
+    if (events.length === 0) {
+      this.#uploads.refresh();
+      return this.#conditions.onEvents(events);
+    }
     for (const event of events) this.#onEvent(event);
     this.#reuse.onEvents(this.#state, events);
     this.#waits.onEvents(this.#state, events);
@@ -311,6 +325,7 @@ export class Leader {
         else this.#copies.made(event.run, event.module);
         return;
       case 'runAdopted': {
+        this.#uploads.add(event.run);
         const warning = orderWarning(this.#state, this.#state.runs.get(event.run));
         if (warning !== undefined) this.#context.note('warn', 'run-order-doubtful', warning);
         return;
@@ -326,6 +341,7 @@ export class Leader {
         return;
       case 'runSubmitted':
         this.#copies.submitted(event.run);
+        this.#uploads.add(event.run);
         this.#survey.submitted();
         this.#gate.submitted(this.#state, event.run, () => this.#reuse.rebuild(this.#state));
         return;
@@ -554,6 +570,7 @@ export class Leader {
     // towards their session timeouts.
     const late = now - this.#tickedAt - this.#context.timing.keepaliveMs;
     if (late > 0) this.sessions.extendAll(late);
+    if (late > 0) this.#uploads.extendAll(late);
     this.#tickedAt = now;
     if (!this.#replica.mayPlan()) return;
     const { sessionTtlMs, socketGraceMs } = this.#context.timing;
@@ -578,6 +595,7 @@ export class Leader {
     this.planning.tick(stamp);
     this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
+    this.#uploads.tick(now);
     this.#packer.tick(now);
     this.#retirement.tick(now);
     this.#rivals.tick(now);
@@ -665,6 +683,11 @@ export class Leader {
     }
     if (commands.length > 1 || only?.type !== 'submit' || !this.#replica.mayPlan()) return;
     this.planning.planFirst(only, index);
+  }
+
+  /** Notes the node that has the files of a run that is about to be submitted. */
+  acceptedBy(requestKey: string, node: NodeId): void {
+    this.#copies.acceptedBy(requestKey, node);
   }
 
   wall(): number {

@@ -14,6 +14,7 @@ import {
   submittedBlobs,
   type BlobRef,
 } from '../../core/cell/spec/files.ts';
+import { isTemporary } from '../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { logRefs } from '../../core/cell/state/blob-refs.ts';
 import {
@@ -23,6 +24,8 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../core/cell/state/state.ts';
+import { withoutUnsent } from '../../core/cell/state/requests/uploads.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
@@ -60,11 +63,17 @@ interface Wanted {
   readonly tries: number;
 }
 
+/** The node that received each run's submitted files. */
+type Holders = WeakMap<RunRecord, NodeId>;
+
 export class UntrackedCopies {
   readonly #init: UntrackedCopiesInit;
   readonly #routine: Routine;
   /** The cancel functions of the unanswered copy requests. */
   readonly #open = new Set<() => void>();
+  /** The nodes that have forwarded submissions, by request key. */
+  readonly #accepting = new Map<string, NodeId>();
+  readonly #holders: Holders = new WeakMap();
   #due: Wanted[] = [];
   /** Failed copies, ordered by the time of their next attempt (monotonic ms). */
   #later: { readonly at: number; readonly wanted: Wanted }[] = [];
@@ -91,14 +100,25 @@ export class UntrackedCopies {
     this.#open.clear();
   }
 
+  /** Notes the node that has the files of a run that is about to be submitted. */
+  acceptedBy(requestKey: string, node: NodeId): void {
+    this.#accepting.set(requestKey, node);
+    trimOldest(this.#accepting, UNTRACKED_QUEUE_MAX);
+  }
+
   /**
-   * Replicates the files submitted with a new run. The log does not record which node received
-   * them, so two nodes are asked to store them.
+   * Replicates the files submitted with a run.
+   * @param holder The node that received them. Its copy counts as one of the two, unless the node is
+   * temporary. The log does not record it, so a later leader chooses two nodes by rank.
    */
-  came(run: RunNumber): void {
-    const { runs, finished } = this.#init.state();
-    const record = runs.get(run);
-    if (record !== undefined && !finished.has(run)) this.#add(broughtWith(record));
+  came(run: RunNumber, holder?: NodeId): void {
+    const state = this.#init.state();
+    const record = state.runs.get(run);
+    if (record === undefined) return;
+    const first = holder ?? this.#accepting.get(record.requestKey);
+    this.#accepting.delete(record.requestKey);
+    if (first !== undefined && !isTemporary(state, first)) this.#holders.set(record, first);
+    if (!state.finished.has(run)) this.#add(broughtWith(state, record, this.#holders));
   }
 
   /**
@@ -188,7 +208,7 @@ export class UntrackedCopies {
    * @param gone The lost nodes. Only files that had a copy on one of them are yielded.
    */
   *#wantedOf(gone: ReadonlySet<NodeId> | 'all'): Generator<Wanted | undefined> {
-    for (const wanted of everything(this.#init.state())) {
+    for (const wanted of everything(this.#init.state(), this.#holders)) {
       const isHit =
         gone === 'all' ||
         (wanted !== undefined &&
@@ -213,7 +233,7 @@ export class UntrackedCopies {
     const { context, requests, state } = this.#init;
     // Before a retry, reload the files: the checkpoint or log may have changed, or the run may be
     // gone.
-    const wanted = given.tries === 0 ? given : asNow(state(), given);
+    const wanted = given.tries === 0 ? given : asNow(state(), given, this.#holders);
     if (wanted === undefined || wanted.refs.length === 0) return;
     let ends = 0;
     let worse = 0;
@@ -251,7 +271,7 @@ export class UntrackedCopies {
  * Yields all files that need two copies. It yields undefined for skipped runs, so that the caller
  * can count its steps.
  */
-function* everything(state: CellState): Generator<Wanted | undefined> {
+function* everything(state: CellState, holders: Holders): Generator<Wanted | undefined> {
   for (const run of state.runs.values()) {
     const isOver = state.finished.has(run.number);
     // Skip finished runs if background repair is active. `Repair` copies their files, and does so
@@ -263,7 +283,7 @@ function* everything(state: CellState): Generator<Wanted | undefined> {
       yield undefined;
       continue;
     }
-    if (!isOver) yield broughtWith(run);
+    if (!isOver) yield broughtWith(state, run, holders);
     for (const module of run.modules) {
       yield logsOf(module);
       if (module.checkpoint !== null) yield checkpointOf(module);
@@ -271,22 +291,28 @@ function* everything(state: CellState): Generator<Wanted | undefined> {
   }
 }
 
-function asNow(state: CellState, { what, run, module }: Wanted): Wanted | undefined {
+function asNow(
+  state: CellState,
+  { what, run, module }: Wanted,
+  holders: Holders,
+): Wanted | undefined {
   const record = state.runs.get(run);
   if (record === undefined) return undefined;
-  if (what === 'brought') return state.finished.has(run) ? undefined : broughtWith(record);
+  if (what === 'brought')
+    return state.finished.has(run) ? undefined : broughtWith(state, record, holders);
   const of = moduleAt(state, run, module);
   if (of === undefined) return undefined;
   return what === 'logs' ? logsOf(of) : checkpointOf(of);
 }
 
-function broughtWith({ number, spec }: RunRecord): Wanted {
+function broughtWith(state: CellState, run: RunRecord, holders: Holders): Wanted {
+  const refs = [...submittedBlobs(run.spec)].flatMap((files) => [...blobsOf(files)]);
   return {
     what: 'brought',
-    run: number,
+    run: run.number,
     module: -1,
-    refs: [...submittedBlobs(spec)].flatMap((files) => [...blobsOf(files)]),
-    first: '',
+    refs: withoutUnsent(state, run, refs),
+    first: holders.get(run) ?? '',
     tries: 0,
   };
 }

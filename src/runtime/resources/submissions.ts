@@ -2,9 +2,10 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
 import type { RunId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { SubmitOptions } from '../api.ts';
+import type { UploadReport } from '../blobs/run-uploads.ts';
 import type { ClusterClient, Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
@@ -20,6 +21,18 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
         runtime.submit(spec, requestKey, done, options.by, abandonment(options)),
       );
       return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
+    },
+
+    /** Returns undefined if the cluster cannot hold modules back until their files arrive. */
+    async reportUpload(report: UploadReport): Promise<number[] | undefined> {
+      try {
+        return await promised<number[]>(undefined, (done) => runtime.uploads.report(report, done));
+      } catch (error) {
+        const isRefused = ['VERSION_MISMATCH', 'LIMIT_EXCEEDED'] as const;
+        if (report.sequence === 0 && isRefused.some((code) => isSkeinError(error, code)))
+          return undefined;
+        throw error;
+      }
     },
 
     async dryRun(spec, signal) {

@@ -20,7 +20,8 @@ import { downloadChanges, type Delivery } from './results.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './script.ts';
 import { watchRun } from './watch.ts';
-import { uploading, namedBlob } from '../../client/remote-blobs.ts';
+import { namedBlob } from '../../client/remote-blobs.ts';
+import { RunUpload } from '../../client/run-upload.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -67,9 +68,15 @@ export async function execute(
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
     line(io.stderr, UNMASKED_STDOUT);
   return withClient(io, flags, async (client) => {
-    const compiled = await upload(io, client, job);
+    const upload = new RunUpload(io, client, flags.requestKey === undefined);
+    const compiled = await compile(io, client, job, upload);
     if (flags.local === true) await prepareLocalRun(io, client, compiled.spec);
-    return untilSignal(io, (signal) => run(io, client, job, compiled, signal));
+    const requestKey = flags.requestKey ?? newRequestKey(io.now());
+    await upload.begin(compiled.spec, requestKey);
+    const post = () => upload.submit(() => postRun(client, compiled.spec, requestKey));
+    return untilSignal(io, (signal) =>
+      run(io, client, job, compiled, post, signal).finally(() => upload.stop()),
+    );
   });
 }
 
@@ -122,12 +129,17 @@ function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
     line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
 }
 
-async function upload(io: CliIo, client: Client, { plan, flags }: Job): Promise<Compiled> {
+async function compile(
+  io: CliIo,
+  client: Client,
+  { plan, flags }: Job,
+  { place, meter }: RunUpload,
+): Promise<Compiled> {
   const stdin =
     flags.stdin === true
       ? namedBlob(await client.upload('/api/v1/blobs', Readable.from(io.stdin)))
       : undefined;
-  return uploading(io, client, (place) => compilePlan(plan, flags, place, stdin));
+  return compilePlan(plan, flags, place, stdin).finally(() => meter.end());
 }
 
 /**
@@ -166,11 +178,11 @@ async function run(
   io: CliIo,
   client: Client,
   { flags, invocation, plan }: Job,
-  { spec, sent }: Compiled,
+  { sent }: Compiled,
+  post: () => Promise<{ readonly runId: string }>,
   signal: AbortSignal,
 ): Promise<number> {
-  const requestKey = flags.requestKey ?? newRequestKey(io.now());
-  const { runId } = await postRun(client, spec, requestKey).catch((error: unknown) => {
+  const { runId } = await post().catch((error: unknown) => {
     throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
   });
   const shortId = runId.split('-')[0]!;

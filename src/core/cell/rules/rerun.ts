@@ -36,6 +36,7 @@ import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
+import { unfinishedLists } from '../state/requests/uploads.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -57,6 +58,11 @@ export function* prepareRerun(
     return {
       code: 'RUN_LIVE',
       message: `run ${before.shortId} has not finished yet; only finished runs can be rerun`,
+    };
+  if (unfinishedLists(state, before).length > 0)
+    return {
+      code: 'PARAM_INVALID',
+      message: `some files of run ${before.shortId} were never uploaded; repeat its command with \`--resume ${before.shortId}\``,
     };
   const spec =
     before.source === null ? undefined : yield* state.hooks.decodeSubmit(before.source, slice);

@@ -34,6 +34,7 @@ import {
   type UnionShape,
   type Variant,
 } from '../../../records/shape.ts';
+import { uploadFields } from '../../../records/upload.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId, Cid } from '../../lib/ids.ts';
 import {
   AUDIT_BATCH_MAX,
@@ -625,6 +626,25 @@ export const commands = {
     since: 6,
     ...anyTime,
     fields: ({ bytes }: CommandParts) => ({ now, key: name, part: count, parts: count, bytes }),
+  },
+  /** Records how many files have arrived for the run that has, or will have, the request key `key`. */
+  upload: {
+    since: 6,
+    ...newWork,
+    fields: { now, key: name, ...uploadFields },
+    request: { position: 19 },
+  },
+  /** Fails ready modules whose files will not arrive, judging by the report with this `sequence`. */
+  uploadFailed: {
+    since: 6,
+    ...unlessMoving,
+    fields: {
+      now,
+      run,
+      sequence: count,
+      modules: values(count, ITEMS_PER_ENTRY_MAX),
+      message: reason,
+    },
   },
 } as const satisfies Record<string, CommandRow>;
 

@@ -68,6 +68,8 @@
  *    - The table `placement` holds the placement policy.
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
  *    - The modules of `skein exec` have an `invocation`.
+ *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
+ *      `upload` and `uploadFailed`.
  */
 export const LEVEL = 6;
 

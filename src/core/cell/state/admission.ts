@@ -11,6 +11,7 @@ import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 import { awaitsCancelledRun } from './requests/facts.ts';
 import { queuedBehind } from './trigger-runs.ts';
+import { arrivalOf } from './requests/uploads.ts';
 
 /** Whether the queue is paused, so that no module may be claimed. */
 export function queueIsPaused(state: CellState): boolean {
@@ -46,6 +47,7 @@ export function admissionProblem(state: CellState, module: ModuleRecord): string
   if (queueIsPaused(state)) return 'the queue is paused';
   const problem = runProblem(state, module.run);
   if (problem !== '') return problem;
+  if (arrivalOf(state, module) !== 'arrived') return 'its files have not been uploaded';
   const full = fullLimit(state, module);
   return full === undefined ? '' : `limit ${full.key} is full`;
 }

@@ -33,6 +33,7 @@ import { formatSpan } from '../../text/duration.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { sizeText } from '../../text/size.ts';
+import { arrivalOf, unfinishedLists } from '../../cell/state/requests/uploads.ts';
 import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
@@ -160,6 +161,7 @@ export function memoryReason({ memoryRaised, outcome }: ModuleRecord): Reason[] 
  * unless a node with a copy comes back online.
  */
 function inputsText(state: CellState, module: ModuleRecord): string {
+  if (arrivalOf(state, module) !== 'arrived') return uploadText(state, module);
   const texts = new Set<string>();
   for (const source of absentSources(state, module)) {
     const name = moduleName(source);
@@ -175,6 +177,14 @@ function inputsText(state: CellState, module: ModuleRecord): string {
     if (texts.size >= NAMES_SHOWN_MAX) break;
   }
   return [...texts].join('; ');
+}
+
+function uploadText(state: CellState, { run }: ModuleRecord): string {
+  const left = unfinishedLists(state, run).reduce(
+    (sum, list) => sum + list.count - list.arrived,
+    0,
+  );
+  return `waits for the client to upload its files (${left} of the run's files are still to come)`;
 }
 
 function barrierReason({ run, template }: ModuleRecord): Reason[] {

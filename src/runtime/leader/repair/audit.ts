@@ -18,6 +18,7 @@ import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../b
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { retainedBy } from '../../blobs/retained.ts';
+import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
 import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
 import { TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
@@ -126,7 +127,9 @@ export class Audit {
     let blobCount = 0;
     let looked = 0;
     for (const [run, module] of owners) {
-      const blobs = retainedBy(run, module);
+      const retained = retainedBy(run, module);
+      const blobs =
+        module === SUBMITTED ? withoutUnsent(this.#init.state(), run, retained) : retained;
       const files = run.modules[module]?.outcome?.files;
       if (blobs.length > 0)
         batch.push({ run, module, blobs, files, asked: new Set(), answers: new Map() });

@@ -155,6 +155,8 @@ function compare(
     case 'pack':
     case 'unpack':
     case 'packLost':
+    case 'upload':
+    case 'uploadFailed':
     case 'commandPart':
     case 'put':
     case 'delete':

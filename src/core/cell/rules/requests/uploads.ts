@@ -1,0 +1,74 @@
+/**
+ * The commands `upload` and `uploadFailed`, for runs whose files arrive while they run. See
+ * docs/internals/uploads.md.
+ */
+import { tables } from '../../../../records/tables.ts';
+import type { CommandOf } from '../../spec/commands.ts';
+import { NAME_LENGTH_MAX } from '../../spec/limits.ts';
+import { ok, rejected, type Applied } from '../../spec/reply.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { setOutcome } from '../../state/mutate.ts';
+import { runsOfKey } from '../../state/requests/duplicates.ts';
+import type { CellState } from '../../state/state.ts';
+import { arrivalOf, uploadOf } from '../../state/requests/uploads.ts';
+import { newRow } from '../../tables/table.ts';
+import { decodeValue, encodeValue } from '../../tables/values.ts';
+import { endModule, maybeEndRun } from '../finish.ts';
+import { ownFailure } from '../outcome.ts';
+
+/** A row without a run is kept for this long, because the first report precedes the submission. */
+const UNSUBMITTED_KEPT_MS = 24 * 3_600_000;
+
+export const uploadRules = { upload, uploadFailed };
+
+/**
+ * Replaces the row of a request with a newer report. This leaves no tombstone, because a row that a
+ * merge brings back loses by its sequence number.
+ */
+function upload(
+  state: CellState,
+  { key, sequence, node, lists, problem }: CommandOf<'upload'>,
+): Applied {
+  const value = encodeValue('uploads', { sequence, node, lists, problem });
+  const isKey = key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
+  if (!isKey || decodeValue('uploads', value) === undefined)
+    return rejected('REQUEST_INVALID', 'the report of an upload is not valid');
+  const { rows } = state.tables.uploads;
+  const before = uploadOf(state, key);
+  if (before !== undefined && before.sequence >= sequence) return { reply: ok, events: [] };
+  state.sharedRevision = state.appliedIndex;
+  if (before === undefined) {
+    dropUnused(state);
+    if (rows.size >= tables.uploads.keysMax)
+      return rejected('LIMIT_EXCEEDED', 'too many runs upload their files while they run');
+  }
+  rows.set(key, [newRow(`${key} ${value}`, value, state.now)]);
+  return { reply: ok, events: [] };
+}
+
+function dropUnused(state: CellState): void {
+  const { rows } = state.tables.uploads;
+  for (const [key, all] of rows)
+    if (all.every(({ at }) => at < state.now - UNSUBMITTED_KEPT_MS))
+      if (runsOfKey(state, key).length === 0) rows.delete(key);
+}
+
+/** Fails modules whose files will not arrive. They are not retried, because that cannot help. */
+function uploadFailed(
+  state: CellState,
+  { run: number, sequence, modules, message }: CommandOf<'uploadFailed'>,
+): Applied {
+  const run = state.runs.get(number);
+  const events: CellEvent[] = [];
+  // After a newer report, the leader decides again.
+  if (run === undefined || uploadOf(state, run.requestKey)?.sequence !== sequence)
+    return { reply: ok, events };
+  for (const index of modules) {
+    const module = run.modules[index];
+    if (module?.phase !== 'ready' || arrivalOf(state, module) === 'arrived') continue;
+    setOutcome(state, module, ownFailure('MODULE_INPUT', message.toWellFormed()), 0);
+    endModule(state, module, 'failed', 'MODULE_INPUT', events);
+    maybeEndRun(state, run, events);
+  }
+  return { reply: ok, events };
+}

@@ -1,0 +1,19 @@
+/** The blob operations of a node's API that uploads use. */
+import type { BlobFile } from '../../../core/cell/spec/types.ts';
+import type { Cid } from '../../../core/lib/ids.ts';
+import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { SourceFile } from '../source-file.ts';
+
+export interface BlobClient {
+  /** Returns whether the node has the complete blob. */
+  has(cid: Cid): Promise<boolean>;
+  /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */
+  missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
+  upload(bytes: Uint8Array): Promise<NamedBlob>;
+  uploadFile(file: SourceFile): Promise<NamedBlob>;
+  /** Uploads a pack of small files (see pack.ts) and returns their blobs in order. */
+  uploadPack(pack: Uint8Array): Promise<readonly NamedBlob[]>;
+  /** Resolves once the node has the blob. */
+  fetch(cid: string): Promise<NamedBlob>;
+  files(cid: string): Promise<readonly BlobFile[]>;
+}

@@ -1,0 +1,37 @@
+/** The progress of a client that uploads the files of a run while the run is in progress. */
+import { NAME_LENGTH_MAX } from './limits.ts';
+import { list, struct, text, values, whole, type Infer } from './shape.ts';
+
+/** The number of file lists that one run can upload while it runs. */
+export const UPLOAD_LISTS_MAX = 16;
+/** The number of files of one list that the client can give up on without giving up on the rest. */
+export const UPLOAD_FAILURES_MAX = 256;
+/** The length of the reason why a client has stopped uploading, in characters. */
+export const UPLOAD_PROBLEM_LENGTH_MAX = 500;
+
+const count = whole(0, Number.MAX_SAFE_INTEGER);
+
+const uploadedList = struct({
+  cid: text(NAME_LENGTH_MAX),
+  /** The number of files in the list. */
+  count,
+  /** Each file before this position is synced on some node, unless it is in `failed`. */
+  arrived: count,
+  /** The positions of the files that will not arrive. */
+  failed: values(whole(0, 2 ** 31), UPLOAD_FAILURES_MAX),
+});
+
+export const uploadFields = {
+  /** The client numbers its reports from 0, so that a late one cannot replace a newer one. */
+  sequence: count,
+  /** The node that checked the files. */
+  node: text(NAME_LENGTH_MAX),
+  lists: list(uploadedList, UPLOAD_LISTS_MAX),
+  /** Why the client has stopped, or '' while it continues. */
+  problem: text(UPLOAD_PROBLEM_LENGTH_MAX),
+};
+
+export const uploadValue = struct(uploadFields);
+
+export type UploadedList = Infer<typeof uploadedList>;
+export type Upload = Infer<typeof uploadValue>;

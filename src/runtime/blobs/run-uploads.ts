@@ -1,0 +1,149 @@
+/**
+ * Checks the reports of clients that upload a run's files while it runs, and records in the log how
+ * many files have really arrived. See docs/internals/uploads.md.
+ */
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import type { ClientRequest } from '../../protocol/messages.ts';
+import type { UploadedList } from '../../records/upload.ts';
+import type { Timer } from '../../ports/clock.ts';
+import type { NodeContext } from '../context.ts';
+import { attempt, errorFirst, run, type Flow } from '../flow.ts';
+import type { Blobs } from './blobs.ts';
+import { readTree } from './read-tree.ts';
+import { fetchAll } from './transfer/fetch-all.ts';
+import { UPLOAD_SILENCE_MS } from './upload-limits.ts';
+
+/** The number of uploads whose lists stay in memory. Any other is checked from its start again. */
+const UPLOADS_TRACKED_MAX = 64;
+/** The number of files that are checked together. */
+const CHECKED_TOGETHER_MAX = 1024;
+
+export interface UploadReport {
+  /** The request key with which the run is submitted. */
+  readonly requestKey: string;
+  readonly sequence: number;
+  readonly lists: readonly {
+    readonly cid: Cid;
+    /** The client has uploaded the files before this position, except for those in `failed`. */
+    readonly sent: number;
+    readonly failed: readonly number[];
+  }[];
+  readonly problem: string;
+}
+
+interface Cursor {
+  readonly files: readonly Cid[];
+  /** This process has checked the files before this position. */
+  arrived: number;
+}
+
+interface Tracked {
+  readonly cursors: Map<Cid, Cursor>;
+  /** The unfinished lists that the log is known to have. */
+  recorded: ReadonlySet<Cid>;
+  expiry: Timer | undefined;
+}
+
+type Send = (request: ClientRequest, done: (error: Error | undefined) => void) => void;
+
+export class RunUploads {
+  readonly #context: NodeContext;
+  readonly #blobs: Blobs;
+  readonly #send: Send;
+  readonly #tracked = new Map<string, Tracked>();
+
+  constructor(context: NodeContext, blobs: Blobs, send: Send) {
+    this.#context = context;
+    this.#blobs = blobs;
+    this.#send = send;
+  }
+
+  /** Returns the lists whose files the cluster waits for, if a run has this request key. */
+  awaitedLists(requestKey: string): ReadonlySet<Cid> | undefined {
+    return this.#tracked.get(requestKey)?.recorded;
+  }
+
+  /** @param done Receives the position up to which each list has arrived, once the log has it. */
+  report(report: UploadReport, done: (error: Error | undefined, arrived?: number[]) => void): void {
+    run(this.#report(report), { done: errorFirst(done) });
+  }
+
+  *#report({
+    requestKey: key,
+    sequence,
+    lists: claimed,
+    problem,
+  }: UploadReport): Flow<number[] | Error> {
+    const tracked = this.#track(key);
+    const lists: UploadedList[] = [];
+    for (const { cid, sent, failed } of claimed) {
+      const cursor = tracked.cursors.get(cid) ?? (yield* this.#open(cid));
+      if (cursor instanceof Error) return cursor;
+      tracked.cursors.set(cid, cursor);
+      yield* this.#advance(cursor, sent, new Set(failed));
+      lists.push({ cid, count: cursor.files.length, arrived: cursor.arrived, failed });
+    }
+    const node = this.#context.self;
+    const refusal = yield* attempt((done) =>
+      this.#send({ type: 'upload', key, sequence, node, lists, problem }, (error) => done(error)),
+    );
+    if (refusal instanceof Error) return refusal;
+    tracked.recorded = new Set(claimed.map(({ cid }) => cid));
+    return lists.map(({ arrived }) => arrived);
+  }
+
+  #track(key: string): Tracked {
+    const tracked = this.#tracked.get(key) ?? {
+      cursors: new Map(),
+      recorded: new Set(),
+      expiry: undefined,
+    };
+    this.#tracked.delete(key);
+    this.#tracked.set(key, tracked);
+    trimOldest(this.#tracked, UPLOADS_TRACKED_MAX);
+    tracked.expiry?.cancel();
+    tracked.expiry = this.#context.after(UPLOAD_SILENCE_MS, () => {
+      if (this.#tracked.get(key) === tracked) this.#tracked.delete(key);
+    });
+    return tracked;
+  }
+
+  *#open(list: Cid): Flow<Cursor | Error> {
+    const lack = yield* attempt((done) =>
+      fetchAll(this.#blobs, [list], {}, (error) => done(error)),
+    );
+    if (lack instanceof Error) return lack;
+    return yield* attempt<Cursor>((done) =>
+      readTree(this.#context, this.#blobs, list, (error, files) =>
+        done(error, { files: files.map(({ cid }) => cid), arrived: 0 }),
+      ),
+    );
+  }
+
+  /**
+   * Moves the cursor to `sent`, or to the first file that is synced on no reachable node. The client
+   * may have uploaded earlier files to a node that has failed since.
+   */
+  *#advance(cursor: Cursor, sent: number, failed: ReadonlySet<number>): Flow {
+    const last = Math.min(sent, cursor.files.length);
+    for (let from = cursor.arrived; from < last; from += CHECKED_TOGETHER_MAX) {
+      const part = cursor.files.slice(from, Math.min(last, from + CHECKED_TOGETHER_MAX));
+      const wanted = new Set(part.filter((_, at) => !failed.has(from + at)));
+      const isHere = (cid: Cid): boolean => this.#blobs.get(cid) !== undefined;
+      const [here, others] = [
+        [...wanted].filter(isHere),
+        [...wanted].filter((cid) => !isHere(cid)),
+      ];
+      const lack =
+        here.length === 0
+          ? undefined
+          : yield* attempt((done) => fetchAll(this.#blobs, here, {}, (error) => done(error)));
+      if (lack instanceof Error) return;
+      const unseen = new Set(yield* this.#blobs.inventories.unseen(others));
+      const gap = part.findIndex((cid, at) => unseen.has(cid) && !failed.has(from + at));
+      cursor.arrived = Math.max(cursor.arrived, from + (gap === -1 ? part.length : gap));
+      if (gap !== -1) return;
+    }
+  }
+}

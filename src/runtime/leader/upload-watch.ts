@@ -1,0 +1,110 @@
+/**
+ * Follows the runs whose files are still arriving from their clients, and fails the modules whose
+ * files will not arrive. See docs/internals/uploads.md.
+ */
+import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
+import { yieldProblem } from '../../core/cell/state/remote-executions.ts';
+import { countOf, isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
+import { arrivalOf, isWhole, uploadOf } from '../../core/cell/state/requests/uploads.ts';
+import type { RunNumber } from '../../core/lib/ids.ts';
+import type { Upload } from '../../records/upload.ts';
+import { UPLOAD_SILENCE_MS } from '../blobs/upload-limits.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+
+/** The time between two searches of one run for modules to fail. */
+const SEARCH_EVERY_MS = 1000;
+
+const CHANGED = 'an input file changed or became unreadable before the client could upload it';
+const SILENT = `the client has not reported on its upload for ${UPLOAD_SILENCE_MS / 1000} s`;
+
+export interface UploadWatchInit {
+  readonly context: NodeContext;
+  readonly replica: Replica;
+  /** Called when more files of some run have arrived. */
+  readonly progressed: () => void;
+  /** Called when all files of a run have arrived. */
+  readonly finished: (run: RunNumber, upload: Upload) => void;
+}
+
+/** All times are monotonic. A new leader starts them again, so an election costs no client time. */
+interface Watched {
+  sequence: number;
+  heardAt: number;
+  searchAt: number;
+}
+
+export class UploadWatch {
+  readonly #init: UploadWatchInit;
+  readonly #runs = new Map<RunNumber, Watched>();
+
+  constructor(init: UploadWatchInit) {
+    this.#init = init;
+    const { state } = init.replica;
+    if (state.tables.uploads.rows.size > 0) for (const run of state.runs.keys()) this.add(run);
+  }
+
+  /** Watches a run if its upload is unfinished. */
+  add(number: RunNumber): void {
+    const { state } = this.#init.replica;
+    const run = state.runs.get(number);
+    const upload = run && !isRunFinal(run.phase) ? uploadOf(state, run.requestKey) : undefined;
+    if (upload === undefined || upload.lists.every(isWhole) || this.#runs.has(number)) return;
+    const heardAt = this.#init.context.now();
+    this.#runs.set(number, { sequence: upload.sequence, heardAt, searchAt: 0 });
+  }
+
+  /** Takes note of new reports. */
+  refresh(): void {
+    const { context, replica, progressed, finished } = this.#init;
+    for (const [number, watched] of this.#runs) {
+      const run = replica.state.runs.get(number);
+      const upload = run && uploadOf(replica.state, run.requestKey);
+      if (upload === undefined || isRunFinal(run!.phase)) this.#runs.delete(number);
+      if (upload === undefined || upload.sequence === watched.sequence) continue;
+      Object.assign(watched, { sequence: upload.sequence, heardAt: context.now() });
+      progressed();
+      if (!upload.lists.every(isWhole)) continue;
+      this.#runs.delete(number);
+      finished(number, upload);
+    }
+  }
+
+  /** Excuses time in which this process was paused, and so could not receive reports. */
+  extendAll(ms: number): void {
+    for (const watched of this.#runs.values()) watched.heardAt += ms;
+  }
+
+  tick(now: number): void {
+    this.refresh();
+    const { state } = this.#init.replica;
+    for (const [number, watched] of this.#runs) {
+      const run = state.runs.get(number)!;
+      // The client reports to the cell that continues the run.
+      if (yieldProblem(state, run) !== '' || state.held.has(number)) watched.heardAt = now;
+      else if (now >= watched.searchAt) {
+        watched.searchAt = now + SEARCH_EVERY_MS;
+        this.#failUnsent(run, now - watched.heardAt > UPLOAD_SILENCE_MS);
+      }
+    }
+  }
+
+  #failUnsent(run: RunRecord, isSilent: boolean): void {
+    const { replica } = this.#init;
+    const { state } = replica;
+    const { sequence, lists, problem } = uploadOf(state, run.requestKey)!;
+    const stopped = problem === '' && isSilent ? SILENT : problem;
+    if (stopped === '' && lists.every(({ failed }) => failed.length === 0)) return;
+    if (countOf(run, 'ready') === 0) return;
+    const ready = run.modules.filter(({ phase }) => phase === 'ready');
+    const { failed = [], pending = [] } = Object.groupBy(ready, (one) => arrivalOf(state, one));
+    const fail = (unsent: typeof ready, message: string): void => {
+      const modules = unsent.slice(0, ITEMS_PER_ENTRY_MAX).map(({ index }) => index);
+      if (modules.length === 0) return;
+      const now = replica.stamp();
+      replica.propose({ type: 'uploadFailed', now, run: run.number, sequence, modules, message });
+    };
+    fail(failed, CHANGED);
+    if (stopped !== '') fail(pending, `an input file was never uploaded: ${stopped}`);
+  }
+}
