@@ -21,6 +21,7 @@ Options:
   --nodes N      Simulate N nodes (default 5)
   --parting      Let the sides of long partitions continue independently and merge later
   --http-workers Include HTTP workers in every seed, instead of one in four
+  --batches      Include long lists of short items, so that modules are claimed ahead
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
   --jobs N       Run N processes in parallel (default 1)
@@ -38,6 +39,7 @@ interface SweepArguments {
   readonly nodes: number;
   readonly parting: boolean;
   readonly httpWorkers: boolean;
+  readonly batches: boolean;
   readonly seed: string;
   readonly seedsMax: number;
   readonly jobs: number;
@@ -62,6 +64,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       jobs: text,
       parting: { type: 'boolean' },
       'http-workers': { type: 'boolean' },
+      batches: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -87,6 +90,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     nodes: number('nodes', values.nodes, 5, 300, true),
     parting: values.parting === true,
     httpWorkers: values['http-workers'] === true,
+    batches: values.batches === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
     jobs: number('jobs', values.jobs, 1, JOBS_MAX, true),
@@ -133,7 +137,7 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers } = this.#args;
+    const { nodes, seconds, parting, httpWorkers, batches } = this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -142,7 +146,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -158,12 +162,12 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting, httpWorkers } = this.#args;
+    const { jobs, nodes, seconds, parting, httpWorkers, batches } = this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
           '--worker',
-          JSON.stringify({ nodes, seconds, parting, httpWorkers }),
+          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches }),
         ]);
         const feed = (): void => {
           const seed = this.nextSeed();
@@ -186,14 +190,18 @@ class Sweep {
   }
 }
 
-type EachSeed = Pick<SweepArguments, 'nodes' | 'seconds' | 'parting' | 'httpWorkers'>;
+type EachSeed = Pick<SweepArguments, 'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches'>;
 
-function runSeed(seed: string, { nodes, seconds, parting, httpWorkers }: EachSeed): Outcome {
+function runSeed(
+  seed: string,
+  { nodes, seconds, parting, httpWorkers, batches }: EachSeed,
+): Outcome {
   const { figures, violation } = simulate({
     seed,
     nodes,
     parting,
     httpWorkers,
+    batches,
     minutes: seconds / 60,
   });
   return { options: { seed }, figures, violation };

@@ -53,6 +53,7 @@ import { TimingChecker } from './timing.ts';
 import { TriggerChecker } from './automation/triggers.ts';
 import { WriteChecker } from './writes.ts';
 import { WaitChecker } from './automation/waits.ts';
+import { QueueChecker } from './scheduling/queues.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -72,6 +73,7 @@ export class Checkers {
   readonly housekeeping: HousekeepingChecker;
   readonly conditions: ConditionChecker;
   readonly policies: PolicyChecker;
+  readonly queues: QueueChecker;
   readonly requests: RequestChecker;
   readonly retries: RetryChecker;
   readonly reservations: ReservationChecker;
@@ -134,6 +136,7 @@ export class Checkers {
     this.quorums = new QuorumChecker(report, this.logs, nodeOf);
     this.levels = new LevelChecker(report, nodeOf);
     this.limits = new LimitChecker(report);
+    this.queues = new QueueChecker(report);
     this.requests = new RequestChecker(report);
     this.retries = new RetryChecker(report, () => conditions.now());
     this.reservations = new ReservationChecker(report);
@@ -167,6 +170,7 @@ export class Checkers {
       this.housekeeping,
       this.logRetention,
       this.policies,
+      this.queues,
       this.conditions,
       this.requests,
       this.merges,

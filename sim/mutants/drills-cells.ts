@@ -66,6 +66,7 @@ import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';
 import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
+import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -138,6 +139,7 @@ export const cellDrills = {
   secretsApart,
   pinsApart,
   gpusApart,
+  claimsAhead,
   rowsWithoutRuns,
   filesApart,
   restoredTriggers,

@@ -25,6 +25,7 @@ Random simulations:
   --parting[=basic]    Let the sides of long partitions continue independently and merge later;
                        basic omits laptops, removed runs, lost nodes and upgrades
   --http-workers       Include HTTP workers in every seed, instead of one in four
+  --batches            Include long lists of short items, so that modules are claimed ahead
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
   --verbose            Print options and statistics for every seed of a range
@@ -95,6 +96,7 @@ export interface MainArguments {
   readonly faults: boolean;
   readonly parting: PartingMode;
   readonly httpWorkers: boolean;
+  readonly batches: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
   readonly html: string | undefined;
@@ -139,6 +141,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--no-faults': { takes: 'nothing', mode: 'seeds' },
   '--parting': { takes: 'optional', mode: 'seeds' },
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
+  '--batches': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
   '--verbose': { takes: 'nothing', mode: 'seeds' },
@@ -195,6 +198,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     faults: !given.has('--no-faults'),
     parting: readParting(one('--parting')),
     httpWorkers: given.has('--http-workers'),
+    batches: given.has('--batches'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),
     html: one('--html'),

@@ -20,6 +20,7 @@ import { drawContainers } from '../workload/containers.ts';
 import { drawGpus } from '../workload/gpus.ts';
 import { drawSecrets } from '../workload/secrets.ts';
 import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
+import { drawBatches } from '../workload/batches.ts';
 
 export interface SimArguments {
   readonly seed: string;
@@ -41,6 +42,11 @@ export interface SimArguments {
    * @default the seed decides
    */
   readonly httpWorkers?: boolean;
+  /**
+   * Whether runs have long lists of short items, which fill the nodes' queues.
+   * @default false
+   */
+  readonly batches?: boolean;
   readonly mutants?: ReadonlySet<string>;
   readonly print?: (line: string) => void;
 }
@@ -74,7 +80,7 @@ export interface SimOptions {
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
 /**
  * `--parting` seeds submit few, long runs, because only runs in progress during a partition or
- * merge matter there.
+ * merge matter there. `--batches` seeds do the same.
  */
 const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
 /** Mean number of modules in a pipeline. */
@@ -109,6 +115,10 @@ export function drawOptions(args: SimArguments): SimOptions {
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const drawn = parting ? withoutPartingConflicts(all, parting) : all;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
+  const submitEveryMs = Math.max(
+    random.pick(parting || args.batches === true ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
+    (MODULES_MEAN * moduleMs) / slots,
+  );
   return {
     seed,
     nodes,
@@ -121,10 +131,7 @@ export function drawOptions(args: SimArguments): SimOptions {
     faults: drawn,
     parting,
     workload: {
-      submitEveryMs: Math.max(
-        random.pick(parting ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
-        (MODULES_MEAN * moduleMs) / slots,
-      ),
+      submitEveryMs,
       cancelRate: random.pick([0, parting ? 0.3 : 0.1]),
       answerTimeoutMs: random.pick([1000, 5000]),
       runsMax: 2000,
@@ -145,6 +152,9 @@ export function drawOptions(args: SimArguments): SimOptions {
       ...(containers && { containers }),
       ...(gpus && { gpus }),
       ...(httpWorkers && { httpWorkers }),
+      ...(args.batches === true && {
+        batches: drawBatches(random.fork('batches'), nodes * slots, submitEveryMs),
+      }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -203,6 +213,7 @@ export function describeOptions(options: SimOptions): string {
   if (workload.gpus !== undefined) parts.push(`gpus=${shortJson(workload.gpus)}`);
   if (workload.httpWorkers !== undefined)
     parts.push(`httpWorkers=${shortJson(workload.httpWorkers)}`);
+  if (workload.batches !== undefined) parts.push(`batches=${shortJson(workload.batches)}`);
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
   const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };

@@ -37,6 +37,8 @@ export class Totals {
   workerResults = 0;
   staleResults = 0;
   elections = 0;
+  claimsAhead = 0;
+  unstarted = 0;
   cornered = 0;
   split = 0;
   readonly faults: Record<string, number> = {};
@@ -51,6 +53,8 @@ export class Totals {
     this.clientPauses += figures.clientPauses;
     this.reused += figures.reused;
     this.items += figures.items;
+    this.claimsAhead += figures.claimsAhead;
+    this.unstarted += figures.unstarted;
     this.reruns += figures.reruns;
     this.workerResults += figures.workerResults;
     this.staleResults += figures.staleResults;
@@ -78,6 +82,8 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
     clientPauses,
     reused,
     items,
+    claimsAhead,
+    unstarted,
     reruns,
     workerResults,
     staleResults,
@@ -89,7 +95,7 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
   const list = violations.map(({ seed, invariant }) => `${seed} (${invariant})`).join(', ');
   return [
     `seeds ${seeds}, virtual ${(virtualMs / 3_600_000).toFixed(2)} h, wall ${(elapsedMs / 1000).toFixed(1)} s, ${Math.round(virtualMs / elapsedMs)} virtual s per wall s`,
-    `runs ${runs}, results ${results}, foreach items ${items}, reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
+    `runs ${runs}, results ${results}, foreach items ${items}, claims ahead ${claimsAhead} (${unstarted} ended unstarted), reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
     violations.length === 0 ? 'violations none' : `violations ${violations.length}: ${list}`,
   ].join('\n');
 }

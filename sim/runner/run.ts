@@ -47,6 +47,9 @@ export interface SimFigures {
   readonly runs: number;
   readonly claims: number;
   readonly claimsAgain: number;
+  /** Numbers of claims that were granted ahead, and of those that ended without a start. */
+  readonly claimsAhead: number;
+  readonly unstarted: number;
   /** Number of results that were reused instead of executing the module. */
   readonly reused: number;
   /** Number of results of `foreach` items. */
@@ -418,6 +421,8 @@ export class Simulation {
         runs: this.#workload.answered,
         claims: checkers.claims.claims,
         claimsAgain: checkers.claims.claimsAgain,
+        claimsAhead: checkers.queues.claims,
+        unstarted: checkers.queues.unstarted,
         reused: checkers.claims.reused,
         items: checkers.claims.items,
         reruns: this.#workload.reruns,

@@ -9,7 +9,7 @@ import { SimReporter } from './reporter.ts';
 export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
-  const { nodes, minutes, faults, parting, httpWorkers, mutants } = args;
+  const { nodes, minutes, faults, parting, httpWorkers, batches, mutants } = args;
   return {
     seed,
     nodes,
@@ -17,18 +17,20 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     faults,
     parting,
     httpWorkers,
+    batches,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
 export function replayCommand(
-  { nodes, minutes, faults, parting, httpWorkers, mutants }: MainArguments,
+  { nodes, minutes, faults, parting, httpWorkers, batches, mutants }: MainArguments,
   seed: string,
 ): string {
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
     ...(httpWorkers ? ['--http-workers'] : []),
+    ...(batches ? ['--batches'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];
   return ['npm run sim --', `--seed ${seed} --nodes ${nodes} --minutes ${minutes}`, ...rest].join(

@@ -140,6 +140,7 @@ import { rejectedApart } from './automation/rejected-apart.ts';
 import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
 import { largeResultsApart } from './merged-runs/large-results-apart.ts';
+import { claimsAhead } from './scheduling/claims-ahead.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -263,6 +264,7 @@ export const scenarios: readonly Scenario[] = [
   lockContention,
   capabilitySelection,
   queueAtHolder,
+  claimsAhead,
   busyMachines,
   clonedDirectory,
   largeSnapshot,

@@ -31,6 +31,7 @@ import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 import { Answering } from './waits.ts';
 import { withFailedValues } from './failed-values.ts';
+import { withBatch, type BatchMix } from './batches.ts';
 
 export interface WorkloadMix {
   /** Mean interval in ms between two new runs, across all clients. */
@@ -66,6 +67,8 @@ export interface WorkloadMix {
   readonly gpus?: GpuMix;
   /** HTTP workers, and modules for them. @default none */
   readonly httpWorkers?: HttpWorkerMix;
+  /** Long lists of short items. @default none */
+  readonly batches?: BatchMix;
   /** How clients behave during long partitions. @default they pick any node, and never hang up */
   readonly partitioned?: PartitionedClientMix;
 }
@@ -145,6 +148,7 @@ export class Workload {
   readonly #groups: Prng;
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
+  readonly #batches: Prng;
   readonly #affinities: Prng;
   readonly #failedValues: Prng;
   readonly #answering: Answering;
@@ -186,6 +190,7 @@ export class Workload {
     this.#policies = random.fork('policies');
     this.#groups = random.fork('groups');
     this.#checkpoints = random.fork('checkpoints');
+    this.#batches = random.fork('batches');
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
     this.#failedValues = random.fork('failed-values');
@@ -309,12 +314,13 @@ export class Workload {
 
   #submit(): void {
     this.submitted += 1;
-    const drawn = drawPipeline(
+    const small = drawPipeline(
       this.#random,
       this.#mix.pipelines,
       `pipeline-${this.#random.int(1, 5)}`,
     );
-    const { policies, checkpointRate = 0 } = this.#mix;
+    const { policies, batches, checkpointRate = 0 } = this.#mix;
+    const drawn = batches === undefined ? small : withBatch(this.#batches, batches, small);
     const checkpointed =
       checkpointRate === 0 ? drawn : withCheckpoints(this.#checkpoints, checkpointRate, drawn);
     const isUpgraded = this.#cluster

@@ -58,6 +58,7 @@ import {
   sleepAnswer,
   wakeAddress,
 } from '../records/automation/elastic.ts';
+import { queuedStarts } from '../core/cell/spec/commands.ts';
 
 export type { AssignItem } from './assign-codec.ts';
 
@@ -173,6 +174,8 @@ export const workMessage = union({
     gpuHolders: added(5, list(gpuHolder, GPUS_MAX)),
     /** Absent if the node has none of the options for elastic capacity. */
     elastic: added(5, elasticReport),
+    /** The claims in `running`, by fence, that were granted ahead and have not started. */
+    queued: added(6, fences),
   }),
   keepaliveReply: struct({
     cell,
@@ -262,6 +265,8 @@ export const workMessage = union({
       (items) => items.map(assignFields),
       (reader) => reader.list(readAssign),
     ),
+    /** The claims in `items`, by fence, that were granted ahead and may wait for a slot. */
+    ahead: added(6, fences),
   }),
   /**
    * Returns claims to the leader. If `needSpec` is set, the worker is willing to run them but lacks
@@ -370,6 +375,10 @@ export const workMessage = union({
   wake: struct({ name, address: wakeAddress }),
   /** One part of an encoded message that exceeds `MESSAGE_BYTES_MAX`, from level 6 on. */
   messagePart: struct({ id: count, part: count, parts: count, bytes: bytes(MESSAGE_BYTES_MAX) }),
+  /** Reports that claims from the node's queue have started. There is no reply. */
+  started: struct({ cell, starts: queuedStarts }),
+  /** Makes the recipient decline those of these claims that it has not started. */
+  recall: struct({ cell, claims: running }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

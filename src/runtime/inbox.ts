@@ -48,7 +48,7 @@ export interface InboxParts {
 
 type ToLeader = Extract<
   WorkMessage,
-  { type: 'sessionOpen' | 'keepalive' | 'decline' | 'results' | 'checkpoint' | 'pin' }
+  { type: 'sessionOpen' | 'keepalive' | 'decline' | 'started' | 'results' | 'checkpoint' | 'pin' }
 >;
 
 export class Inbox {
@@ -118,6 +118,7 @@ export class Inbox {
       case 'sessionOpen':
       case 'keepalive':
       case 'decline':
+      case 'started':
       case 'results':
       case 'checkpoint':
       case 'pin':
@@ -143,6 +144,7 @@ export class Inbox {
       case 'runSpec':
       case 'assign':
       case 'stop':
+      case 'recall':
       case 'resultsReply':
         parts.worker.receive(from, message);
         return;

@@ -26,6 +26,7 @@ export type RuntimeMutant =
   | 'assign-before-commit'
   | 'no-self-fence'
   | 'late-start'
+  | 'returned-claim-started'
   | 'conditions-left-open'
   | 'step-is-sleep'
   | 'ages-by-log-time'

@@ -424,6 +424,8 @@ export const commands: Command[] = [
     keys: ['k'],
   },
   { type: 'unpack', now: 3, run: 5, cid: 'b' as Cid, content: '{"k":{"a":1}}' },
+  { type: 'claimBatch', now: 3, claims: [{ run: 5, module: 2, session: 9 }], ahead: true },
+  { type: 'start', now: 3, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
   { type: 'packLost', now: 3, run: 5, cid: 'b' as Cid },
   {
     type: 'upload',
@@ -556,6 +558,8 @@ export const workMessages: WorkMessage[] = [
     facts: { modules: 3, cpu: 1.5, waitedSeconds: 30, demands: [{ modules: 3, cpu: 0.5 }] },
   },
   { type: 'messagePart', id: 3, part: 1, parts: 70, bytes: Uint8Array.of(1, 2, 3) },
+  { type: 'started', cell, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
+  { type: 'recall', cell, claims: [{ run: 5, module: 2, fence: 8192 }] },
   { type: 'wake', name: 'anser', address: { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' } },
   {
     type: 'pinReply',

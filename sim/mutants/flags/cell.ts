@@ -10,6 +10,31 @@ export const cellMutants = [
     breaks: 'Small modules take each GPU that becomes free, so a large request starves.',
   },
   {
+    name: 'queue-kept-in-pause',
+    rule: 'claims: claims ahead',
+    breaks: 'Queued claims are not recalled when their run or the queue is paused.',
+  },
+  {
+    name: 'queue-ignores-priority',
+    rule: 'claims: claims ahead',
+    breaks: 'Queued claims do not yield to a waiting module of a higher priority.',
+  },
+  {
+    name: 'queue-not-taken-over',
+    rule: 'claims: claims ahead',
+    breaks: 'An idle node does not take over the queued claims of a busy one.',
+  },
+  {
+    name: 'queued-loss-counted',
+    rule: 'claims: claims ahead',
+    breaks: 'The loss of a node counts against the modules that only waited in its queue.',
+  },
+  {
+    name: 'long-module-queued',
+    rule: 'claims: claims ahead',
+    breaks: 'Modules are claimed ahead however long they take.',
+  },
+  {
     name: 'answer-taken-apart',
     rule: 'claims: waits',
     breaks: 'Both sides of a partition take answers and let waits time out.',

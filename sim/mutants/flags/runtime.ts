@@ -130,6 +130,11 @@ export const runtimeMutants = [
       'The supervisor is never given a deadline: a worker without contact with the leader keeps running effectful modules.',
   },
   {
+    name: 'returned-claim-started',
+    rule: 'claims: claims ahead',
+    breaks: 'A node returns a recalled claim, but keeps it in its queue.',
+  },
+  {
     name: 'late-start',
     rule: 'leases: fencing',
     breaks: 'An effectful module is started although the fence deadline has passed.',

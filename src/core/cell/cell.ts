@@ -46,6 +46,7 @@ import { pack, unpack, packLost } from './packs/commands.ts';
 import { commandPart } from './packs/parts.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';
 import { overtakeStalled } from './rules/requests/group-order.ts';
+import { start } from './rules/ahead/start.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -150,6 +151,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   submitPart: (state, command, _index, prepared) => submitPart(state, command, prepared),
   claimBatch: (state, command, index) => claimBatch(state, index, command),
   hedgeBatch: (state, { claims }, index) => hedgeBatch(state, index, claims),
+  start,
   release,
   results,
   reuse,

@@ -107,3 +107,26 @@ export const SEARCH_STEPS_PER_MS = 500;
 export const CACHE_RUNS_COMPARED_MAX = 10;
 /** Changes that `module explain` lists for a cache miss, and files that it lists for each change. */
 export const CACHE_CHANGES_MAX = 20;
+
+/** A module that takes longer than this is not claimed ahead. @limit results */
+export const SHORT_MODULE_MS_MAX = 5_000;
+/**
+ * A node's queue holds about this much work for each slot, and at least one module. That covers
+ * copying a result, committing it and assigning the next claim, also on slow disks.
+ */
+export const AHEAD_MS = 200;
+/** Time after the last success of a kind of module for which its measured duration is used. */
+export const MEASUREMENT_VALID_MS = 10_000;
+/** Maximum number of kinds of modules whose durations are kept. The oldest are evicted. */
+export const MEASURED_KINDS_MAX = 1_000;
+/** Maximum number of modules in the queue of one node. */
+export const QUEUED_PER_NODE_MAX = 256;
+/**
+ * Maximum number of runs with the same requirements that are examined for claims ahead. If more are
+ * waiting, all are served from free slots.
+ */
+export const AHEAD_QUEUES_MAX = 256;
+/** Time for which a node gets no claims ahead after it has returned one. */
+export const QUEUE_REST_MS = 250;
+/** Average number of queued claims per ms that the planner may check for a recall. */
+export const RECALL_CHECKS_PER_MS = 256;

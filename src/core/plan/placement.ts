@@ -32,6 +32,11 @@ export interface PlannableSession {
    * @default none
    */
   readonly gpuHolders?: readonly GpuHolder[] | undefined;
+  /**
+   * Whether the node's version can queue claims.
+   * @default false
+   */
+  readonly canQueue?: boolean;
 }
 
 /** The free capacity of one node during one planner call. It only decreases within a call. */
@@ -46,6 +51,8 @@ export interface NodeCapacity {
    * other node can run.
    */
   readonly isAvoided: boolean;
+  /** Whether the node takes claims ahead. It does not while it offers fewer slots than it has. */
+  readonly hasQueue: boolean;
   /** The placement policy prefers lower ranks (`NodeRanks`). It never decreases within a call. */
   rank: number;
   milliCpu: number;
@@ -79,6 +86,7 @@ export function capacityOf(
     load: session.load,
     bytesPerSecond: knownSpeed(session.bytesPerSecond ?? 0),
     isAvoided: isAvoided(record.nodeId),
+    hasQueue: session.canQueue === true && total === totalMilliCpu(record.capabilities),
     rank: 0,
     milliCpu: total - record.milliCpuUsed - (reserved?.milliCpu ?? 0) + (freed?.milliCpu ?? 0),
     memory:

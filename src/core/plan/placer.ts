@@ -49,6 +49,7 @@ import {
 import type { Proposals } from './proposals.ts';
 import type { ReadyModules } from './ready.ts';
 import { triedNodes } from './tried.ts';
+import { isQueued } from '../cell/state/ahead/queued.ts';
 
 export interface NodeEstimate extends Estimate {
   readonly node: string;
@@ -244,6 +245,13 @@ export class Placer {
     );
   }
 
+  /** Whether no other node has much more of the module's inputs than this one. */
+  isNearest(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): boolean {
+    const { here } = this.placesOf(look, module);
+    const own = here.get(record.nodeId) ?? 0;
+    return [...here.values()].every((bytes) => bytes - own < look.bytesMin);
+  }
+
   /** Whether the module is waiting, or has waited, for a better node. */
   hasWaited(module: ModuleRecord): boolean {
     return this.waits.has(module);
@@ -401,7 +409,8 @@ export class Placer {
       const { milliCpu, memory } = module.requirement;
       // Skip claims that have finished. Their capacity is already counted as free.
       if (this.foresight.isEnding(module) || look.state.awaitingCopies.has(fence)) continue;
-      const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
+      const claim = module.hedge?.fence === fence ? module.hedge : module;
+      const startedAt = isQueued(module) ? look.now : claim.startedAt;
       releases.push({
         inMs: remainingMs(look.now, startedAt, this.lastsMs(look, module, room)),
         milliCpu,

@@ -37,6 +37,7 @@ import { Unapplied } from './unapplied.ts';
 import { WORKER_SESSION } from '../lib/worker-ids.ts';
 import { takeForWorker, type WorkerOffer } from './worker-choice.ts';
 import { isForWorkers } from '../cell/state/accessors.ts';
+import { ClaimsAhead } from './ahead/claims-ahead.ts';
 
 export type { PlannableSession } from './placement.ts';
 
@@ -98,6 +99,7 @@ export class Planner {
   private readonly proposals = new Proposals();
   private readonly first: FirstClaims;
   private readonly stragglers: Stragglers;
+  private readonly ahead: ClaimsAhead;
   /** Whether the last plan left modules waiting for full nodes. */
   private areWaiting = false;
   /** The capacity that the last plan withheld for starving modules. */
@@ -118,6 +120,11 @@ export class Planner {
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
     this.first = new FirstClaims(this.unapplied);
     this.stragglers = new Stragglers(this.unapplied, this.foresight);
+    this.ahead = new ClaimsAhead({
+      ready: this.ready,
+      placer: this.placer,
+      isEnding: (module) => this.foresight.isEnding(module),
+    });
   }
 
   /** Discards all state. Called when the leader steps down. */
@@ -131,6 +138,7 @@ export class Planner {
     this.placer.clear();
     this.first.clear();
     this.stragglers.clear();
+    this.ahead.clear();
     this.holds = [];
   }
 
@@ -142,6 +150,7 @@ export class Planner {
     this.reset();
     for (const run of state.runs.values()) this.arrivals.add(state, run);
     this.stragglers.rebuild(state);
+    this.ahead.rebuild(state);
   }
 
   /**
@@ -344,6 +353,32 @@ export class Planner {
     );
   }
 
+  /**
+   * Returns up to `max` claims for the queues of full nodes, and the queued modules that their
+   * nodes should return. Call this once the claims of `plan` have been proposed, and pass the new
+   * claims to `proposed` and `settled` too.
+   */
+  planAhead(
+    state: CellState,
+    now: number,
+    sessions: readonly PlannableSession[],
+    max: number,
+  ): { readonly claims: ClaimItem[]; readonly recalls: readonly ModuleRecord[] } {
+    const claims: ClaimItem[] = [];
+    const isOpen = (bucket: Bucket): boolean =>
+      bucket.requirement.workerType === '' && !this.isFull(state, bucket);
+    const recalls = this.ahead.plan({
+      state,
+      now,
+      buckets: [...this.ready.buckets(state, now)].filter(isOpen),
+      look: () => newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
+      isOpen,
+      claim: (seen, queue, room) => claims.push(this.place(seen, queue, room)) < max,
+      mayAdd: !this.busy && !this.areWaiting && this.holds.length === 0 && !queueIsPaused(state),
+    });
+    return { claims, recalls };
+  }
+
   /** Whether a module for HTTP workers is queued. Call it after `plan`. */
   hasWorkerModules(state: CellState, now: number): boolean {
     if (queueIsPaused(state)) return false;
@@ -403,6 +438,7 @@ export class Planner {
           Math.min(
             this.ready.nextRetryAt(),
             this.stragglers.nextAt(),
+            this.ahead.nextAt,
             this.failing.nextAt(now),
             lookAt,
           ),
@@ -456,6 +492,7 @@ export class Planner {
     if (module === undefined) return;
     const isOnNode = module.nodeId !== '' && !isForWorkers(module);
     if (isOnNode) this.failing.onModule(state, module, event);
+    this.ahead.onModule(state, module);
     if (!mutant(state.hooks, 'foresight-kept')) this.foresight.drop(module);
     this.placer.arriving.delete(module);
     this.ready.touch(event.run);
@@ -561,7 +598,8 @@ export class Planner {
         this.unapplied.freed.of(session.session),
         isEnding,
       );
-      if (room === undefined || room.milliCpu < 0) continue;
+      // A queue takes its node below zero, but the node is still one that modules can wait for.
+      if (room === undefined || (room.milliCpu < 0 && !room.hasQueue)) continue;
       room.rank = this.ranks.of(policy, room);
       rooms.push(room);
     }

@@ -42,6 +42,7 @@ import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
 import { valuesForItem } from './item-values.ts';
+import { isQueued } from '../../core/cell/state/ahead/queued.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -194,7 +195,12 @@ export class Assigner {
         const isEarly = mutant(this.#context.init, 'assign-before-commit') === true;
         const items = all.filter(({ fence }) => isEarly || claims?.has(fence));
         if (items.length === 0) return undefined;
-        return { type: 'assign', cell: this.#cell, session: session.id, items };
+        const ahead = items.flatMap(({ fence }) => {
+          const module = claims?.get(fence);
+          return module !== undefined && isQueued(module) ? fence : [];
+        });
+        const assign = { type: 'assign', cell: this.#cell, session: session.id, items } as const;
+        return ahead.length === 0 ? assign : { ...assign, ahead };
       },
       ended: () => {
         for (const { fence } of all) session.assigned.set(fence, this.#context.now());
@@ -224,7 +230,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     module: module.index,
     fence,
     generation: module.generation,
-    attempt: module.attempt,
+    attempt: isQueued(module) ? module.failures + 1 : module.attempt,
     inputsHash: inputsHashOf(state, run.number, module.index),
     needs,
     inputs,

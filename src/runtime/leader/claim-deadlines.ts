@@ -1,7 +1,7 @@
 /**
  * The leader's fallback for module timeouts. Workers normally enforce timeouts. If a worker hangs,
  * or is gone while its session is still valid, the leader releases the claim a little later. A
- * deadline counts from when the leader first saw the claim, on the monotonic clock, because log
+ * deadline counts from when the leader first saw the claim start, on the monotonic clock, because log
  * timestamps can jump. Deadlines are kept in a heap, so only the due ones are examined.
  */
 import { Heap } from '../../core/lib/collections/heap.ts';
@@ -10,6 +10,7 @@ import { isForWorkers, liveFences, specOf } from '../../core/cell/state/accessor
 import { graceMsOf } from '../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
+import { isQueued } from '../../core/cell/state/ahead/queued.ts';
 
 /** Added to the module's timeout and grace period, to allow for delivering the result. */
 const MARGIN_MS = 10_000;
@@ -40,7 +41,7 @@ export class ClaimDeadlines {
 
   claimed(state: CellState, { run, module, fence }: RunningClaim, now: number): void {
     const record = moduleAt(state, run, module);
-    if (record === undefined) return;
+    if (record === undefined || isQueued(record)) return;
     const spec = specOf(record);
     // Only the leader enforces the timeout of an HTTP worker.
     const endMs = spec.timeoutMs + (isForWorkers(record) ? 0 : graceMsOf(spec) + MARGIN_MS);

@@ -25,7 +25,7 @@ import { deliveryProblems } from '../notifications/views.ts';
 import { answerPinRequest } from '../pins/answer.ts';
 import { Planning } from './planning.ts';
 import { attributeExhaustion } from './exhausted.ts';
-import { belongsToAnotherNode, reconcile, waitingForCopies } from './reconcile.ts';
+import { belongsToAnotherNode, reconcile, startedClaims, waitingForCopies } from './reconcile.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Replication } from '../api.ts';
 import { Repair, type RepairInit } from './repair/repair.ts';
@@ -48,6 +48,9 @@ import { Packer } from '../packs/packer.ts';
 import { Unpacker } from '../packs/unpacker.ts';
 import { SUBMITTED } from '../../core/cell/state/blob-refs.ts';
 import { ReuseGate } from '../packs/reuse-gate.ts';
+import type { QueuedStart } from '../../core/cell/spec/commands.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import { PauseReplies } from './pause-replies.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;
@@ -86,6 +89,7 @@ export class Leader {
   readonly #uploads: UploadWatch;
   readonly #scaler: Scaler;
   readonly #results: ResultIntake;
+  readonly #pauseReplies: PauseReplies;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
   readonly workers: WorkerDesk;
@@ -98,6 +102,7 @@ export class Leader {
   constructor(context: NodeContext, replica: Replica, hooks: LeaderHooks) {
     this.#context = context;
     this.#computing = new ComputingNodes(context);
+    this.#pauseReplies = new PauseReplies(context);
     this.#replica = replica;
     this.#hooks = hooks;
     this.unpacker = new Unpacker(context, replica, hooks.packs);
@@ -246,6 +251,7 @@ export class Leader {
     this.planning.stop();
     this.#tickTimer.cancel();
     this.#results.stop();
+    this.#pauseReplies.stop();
     this.workers.stop();
     this.#conditions.stop();
     this.#rivals.stop();
@@ -301,6 +307,7 @@ export class Leader {
     this.#waits.onEvents(this.#state, events);
     this.#conditions.onEvents(events);
     this.planning.onEvents(events);
+    this.#pauseReplies.check();
   }
 
   #onEvent(event: CellEvent): void {
@@ -373,6 +380,11 @@ export class Leader {
         return;
       case 'decline':
         this.#declined(from, message);
+        return;
+      case 'started':
+        this.#recordStarts(
+          message.starts.filter((one) => !belongsToAnotherNode(this.#state, from, one)),
+        );
         return;
       case 'pin':
         answerPinRequest(this.#context, this.#replica, from, message);
@@ -493,6 +505,7 @@ export class Leader {
     session: SoftSession,
     message: Extract<WorkMessage, { type: 'keepalive' }>,
   ): readonly Fence[] {
+    this.#recordStarts(startedClaims(this.#state, session, message));
     const fences = waitingForCopies(this.#state, session, message.awaitingCopies);
     if (fences.length > 0)
       this.#replica.propose({
@@ -517,6 +530,11 @@ export class Leader {
         reason: 'released',
       });
     return stop;
+  }
+
+  #recordStarts(starts: readonly QueuedStart[]): void {
+    if (starts.length > 0 && supports(this.level, 'claimsAhead'))
+      this.#replica.propose({ type: 'start', now: this.#replica.stamp(), starts });
   }
 
   #declined(from: NodeId, message: Extract<WorkMessage, { type: 'decline' }>): void {
@@ -679,7 +697,11 @@ export class Leader {
     const index = this.#replica.nextIndex;
     for (const [position, command] of commands.entries()) {
       if (position < commands.length - 1) this.#replica.propose(command);
-      else this.#replica.propose(command, (answer) => done(answer?.reply));
+      else
+        this.#replica.propose(command, (answer) => {
+          if (answer === undefined) done(undefined);
+          else this.#pauseReplies.after(this.#state, command, () => done(answer.reply));
+        });
     }
     if (commands.length > 1 || only?.type !== 'submit' || !this.#replica.mayPlan()) return;
     this.planning.planFirst(only, index);

@@ -12,11 +12,13 @@ const LOAD_STEP = 0.5;
  * critical path finish sooner.
  * @param heardAfter Nodes whose last message is older than this time are excluded. They keep their
  * existing claims.
+ * @param canQueue Whether a node's version takes claims ahead.
  */
 export function plannable(
   all: LeaderSessions,
   self: NodeId,
   heardAfter = -Infinity,
+  canQueue: (node: NodeId) => boolean = () => false,
 ): PlannableSession[] {
   const sessions: PlannableSession[] = [];
   const own = all.ofNode(self)?.load ?? Infinity;
@@ -31,6 +33,7 @@ export function plannable(
       load: node === self ? own - LOAD_STEP / 2 : near ? own : load,
       bytesPerSecond: coarse(receiveBytesPerSecond),
       gpuHolders: session.gpuHolders,
+      canQueue: canQueue(node),
     });
   }
   return sessions;

@@ -7,7 +7,7 @@ import { openNeeds } from '../../core/cell/state/accessors.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/spec/types.ts';
 import { fenceAt } from '../../core/cell/state/lineage.ts';
-import type { Fence, LogIndex } from '../../core/lib/ids.ts';
+import type { Fence, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { PlacementSource } from '../../core/plan/explain/placement.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
@@ -20,6 +20,8 @@ import type { LeaderSessions } from './leader-sessions.ts';
 import { RestartDelay } from './restart-delay.ts';
 import { plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import { Recalls } from './recalls.ts';
 
 /**
  * The maximum number of claims in one log entry. At about 12 bytes each, this is far below the
@@ -40,6 +42,7 @@ export class Planning {
   readonly #init: PlanningInit;
   readonly #planner = new Planner();
   readonly #lookAround: RestartDelay;
+  readonly #recalls: Recalls;
   #isDue = false;
   #slicing = false;
   /**
@@ -52,6 +55,7 @@ export class Planning {
   constructor(init: PlanningInit) {
     this.#init = init;
     this.#lookAround = new RestartDelay(init.context, init.replica);
+    this.#recalls = new Recalls(init.context, init.replica.cell);
   }
 
   stop(): void {
@@ -120,7 +124,10 @@ export class Planning {
     const heardAfter =
       this.#init.context.now() - this.#init.sessions.ttlMs(this.#init.context.timing.sessionTtlMs);
     const { sessions, context } = this.#init;
-    const all = plannable(sessions, context.self, heardAfter);
+    const canQueue = (node: NodeId): boolean =>
+      supports(this.#state.level, 'claimsAhead') &&
+      (node === context.self || supports(context.ports.transport.levelOf(node), 'claimsAhead'));
+    const all = plannable(sessions, context.self, heardAfter, canQueue);
     if (this.#state.tables.sleepers.rows.size === 0 || mutant(context.init, 'works-while-resting'))
       return all;
     return all.filter(({ session }) => !isResting(this.#state, sessions.get(session)!.node));
@@ -142,12 +149,13 @@ export class Planning {
     this.#maybeSlice();
     this.#proposeClaims('claimBatch', claims, now);
     if (claims.length === CLAIMS_PER_ENTRY) this.planSoon();
-    else
-      this.#proposeClaims(
-        'hedgeBatch',
-        this.#planner.planHedges(this.#state, now, sessions, CLAIMS_PER_ENTRY),
-        now,
-      );
+    else {
+      const hedges = this.#planner.planHedges(this.#state, now, sessions, CLAIMS_PER_ENTRY);
+      this.#proposeClaims('hedgeBatch', hedges, now);
+      const ahead = this.#planner.planAhead(this.#state, now, sessions, CLAIMS_PER_ENTRY);
+      this.#proposeClaims('ahead', ahead.claims, now);
+      this.#recalls.send(ahead.recalls);
+    }
     this.#init.dispatch(this.#planner, now);
     this.#wakeAt = this.#planner.nextWakeAt(now);
   }
@@ -162,7 +170,7 @@ export class Planning {
   }
 
   #proposeClaims(
-    type: 'claimBatch' | 'hedgeBatch',
+    kind: 'claimBatch' | 'hedgeBatch' | 'ahead',
     claims: readonly ClaimItem[],
     now: number,
   ): void {
@@ -174,7 +182,12 @@ export class Planning {
     );
     this.#planner.proposed(claims);
     if (mutant(this.#init.context.init, 'assign-before-commit')) this.#assignUnclaimed(claims);
-    this.#init.replica.propose({ type, now, claims }, (answer) => this.#claimed(claims, answer));
+    this.#init.replica.propose(
+      kind === 'ahead'
+        ? { type: 'claimBatch', now, claims, ahead: true }
+        : { type: kind, now, claims },
+      (answer) => this.#claimed(claims, answer),
+    );
   }
 
   /**

@@ -9,6 +9,8 @@ import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/sta
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { SoftSession } from './leader-sessions.ts';
+import type { QueuedStart } from '../../core/cell/spec/commands.ts';
+import { wasQueued } from '../../core/cell/state/ahead/queued.ts';
 
 type Keepalive = Extract<WorkMessage, { type: 'keepalive' }>;
 
@@ -89,6 +91,20 @@ export function waitingForCopies(
     return module !== undefined && copiesWanted(module.run.spec, module.template) > 1;
   });
   return freeable(state, record, waiting);
+}
+
+/** Returns the queued claims that a keepalive shows to have started, whose report may be lost. */
+export function startedClaims(
+  state: CellState,
+  session: SoftSession,
+  { running, queued = [] }: Pick<Keepalive, 'running' | 'queued'>,
+): QueuedStart[] {
+  const claims = state.sessions.get(session.id)?.claims;
+  const waiting = new Set(queued);
+  return running.flatMap((claim) => {
+    const module = waiting.has(claim.fence) ? undefined : claims?.get(claim.fence);
+    return module !== undefined && wasQueued(state, module) ? { ...claim, agoMs: 0 } : [];
+  });
 }
 
 /** Whether this fence was assigned to a node other than `from`. */

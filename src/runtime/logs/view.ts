@@ -11,6 +11,7 @@ import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views/views.ts';
+import { isQueued } from '../../core/cell/state/ahead/queued.ts';
 
 export interface ModuleLogs {
   readonly runId: RunId;
@@ -83,11 +84,9 @@ function endedLog(
  * Returns the log of the running or accepted execution. For a hedged module, the first execution is
  * shown until one is accepted.
  */
-function presentLog(
-  state: CellState,
-  { phase, fence, acceptedFence, reusedFrom, attempt, nodeId, outcome }: ModuleRecord,
-): ExecutionLog | undefined {
-  if (nodeId === '') return undefined;
+function presentLog(state: CellState, module: ModuleRecord): ExecutionLog | undefined {
+  const { phase, fence, acceptedFence, reusedFrom, attempt, nodeId, outcome } = module;
+  if (nodeId === '' || isQueued(module)) return undefined;
   const node = nodeName(state, nodeId);
   if (phase === 'claimed')
     return { fence, attempt, nodeId, node, state: 'running', code: '', tail: '', log: null };

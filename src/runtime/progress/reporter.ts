@@ -41,6 +41,7 @@ export class ProgressReporter {
         this.#routine.wake();
         gate.start(...execution);
       },
+      prefetch: (...claim) => gate.prefetch(...claim),
       cancel: (...fence) => gate.cancel(...fence),
       fenced: () => gate.fenced(),
       fetching: () => gate.fetching(),

@@ -7,6 +7,7 @@ import type { Progress } from '../../ports/executor.ts';
 import type { RunProgress } from '../api.ts';
 import type { StartTimesOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
+import { isRunning } from '../../core/cell/state/ahead/queued.ts';
 
 /**
  * Returns the progress and estimated remaining time of a run and its running modules.
@@ -19,7 +20,7 @@ export function runProgress(
   progressOf: (fence: Fence) => Progress | undefined,
   begun: StartTimesOf,
 ): RunProgress {
-  const running = run.modules.filter(({ phase }) => phase === 'claimed');
+  const running = run.modules.filter(isRunning);
   const fractionOf = (fence: Fence): number | null | undefined => progressOf(fence)?.fraction;
   const whole = (etaMs: number | null): number | null =>
     etaMs === null ? null : Math.round(etaMs);

@@ -26,6 +26,8 @@ import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
 import { SpecCache } from './spec-cache.ts';
 import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
+import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
+import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
@@ -36,7 +38,9 @@ const TROUBLE_SHOWN_MS_MIN = 30_000;
 interface Running {
   /** The claim, with the run and module numbers of the current cell. */
   item: AssignItem;
-  readonly cpu: number;
+  /** The slots and the bytes of memory that the execution holds until its processes have ended. */
+  cpu: number;
+  memory: number;
   gpus: GpuGrant;
   readonly exclusive: boolean;
   /** Whether the module is assigned only to nodes that advertise a container engine. */
@@ -59,9 +63,14 @@ interface Running {
  * slots. The leader already counts the execution's slots as free.
  */
 const STOPS_LONG_MS = 1_000;
+/** Sums of fractional slots are inexact. The leader counts in thousandths, so less is an error. */
+const CPU_ROUNDING = 0.0001;
+
+/** A claim, and whether it was granted ahead of a free slot. */
+type Assigned = AssignItem & { readonly isAhead?: true };
 
 export interface ExecutionsHooks {
-  readonly inputs: Pick<InputGate, 'start' | 'cancel'>;
+  readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel'>;
   /** Returns a run's specification from the local replica, if there is one. */
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
   /** Whether the disk has enough free space, and the node's options let it take work now. */
@@ -79,6 +88,7 @@ export interface ExecutionsInit {
    * specifications.
    */
   readonly decline: (claims: RunningClaim[], needSpec: boolean) => void;
+  readonly reportStarts: (starts: QueuedStart[]) => void;
   /** Abandons the current session, so that the next keepalive opens a new one. */
   readonly voidSession: () => void;
   /** Called when the offered slots or the free GPUs have changed and should be reported soon. */
@@ -89,6 +99,7 @@ export interface ExecutionsInit {
 
 export class Executions {
   readonly gpus: GpuPool;
+  readonly queue: ClaimQueue;
   readonly #init: ExecutionsInit;
   readonly #specs: SpecCache;
   readonly #log: ModuleLog;
@@ -104,7 +115,7 @@ export class Executions {
   /** Claims that this node has declined. The leader may miss the message and send them again. */
   readonly #declined = new FenceMemory();
   /** Claims whose run specification has not arrived yet. */
-  readonly #waitingForSpec = new Map<Fence, AssignItem>();
+  readonly #waitingForSpec = new Map<Fence, Assigned>();
   #cpuUsed = 0;
   readonly #rest = new Backoff();
   /**
@@ -124,6 +135,18 @@ export class Executions {
     this.#log = new ModuleLog(init.context);
     this.#secrets = new ClaimSecretOpener(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
+    const { context, lease } = init;
+    this.queue = new ClaimQueue(context, {
+      isOpen: () =>
+        lease.mayBegin() && this.slotsOffered(context.now()) >= context.capabilities.slots,
+      fits: (claim) => this.#fits(claim),
+      start: ({ item, runId, spec, withdraw }) => {
+        this.#start(item, runId, spec, withdraw);
+        return this.#running.has(item.fence);
+      },
+      decline: (claims) => this.#decline(claims, false),
+      report: init.reportStarts,
+    });
   }
 
   get slotsUsed(): number {
@@ -131,7 +154,8 @@ export class Executions {
   }
 
   get idle(): boolean {
-    return this.#running.size === 0 && this.#init.results.empty && this.#waitingForSpec.size === 0;
+    const hasClaims = this.#running.size + this.#waitingForSpec.size > 0;
+    return !hasClaims && this.queue.isEmpty && this.#init.results.empty;
   }
 
   /** Returns the GPUs in use, including those of executions that are being stopped. */
@@ -177,8 +201,15 @@ export class Executions {
     return [
       ...[...this.#running.values()].map(({ item }) => claimOf(item)),
       ...[...this.#waitingForSpec.values()].map(claimOf),
+      ...this.queue.items().map(claimOf),
       ...this.#init.results.claims(),
     ];
+  }
+
+  /** Returns the fences of the claims that were granted ahead and have not started. */
+  queued(): Fence[] {
+    const waiting = [...this.#waitingForSpec.values()].filter(({ isAhead }) => isAhead);
+    return [...waiting, ...this.queue.items()].map(({ fence }) => fence);
   }
 
   /** Requests the specifications that are missing and not already being decoded. */
@@ -207,6 +238,8 @@ export class Executions {
   /** Drops the claims that have not started. */
   forgetWaiting(): void {
     this.#waitingForSpec.clear();
+    this.queue.clear();
+    this.queue.forgetStarts();
   }
 
   /**
@@ -268,7 +301,7 @@ export class Executions {
     }
     if (this.stopping) this.unpack([]);
     this.#running.clear();
-    this.#waitingForSpec.clear();
+    this.forgetWaiting();
     this.#done.clear();
     this.#declined.clear();
     this.#cpuUsed = 0;
@@ -291,7 +324,7 @@ export class Executions {
   drain(now: boolean): void {
     this.stopping = true;
     this.unpack([]);
-    const claims = [...this.#waitingForSpec.values()].map(claimOf);
+    const claims = [...this.#waitingForSpec.values(), ...this.queue.clear()].map(claimOf);
     this.#waitingForSpec.clear();
     if (claims.length > 0) this.#decline(claims, false);
     if (now)
@@ -315,19 +348,37 @@ export class Executions {
     }
   }
 
+  /** @param ahead The fences of the claims that may wait for a slot. */
+  assigned(items: readonly AssignItem[], ahead: readonly Fence[] = []): void {
+    const queued = new Set(ahead);
+    for (const item of items)
+      this.#accept(queued.has(item.fence) ? { ...item, isAhead: true } : item);
+    this.queue.advance();
+  }
+
+  /** Declines those of these claims that have not started, even if they have not arrived yet. */
+  recall(claims: readonly RunningClaim[]): void {
+    const unstarted = claims.filter(({ fence }) => !this.#hasStarted(fence));
+    for (const { fence } of unstarted) {
+      this.#waitingForSpec.delete(fence);
+      if (!mutant(this.#init.context.init, 'returned-claim-started')) this.queue.drop(fence);
+    }
+    if (unstarted.length > 0) this.#decline(unstarted, false);
+    this.queue.report([]);
+    this.queue.advance();
+  }
+
+  #hasStarted(fence: Fence): boolean {
+    return this.#running.has(fence) || this.#done.has(fence) || this.#init.results.has(fence);
+  }
+
   /**
-   * Accepts a claim unless it is a duplicate, and starts it once its run's specification is
-   * available.
+   * Accepts a claim unless it is a duplicate, and starts or queues it once its run's specification
+   * is available.
    */
-  assigned(item: AssignItem): void {
+  #accept(item: Assigned): void {
     const { fence } = item;
-    if (
-      this.#running.has(fence) ||
-      this.#done.has(fence) ||
-      this.#waitingForSpec.has(fence) ||
-      this.#init.results.has(fence)
-    )
-      return;
+    if (this.#hasStarted(fence) || this.#waitingForSpec.has(fence) || this.queue.has(fence)) return;
     this.claimsReceived += 1;
     if (this.stopping || this.#declined.has(fence)) return this.#decline([claimOf(item)], false);
     const known = this.#init.hooks.specOf(item.run) ?? this.#specs.get(item.run);
@@ -336,7 +387,7 @@ export class Executions {
       if (!this.#specs.expects(item.run)) this.#decline([claimOf(item)], true);
       return;
     }
-    this.#start(item, known.runId, known.spec);
+    this.#startOrQueue(item, known.runId, known.spec);
   }
 
   #startWaiting(run: RunNumber): void {
@@ -345,15 +396,41 @@ export class Executions {
     for (const [fence, item] of this.#waitingForSpec) {
       if (item.run !== run) continue;
       this.#waitingForSpec.delete(fence);
-      this.#start(item, known.runId, known.spec);
+      this.#startOrQueue(item, known.runId, known.spec);
     }
+    this.queue.advance();
   }
 
-  #start(item: AssignItem, runId: RunId, spec: RunSpec): void {
+  #startOrQueue(item: Assigned, runId: RunId, spec: RunSpec): void {
+    if (item.isAhead !== true || spec.modules[templateOf(item)] === undefined)
+      return this.#start(item, runId, spec);
+    const files = filesOfClaim(item, spec);
+    const withdraw = this.#init.hooks.inputs.prefetch(executionOf(item, runId, spec), files);
+    this.queue.add({ item, runId, spec, withdraw });
+  }
+
+  /** Whether a queued claim could start beside the running executions. */
+  #fits({ item, spec }: QueuedClaim): boolean {
+    const { slots, memory } = this.#init.context.capabilities;
+    const wanted = requiresOfClaim(spec.modules[templateOf(item)]!, item);
+    return (
+      this.#cpuUsed + wanted.cpu <= slots + CPU_ROUNDING &&
+      (wanted.memory === 0 || this.#memoryUsed() + wanted.memory <= memory)
+    );
+  }
+
+  #memoryUsed(): number {
+    let bytes = 0;
+    for (const { memory } of this.#running.values()) bytes += memory;
+    return bytes;
+  }
+
+  /** @param ended Called when the execution has ended. */
+  #start(item: AssignItem, runId: RunId, spec: RunSpec, ended?: () => void): void {
     const module = spec.modules[templateOf(item)];
     const cpu = module === undefined ? 1 : requiresOfClaim(module, item).cpu;
     const hasRoom =
-      this.#cpuUsed + cpu <= this.#init.context.capabilities.slots &&
+      this.#cpuUsed + cpu <= this.#init.context.capabilities.slots + CPU_ROUNDING &&
       !this.#foreign.has(item.fence);
     if (module === undefined || !hasRoom) return this.#decline([claimOf(item)], false);
     const exclusive = isExclusive(module);
@@ -372,6 +449,7 @@ export class Executions {
     const running: Running = {
       item,
       cpu,
+      memory: item.memory ?? requires.memory,
       gpus,
       exclusive,
       needsEngine: Object.hasOwn(requires.tools, ENGINE_TOOL),
@@ -399,8 +477,10 @@ export class Executions {
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,
       done: (outcome) => {
+        ended?.();
         logEnd(outcome);
         this.#finished(running, namingGpus(outcome, gpus));
+        this.queue.advance();
       },
       kept: (files) =>
         void (
@@ -437,6 +517,8 @@ export class Executions {
     this.#running.delete(fence);
     this.#init.results.ended(fence);
     this.#cpuUsed -= running.cpu;
+    // A failure may end the run, or mean that this node fails everything. The leader decides.
+    if (!outcome.ok) this.queue.returnAll();
     if (stopsLong(running, this.#init.context.now())) this.#init.changed();
     if (outcome.error?.code === 'SUPERVISOR_LOST') {
       if (!this.stopping) return this.#lost(fence, outcome.error.message);
@@ -516,7 +598,7 @@ export class Executions {
           timeout ? 'MODULE_TIMEOUT' : 'MODULE_CANCELLED',
         );
       } else if (!this.#init.results.stop(fence)) {
-        const item = this.#waitingForSpec.get(fence);
+        const item = this.#waitingForSpec.get(fence) ?? this.queue.drop(fence);
         this.#waitingForSpec.delete(fence);
         // If the claim never arrived, its run and module are unknown. The fence is enough for the
         // leader to identify it.
@@ -524,6 +606,7 @@ export class Executions {
       }
     }
     if (idle.length > 0) this.#decline(idle, false);
+    this.queue.advance();
   }
 
   #decline(claims: RunningClaim[], needSpec: boolean): void {

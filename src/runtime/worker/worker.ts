@@ -38,7 +38,7 @@ type Session =
 
 export interface WorkerHooks
   extends Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>, ExecutionsHooks {
-  readonly inputs: Pick<InputGate, 'start' | 'cancel' | 'fenced' | 'fetching'>;
+  readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
@@ -108,12 +108,11 @@ export class Worker {
       this.#executions.toolsChanged();
       this.#keepalive();
     });
-    const send: DeliveriesHooks['send'] = (message) =>
-      void (
-        this.#cell !== '' &&
-        this.#leader !== '' &&
-        context.sendWork(this.#leader, { ...message, cell: this.#cell })
-      );
+    const send: DeliveriesHooks['send'] = (message) => {
+      if (this.#cell === '' || this.#leader === '') return;
+      context.sendWork(this.#leader, { ...message, cell: this.#cell });
+      if (message.type === 'results') this.#executions.queue.report(message.items);
+    };
     this.results = new Deliveries(context, {
       requests: hooks.requests,
       others: () => hooks.others(),
@@ -128,6 +127,10 @@ export class Worker {
       lease: this.#word,
       sessionId: () => this.sessionId,
       decline: (claims, needSpec) => this.#decline(claims, needSpec),
+      reportStarts: (starts) => {
+        if (this.#cell !== '' && this.#leader !== '')
+          context.sendWork(this.#leader, { type: 'started', cell: this.#cell, starts });
+      },
       voidSession: () => {
         this.#session = { state: 'none' };
       },
@@ -303,7 +306,10 @@ export class Worker {
           message.session !== this.#session.id
         )
           return;
-        for (const item of message.items) this.#executions.assigned(item);
+        this.#executions.assigned(message.items, message.ahead);
+        return;
+      case 'recall':
+        if (message.cell === this.#cell) this.#executions.recall(message.claims);
         return;
       case 'stop':
         if (message.cell === this.#cell)
@@ -341,7 +347,9 @@ export class Worker {
     this.#sent.set(this.#sequence, { at: now, to: this.#leader });
     if (this.#sent.size > KEEPALIVES_REMEMBERED_MAX)
       this.#sent.delete(this.#sequence - KEEPALIVES_REMEMBERED_MAX);
+    this.#executions.queue.report([]);
     const running = this.#executions.claims();
+    const queued = this.#executions.queued();
     const slots = this.#executions.slotsOffered(now);
     const cell = this.#cell;
     const lostBlobs = this.#hooks.lostBlobs();
@@ -362,6 +370,7 @@ export class Worker {
       ...(lostBlobs > 0 && { lostBlobs }),
       ...(this.#context.capabilities.gpuDevices && { gpuHolders: this.#executions.gpuHolders() }),
       ...(elastic && { elastic }),
+      ...(queued.length > 0 && { queued }),
     });
   }
 
@@ -383,8 +392,7 @@ export class Worker {
     )
       return;
     this.#member = member;
-    // Claims that are waiting for a specification have not started, so the leader may now reassign
-    // them.
+    // The leader may now reassign the claims that have not started.
     this.#executions.forgetWaiting();
     const id = ++this.#requestId;
     this.#session = { state: 'opening', id, since: now, target: this.#leader };

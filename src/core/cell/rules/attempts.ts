@@ -30,6 +30,8 @@ import { isWorthRetry, retryWaitMs } from './retry.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { wasQueued } from '../state/ahead/queued.ts';
+import { mutant } from '../../lib/mutants.ts';
 
 /**
  * Keeps the log of an execution whose result does not count. Does nothing if the log is empty or
@@ -84,8 +86,20 @@ export function requeueClaim(
   events: CellEvent[],
   outcome?: Outcome,
 ): void {
+  if (wasQueued(state, module)) return returnQueued(state, module, events);
   keepPast(state, module, module.fence, 'returned', outcome);
   readyAgain(state, module, note, events);
+}
+
+/**
+ * Requeues a claim that its node never started. The module keeps its waiting time, and can be
+ * claimed ahead again.
+ */
+function returnQueued(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+  const { fence, readyAt } = module;
+  setPhase(state, module, restPhase(module), '');
+  Object.assign(editModule(state, module), { countedFence: fence, readyAt });
+  events.push(moduleEvent(state, module));
 }
 
 function readyAgain(
@@ -103,7 +117,7 @@ function readyAgain(
  * busy worker from passing it back and forth.
  */
 export function declineClaim(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
+  if (!wasQueued(state, module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
   requeueClaim(state, module, sentence('declined'), events);
 }
 
@@ -140,6 +154,8 @@ export function loseClaim(
   note: string,
   events: CellEvent[],
 ): void {
+  if (wasQueued(state, module) && !mutant(state.hooks, 'queued-loss-counted'))
+    return readyAgain(state, module, '', events);
   const writable = editModule(state, module);
   writable.losses++;
   writable.lostFence = module.fence;

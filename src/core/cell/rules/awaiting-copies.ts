@@ -11,6 +11,7 @@ import { freeClaim } from '../state/mutate.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { recordStart } from './ahead/start.ts';
 
 /**
  * Returns the claims among `fences` that may release their resources while their files are copied.
@@ -46,10 +47,12 @@ export function awaitCopies(
     return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one entry`);
   const session = state.sessions.get(id);
   if (session === undefined) return { reply: ok, events: [] };
-  const events = freeable(state, session, fences).map((fence): CellEvent => {
+  const events: CellEvent[] = [];
+  for (const fence of freeable(state, session, fences)) {
     const module = session.claims.get(fence)!;
+    recordStart(state, module, 0, events);
     freeClaim(state, module, session, fence);
-    return { type: 'awaitingCopies', run: module.run.number, module: module.index, fence };
-  });
+    events.push({ type: 'awaitingCopies', run: module.run.number, module: module.index, fence });
+  }
   return { reply: ok, events };
 }

@@ -3,7 +3,7 @@
  * docs/internals/claims.md.
  */
 import { unreachable } from '../../lib/assert.ts';
-import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex } from '../../lib/ids.ts';
+import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
@@ -15,7 +15,7 @@ import { endOneOfTwo, isOneOfTwo } from './hedges.ts';
 import { fenceAt } from '../state/lineage.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
-import { nodeProblem } from '../state/node-capacity.ts';
+import { nodeProblem, queueProblem } from '../state/node-capacity.ts';
 import { ownFailure } from './outcome.ts';
 import { keepsTimes, readyAt } from '../state/history/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
@@ -29,12 +29,18 @@ import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/execution-log.ts';
 import { inheritCheckpoint } from './checkpoints.ts';
+import { mayQueue } from '../state/ahead/queued.ts';
 
-/** Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner share this rule. */
+/**
+ * Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner
+ * share this rule.
+ * @param ahead Whether the claim is for the node's queue.
+ */
 export function claimProblem(
   state: CellState,
   module: ModuleRecord | undefined,
   session: SessionRecord | undefined,
+  ahead = false,
 ): string {
   if (module === undefined) return 'unknown module';
   if (session === undefined) return 'unknown session';
@@ -43,7 +49,10 @@ export function claimProblem(
     return 'its dependencies have not finished';
   if (module.notBefore > state.now) return 'its retry delay has not passed';
   const admission = admissionProblem(state, module);
-  return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
+  if (admission !== '') return admission;
+  if (!ahead) return nodeProblem(state, module.requirement, session);
+  if (!mayQueue(state, module)) return 'the module cannot be claimed ahead';
+  return queueProblem(state, module.requirement, session);
 }
 
 /**
@@ -64,7 +73,7 @@ const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
 export function claimBatch(
   state: CellState,
   index: LogIndex,
-  { claims, lookups }: CommandOf<'claimBatch'>,
+  { claims, lookups, ahead }: CommandOf<'claimBatch'>,
 ): Applied {
   if (claims.length > CLAIMS_PER_BATCH_MAX)
     return rejected('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`);
@@ -75,7 +84,7 @@ export function claimBatch(
     const item = claims[position]!;
     const module = moduleAt(state, item.run, item.module);
     const session = state.sessions.get(item.session);
-    if (claimProblem(state, module, session) !== '') {
+    if (claimProblem(state, module, session, ahead) !== '') {
       fences.push(0);
       continue;
     }
@@ -84,7 +93,8 @@ export function claimBatch(
       continue;
     }
     const fence = fenceAt(state, index, position);
-    grant(state, module!, session!, fence, events);
+    if (ahead === true) grantAhead(state, module!, session!, fence, events);
+    else grant(state, module!, session!, fence, events);
     fences.push(fence);
   }
   return { reply: { type: 'claims', fences }, events };
@@ -99,11 +109,35 @@ export function grant(
   events: CellEvent[],
   holder = session.nodeId,
 ): void {
-  inheritCheckpoint(state, module);
-  setClaim(state, module, session, fence, '', holder);
+  takeClaim(state, module, session, fence, holder);
   const writable = editModule(state, module);
   writable.attempt = module.failures + 1;
   writable.startedAt = state.now;
+  events.push(moduleEvent(state, module));
+}
+
+/** Grants a claim without beginning an attempt, which `recordStart` does. */
+function grantAhead(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  fence: Fence,
+  events: CellEvent[],
+): void {
+  takeClaim(state, module, session, fence, session.nodeId);
+  events.push(moduleEvent(state, module));
+}
+
+function takeClaim(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  fence: Fence,
+  holder: NodeId,
+): void {
+  inheritCheckpoint(state, module);
+  setClaim(state, module, session, fence, '', holder);
+  const writable = editModule(state, module);
   if (keepsTimes(state)) writable.readyAt = Math.max(readyAt(module), module.notBefore);
   writable.hedged = false;
   writable.notBefore = 0;
@@ -112,7 +146,6 @@ export function grant(
     run.phase = 'running';
     run.startedAt = state.now;
   }
-  events.push(moduleEvent(state, module));
 }
 
 export function release(state: CellState, command: CommandOf<'release'>): Applied {

@@ -46,6 +46,7 @@ import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
+import { recordStart } from './ahead/start.ts';
 
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
@@ -75,6 +76,10 @@ function result(
   jitter: number,
   events: CellEvent[],
 ): ResultVerdict {
+  if (item.fence === module.fence) {
+    const { durationMs, beginning } = item.outcome;
+    recordStart(state, module, durationMs + (beginning?.beganMs ?? 0), events);
+  }
   if (isFinal(module.phase)) return endedBefore(state, module, item, events);
   if (item.generation !== module.generation || item.fence <= module.staleFence) return 'stale';
   if (

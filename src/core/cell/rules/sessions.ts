@@ -29,6 +29,7 @@ import { endingsAreOver, moveEnding } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { recordStart } from './ahead/start.ts';
 
 type SessionOpen = CommandOf<'sessionOpen'>;
 type SessionExpire = CommandOf<'sessionExpire'>;
@@ -146,6 +147,8 @@ function maybeClaimAgain(
     setClaim(state, record, session, fence, sentence('reconnected'));
     editModule(state, record).notBefore = 0;
   }
+  // A node empties its queue before it opens a session, so it lists only started claims.
+  recordStart(state, record, 0, []);
   events.push(moduleEvent(state, record));
 }
 

@@ -122,6 +122,16 @@ export interface LostItem {
 const holderItem = struct({ run, module: count, generation: count, node, on: flag });
 export type HolderItem = Infer<typeof holderItem>;
 
+/** The start of a queued claim, `agoMs` before its node reported it. */
+const queuedStart = struct({
+  run,
+  module: count,
+  fence: whole<Fence>(0, Number.MAX_SAFE_INTEGER),
+  agoMs: count,
+});
+export type QueuedStart = Infer<typeof queuedStart>;
+export const queuedStarts = list(queuedStart, ITEMS_PER_ENTRY_MAX);
+
 /**
  * Why a claim ended without a result.
  * - `declined`: the node had no capacity for it.
@@ -283,7 +293,13 @@ export const commands = {
   claimBatch: {
     since: 0,
     ...newWork,
-    fields: ({ claims }: CommandParts) => ({ now, claims, lookups }),
+    fields: ({ claims }: CommandParts) => ({
+      now,
+      claims,
+      lookups,
+      /** Whether the claims need no free capacity, and wait in the queues of their nodes. */
+      ahead: added(6, flag),
+    }),
   },
   /** Ends claims without a result. */
   release: {
@@ -646,6 +662,8 @@ export const commands = {
       message: reason,
     },
   },
+  /** Records that a node has started these claims from its queue. */
+  start: { since: 6, ...anyTime, fields: { now, starts: queuedStarts } },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -70,6 +70,8 @@
  *    - The modules of `skein exec` have an `invocation`.
  *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
  *      `upload` and `uploadFailed`.
+ *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and
+ *      `recall`.
  */
 export const LEVEL = 6;
 
@@ -184,6 +186,8 @@ export const featureLevels = {
   tokenIds: 6,
   /** A leader answers the query `dryRun`. */
   dryRun: 6,
+  /** Nodes queue claims that are granted ahead of a free slot. */
+  claimsAhead: 6,
   /** The table `placement`. */
   placement: 6,
   /** A list may have more than 10,000 items, and a message may be split into parts. */

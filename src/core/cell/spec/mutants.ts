@@ -1,6 +1,11 @@
 /** The rules of the reducer that a test can break. `sim/mutants/flags/cell.ts` describes each. */
 export type CellMutant =
   | 'gpus-not-held'
+  | 'queue-kept-in-pause'
+  | 'queue-ignores-priority'
+  | 'queue-not-taken-over'
+  | 'queued-loss-counted'
+  | 'long-module-queued'
   | 'answer-taken-apart'
   | 'early-approval-taken'
   | 'early-event-dropped'

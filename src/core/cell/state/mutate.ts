@@ -32,6 +32,7 @@ import {
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
 import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
+import { wasQueued } from './ahead/queued.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -117,6 +118,7 @@ export function keepPast(
   end: ExecutionEnd,
   outcome?: Outcome,
 ): void {
+  if (fence === module.fence && wasQueued(state, module)) return;
   if (keepsTimes(state))
     editModule(state, module).past = historyWith(state, module, fence, end, outcome);
 }

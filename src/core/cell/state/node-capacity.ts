@@ -2,6 +2,7 @@
 import { canServeAll } from '../../lib/gpus/assignment.ts';
 import { fits, gpusOn, totalMilliCpu, type Requirement } from '../spec/matching.ts';
 import type { CellState, SessionRecord } from './state.ts';
+import { QUEUED_PER_SLOT_MAX } from '../spec/limits.ts';
 
 const FITS_MEMO_MAX = 1_000;
 
@@ -21,8 +22,8 @@ export function nodeProblem(
   requirement: Requirement,
   session: SessionRecord,
 ): string {
-  if (state.drained.has(session.nodeId)) return 'the node is draining';
-  if (!sessionFits(session, requirement)) return 'the node does not meet the requirements';
+  const problem = fitProblem(state, requirement, session);
+  if (problem !== '') return problem;
   if (session.milliCpuUsed + requirement.milliCpu > totalMilliCpu(session.capabilities))
     return 'no free cpu slot';
   if (
@@ -31,6 +32,22 @@ export function nodeProblem(
   )
     return 'not enough memory';
   return requirement.usesGpus && !hasGpusFor(state, requirement, session) ? 'no free GPU' : '';
+}
+
+/** Returns why a session's node cannot queue a module with this requirement now, or ''. */
+export function queueProblem(
+  state: CellState,
+  requirement: Requirement,
+  session: SessionRecord,
+): string {
+  const milliCpuMax = totalMilliCpu(session.capabilities) * (1 + QUEUED_PER_SLOT_MAX);
+  const isFull = session.milliCpuUsed + requirement.milliCpu > milliCpuMax;
+  return fitProblem(state, requirement, session) || (isFull ? 'its queue is full' : '');
+}
+
+function fitProblem(state: CellState, requirement: Requirement, session: SessionRecord): string {
+  if (state.drained.has(session.nodeId)) return 'the node is draining';
+  return sessionFits(session, requirement) ? '' : 'the node does not meet the requirements';
 }
 
 /** Whether a node's devices can serve its claims and one more. The log does not name the devices. */

@@ -18,6 +18,7 @@ import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../duratio
 import { isForWorkers } from '../../cell/state/accessors.ts';
 import { readyAt } from '../../cell/state/history/execution-history.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
+import { isRunning } from '../../cell/state/ahead/queued.ts';
 
 /**
  * Returns the completed fraction (0 to 1) that an execution reported. The result is null if the
@@ -67,7 +68,7 @@ export function runEtaMs(
   const remainingMs = (module: ModuleRecord): number => {
     const { phase, template } = module;
     if (isFinal(phase) || phase === 'expanded') return 0;
-    if (phase !== 'claimed') return expected[template]! * itemsExpected(run, module);
+    if (!isRunning(module)) return expected[template]! * itemsExpected(run, module);
     const fraction = fractionOf(module.fence);
     if (typeof fraction === 'number' && fraction > 0)
       return moduleEtaMs(state, module, now, fraction) ?? 0;
@@ -78,10 +79,10 @@ export function runEtaMs(
   let workMs = 0;
   let gpuMs = 0;
   for (const module of run.modules) {
-    const { template, phase } = module;
+    const { template } = module;
     const ms = remainingMs(module);
     // Items run side by side, so only the longest counts towards the critical path.
-    const oneMs = phase === 'claimed' ? ms : Math.min(ms, expected[template]!);
+    const oneMs = isRunning(module) ? ms : Math.min(ms, expected[template]!);
     longest[template] = Math.max(longest[template]!, oneMs);
     total[template]! += ms;
     // HTTP workers bring their own capacity.
@@ -127,7 +128,7 @@ function stalledMs(
   let lastChangeAt = 0;
   for (const module of run.modules) {
     const { phase, fence, startedAt, outcome } = module;
-    if (phase === 'claimed') {
+    if (isRunning(module)) {
       const isMoving = (fractionOf(fence) ?? 0) > 0;
       overdueMs = Math.max(overdueMs ?? 0, isMoving ? 0 : now - startedAt - expectedMs(module));
     } else if (phase === 'ready') lastChangeAt = Math.max(lastChangeAt, readyAt(module));

@@ -63,6 +63,7 @@ import { triedNodes } from '../tried.ts';
 import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
+import { isQueued } from '../../cell/state/ahead/queued.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -194,6 +195,7 @@ export class Explainer {
   #reasons(module: ModuleRecord): readonly Reason[] {
     const { phase } = module;
     if (isFinal(phase)) return [{ code: 'ended', text: this.#ended(module) }];
+    if (isQueued(module)) return [{ code: 'soon', text: this.#queued(module) }];
     if (phase === 'claimed') return [{ code: 'executing', text: this.#executing(module) }];
     if (phase === 'expanded') return [{ code: 'items', text: itemsText(module) }];
     if (specOf(module).wait !== undefined)
@@ -223,6 +225,10 @@ export class Explainer {
     return [...kept, ...files];
   }
 
+  #queued({ nodeId }: ModuleRecord): string {
+    return `queued on ${nodeName(this.#state, nodeId)}, and starts when a slot is free`;
+  }
+
   #placement(module: ModuleRecord): PlacementView | null {
     if (module.phase !== 'ready' && module.phase !== 'claimed') return null;
     if (isForWorkers(module)) return null;
@@ -244,6 +250,7 @@ export class Explainer {
         text: `${text}${verdict === 'unfit' ? '' : `${failedText(module, nodeId)}${fetchText(places, nodeId)}`}`,
       }));
     }
+    if (isQueued(module)) return [];
     const executions = module.hedge === null ? [module] : [module, module.hedge];
     return executions.flatMap(({ fence, nodeId, startedAt }, second): NodeExplanation[] => {
       const text = this.#state.awaitingCopies.has(fence)

@@ -20,6 +20,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleLabel } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
+import { isQueued } from '../../cell/state/ahead/queued.ts';
 
 /** A set of modules: their count, and labels such as `ab3d/encode` for the first few. */
 export interface Affected {
@@ -95,7 +96,7 @@ export function* workLoss(
   for (const module of session?.claims.values() ?? []) {
     // A hedged module also runs on a second node, so it survives the loss of this one.
     if (liveFences(module).length > 1) continue;
-    if (!isStranded(module.requirement))
+    if (!isStranded(module.requirement) && !isQueued(module))
       (specOf(module).effectful ? loss.effectful : loss.restarted).add(module);
     getOrCreate(begun, module.run, () => []).push(module);
   }

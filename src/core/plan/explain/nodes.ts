@@ -26,6 +26,7 @@ import { joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { isResting, sleeperOf } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { probesOf } from './probe-failures.ts';
+import { isQueued, startedUse } from '../../cell/state/ahead/queued.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {
@@ -169,14 +170,14 @@ function verdictOf(
       verdict: 'full',
       shortage: 'cpu',
       ahead: waiting(),
-      text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; additional ${taken}` : ''}`,
+      text: `full (${startedUse(session).milliCpu / MILLI} of ${total / MILLI} cpu in use${queuedText(session)}; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; additional ${taken}` : ''}`,
     };
   if (requirement.memory > 0 && memoryUsed + requirement.memory > capabilities.memory) {
     return {
       verdict: 'full',
       shortage: 'memory',
       ahead: waiting(),
-      text: `full (${sizeText(memoryUsed)} of ${sizeText(capabilities.memory)} of memory in use; needs ${sizeText(requirement.memory)})`,
+      text: `full (${sizeText(startedUse(session).memory)} of ${sizeText(capabilities.memory)} of memory in use${queuedText(session)}; needs ${sizeText(requirement.memory)})`,
     };
   }
   const noGpus = gpuShortage(state, session, requirement, soft.gpuHolders);
@@ -353,4 +354,9 @@ function noneFits(
 /** Strips the `(has …)` suffix from the description of an unmet requirement. */
 function wanted(lack: string): string {
   return lack.replace(/ \(has .*\)$/, '');
+}
+
+function queuedText({ claims }: SessionRecord): string {
+  const count = [...claims.values()].filter(isQueued).length;
+  return count === 0 ? '' : `, ${formatCount(count, 'module')} queued`;
 }

@@ -45,6 +45,7 @@ import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
 import { isOpen, mayDecide } from '../../cell/waits/status.ts';
 import { runWaitText, waitText } from './waits.ts';
+import { isQueued } from '../../cell/state/ahead/queued.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -113,6 +114,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
       if (need.phase === 'expanded') return `${name} (${itemsText(need)})`;
       if (state.awaitingCopies.has(need.fence))
         return `${name} (its artifacts are being replicated)`;
+      if (isQueued(need)) return `${name} (ready)`;
       return need.phase === 'claimed'
         ? `${name} (running ${onNode(state, need, now)})`
         : need.phase === 'ready'

@@ -12,6 +12,7 @@ import { nodeName, shownPhase } from '../views/views.ts';
 import { isOpen } from '../../../core/cell/waits/status.ts';
 import { waitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
+import { isQueued, isUnstarted } from '../../../core/cell/state/ahead/queued.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -23,6 +24,8 @@ export type VisibleEvent = EventOfRun | EventOfModule;
 export function isVisibleEvent(event: CellEvent): event is VisibleEvent {
   switch (event.type) {
     case 'module':
+      // A queued claim is still shown as ready, and has another event when it starts.
+      return !isQueuedEvent(event);
     case 'expanded':
     case 'hedge':
     case 'runSubmitted':
@@ -33,6 +36,10 @@ export function isVisibleEvent(event: CellEvent): event is VisibleEvent {
     default:
       return false;
   }
+}
+
+function isQueuedEvent({ phase, attempt }: Extract<CellEvent, { type: 'module' }>): boolean {
+  return phase === 'claimed' && attempt === 0;
 }
 
 /**
@@ -134,7 +141,7 @@ function saidOfModule(
     type: 'module',
     phase: shownPhase(event.phase, record),
     module,
-    node,
+    node: event.attempt === 0 && record !== undefined && isUnstarted(record) ? '' : node,
     attempt: event.attempt,
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
@@ -172,7 +179,7 @@ export function* eventsOf(run: RunRecord): Generator<VisibleEvent> {
       type: 'module',
       ...base,
       module: module.index,
-      phase: module.phase,
+      phase: isQueued(module) ? 'ready' : module.phase,
       fence: module.fence,
       session: module.session,
       attempt: module.attempt,

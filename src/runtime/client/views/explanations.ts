@@ -23,6 +23,7 @@ import { shownPhase } from './views.ts';
 import { openWaitsOf } from '../../../core/cell/waits/status.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { isNotice } from '../../../core/lib/node-condition.ts';
+import { queuedCount } from '../../../core/cell/state/ahead/queued.ts';
 
 export function moduleExplanation(module: ModuleRecord, explainer: Explainer): ModuleExplanation {
   const { run, phase } = module;
@@ -53,7 +54,8 @@ export function* runExplanation(
       groups: [],
     };
   const waits = openWaitsOf(run).length;
-  const counts = `${countOf(run, 'claimed')} running, ${countOf(run, 'ready')} ready, ${countOf(run, 'waiting') - waits} waiting for dependencies`;
+  const queued = queuedCount(run);
+  const counts = `${countOf(run, 'claimed') - queued} running, ${countOf(run, 'ready') + queued} ready, ${countOf(run, 'waiting') - waits} waiting for dependencies`;
   const taken = run.unconfirmed.size;
   const files =
     taken === 0

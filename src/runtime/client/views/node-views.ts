@@ -14,6 +14,7 @@ import type { Beacon, ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
+import { startedUse } from '../../../core/cell/state/ahead/queued.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;
@@ -242,5 +243,5 @@ function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
 function slotsUsed(runtime: NodeRuntime, node: NodeId): number | undefined {
   const state = runtime.shown?.state;
   const session = state?.sessions.get(state.sessionOfNode.get(node) ?? 0);
-  return session === undefined ? undefined : session.milliCpuUsed / 1000;
+  return session === undefined ? undefined : startedUse(session).milliCpu / 1000;
 }

@@ -31,6 +31,7 @@ import { publicIdOf } from '../../../core/cell/state/lineage.ts';
 import { queuedBehind } from '../../../core/cell/state/trigger-runs.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
+import { isQueued, startedUse } from '../../../core/cell/state/ahead/queued.ts';
 
 /**
  * Returns the queue summary.
@@ -135,7 +136,7 @@ function priorities(runs: readonly RunRecord[]): PriorityView[] {
     else
       for (const module of run.modules)
         if (module.phase === 'waiting' || module.phase === 'ready' || module.phase === 'claimed')
-          add(priorityOf(run.spec, specOf(module)), module.phase, 1);
+          add(priorityOf(run.spec, specOf(module)), isQueued(module) ? 'ready' : module.phase, 1);
   }
   return [...rows.values()].sort((a, b) => b.priority - a.priority);
 }
@@ -181,10 +182,9 @@ function readySince(module: ModuleRecord): number {
 function slots(state: CellState): QueueView['slots'] {
   let [total, used] = [0, 0];
   for (const session of state.sessions.values()) {
-    used += session.milliCpuUsed;
-    total += state.drained.has(session.nodeId)
-      ? session.milliCpuUsed
-      : totalMilliCpu(session.capabilities);
+    const { milliCpu } = startedUse(session);
+    used += milliCpu;
+    total += state.drained.has(session.nodeId) ? milliCpu : totalMilliCpu(session.capabilities);
   }
   return { total: total / MILLI, used: used / MILLI, free: (total - used) / MILLI };
 }

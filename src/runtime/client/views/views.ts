@@ -44,6 +44,7 @@ import {
 import { storedLength } from '../../../core/cell/state/execution-log.ts';
 import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
 import { shownValues } from '../../../core/lib/value-types.ts';
+import { isQueued, isUnstarted, queuedCount } from '../../../core/cell/state/ahead/queued.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -80,16 +81,21 @@ export function statusOfModule(phase: ModulePhaseShown): Status {
 
 /**
  * Maps an internal phase to the one shown to users. A claim is sent to its node as soon as it
- * commits, so it is shown as running.
+ * commits, so it is shown as running unless it waits in the node's queue.
  */
 export function shownPhase(phase: ModulePhase, record?: ModuleRecord): ModulePhaseShown {
   if (phase === 'succeeded' && record !== undefined && record.reusedFrom !== 0) return 'cached';
+  // Clients take `ready` in a paused run for proof that a module cannot start.
+  if (phase === 'claimed' && record !== undefined && isQueued(record))
+    return record.run.paused === null ? 'ready' : 'claimed';
   return phase === 'claimed' || phase === 'expanded' ? 'running' : phase;
 }
 
 /** Counts the modules in a phase. A `foreach` module is not counted in addition to its items. */
 export function shownCount(run: RunRecord, phase: ModulePhase): number {
-  return countOf(run, phase) - hiddenIn(run, phase);
+  const count = countOf(run, phase) - hiddenIn(run, phase);
+  if (phase === 'ready') return count + queuedCount(run);
+  return phase === 'claimed' ? count - queuedCount(run) : count;
 }
 
 export function runSummary(state: CellState, run: RunRecord): RunSummary {
@@ -260,8 +266,8 @@ export function moduleView(
   const spec = specOf(module);
   const phase = shownPhase(module.phase, module);
   const { outcome } = module;
-  const open =
-    module.phase === 'waiting' || module.phase === 'ready' || module.phase === 'expanded';
+  const open = phase === 'waiting' || phase === 'ready' || module.phase === 'expanded';
+  const nodeId = isUnstarted(module) && module.reusedFrom === 0 ? '' : module.nodeId;
   return {
     name: moduleName(module),
     item: module.item === -1 ? null : { of: spec.name, index: module.item, name: itemName(module) },
@@ -269,8 +275,8 @@ export function moduleView(
     phase,
     status: statusOfModule(phase),
     needs: spec.needs.map((need) => run.spec.modules[need]!.name),
-    node: nodeName(state, module.nodeId),
-    nodeId: module.nodeId,
+    node: nodeName(state, nodeId),
+    nodeId,
     attempt: module.attempt,
     losses: module.losses,
     // Use the fence of the accepted execution, which is not always the last one claimed.
@@ -324,7 +330,8 @@ function hedgeView(state: CellState, { hedge }: ModuleRecord): ModuleView['copy'
 /** Lists the modules running on a node, longest-running first. */
 export function nodeWork(state: CellState, node: string): NodeWork {
   const session = state.sessions.get(state.sessionOfNode.get(node as NodeId) ?? 0);
-  const claims = Array.from(session?.claims ?? [], ([fence, module]) => ({
+  const started = [...(session?.claims ?? [])].filter(([, module]) => !isQueued(module));
+  const claims = started.map(([fence, module]) => ({
     module,
     startedAt: module.hedge?.fence === fence ? module.hedge.startedAt : module.startedAt,
   }));

@@ -8,6 +8,7 @@ import { supports } from '../../spec/level.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../../spec/limits.ts';
 import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from '../state.ts';
 import type { Outcome, MemoryTaken } from '../../spec/types.ts';
+import { isUnstarted } from '../ahead/queued.ts';
 
 export function keepsTimes({ level }: CellState): boolean {
   return supports(level, 'executionTimes');
@@ -105,7 +106,7 @@ export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
     beginning: undefined,
   } as const;
   if (session !== 0) {
-    known.set(fence, { ...claimTimes(module, fence), ...running });
+    if (!isUnstarted(module)) known.set(fence, { ...claimTimes(module, fence), ...running });
     if (hedge !== null) known.set(hedge.fence, { ...claimTimes(module, hedge.fence), ...running });
   } else if (acceptedFence !== 0 && outcome !== null)
     known.set(acceptedFence, {
@@ -117,7 +118,13 @@ export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
       beginning: outcome.beginning,
       ...memoryTaken(outcome),
     });
-  else if (fence !== 0 && finishedAt !== 0 && reusedFrom === 0 && !known.has(fence))
+  else if (
+    fence !== 0 &&
+    finishedAt !== 0 &&
+    reusedFrom === 0 &&
+    !known.has(fence) &&
+    !isUnstarted(module)
+  )
     known.set(fence, {
       ...claimTimes(module, fence),
       ...running,

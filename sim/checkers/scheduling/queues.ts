@@ -1,0 +1,107 @@
+/**
+ * Checks the claims that are granted ahead of a free slot. Whether one has started is taken from
+ * its node, and not from the log.
+ *
+ * S121: no exclusive or long module is claimed ahead, and none that may have run before.
+ * S122: a claim that never started costs its module no attempt, loss or timeout.
+ * S123: a claim that its node has returned never starts.
+ */
+import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
+import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
+import type { Fence, SessionId } from '../../../src/core/lib/ids.ts';
+import { behaviourOf, behaviourText } from '../../workload/behaviour.ts';
+import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+
+type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
+
+/** Longer than the product's bound by more than any clock drift. */
+const LONG_MS = 6000;
+
+interface Claim {
+  readonly name: string;
+  readonly fence: Fence;
+  /** The module's counts when it was claimed. */
+  readonly failures: number;
+  readonly losses: number;
+  hasStarted: boolean;
+}
+
+export class QueueChecker implements Checker {
+  readonly #report: Report;
+  /** The live claims that were granted ahead. A merge ends the tracking of its runs. */
+  readonly #live = new Map<string, Claim>();
+  /** The same claims and the returned ones, by node and fence. */
+  readonly #onNodes = new Map<string, Claim>();
+  readonly #returned = new Set<Claim>();
+  /** Numbers of claims that were granted ahead, and that ended without a start. */
+  claims = 0;
+  unstarted = 0;
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  started(node: NodeView, _session: SessionId, fence: Fence): void {
+    const claim = this.#onNodes.get(`${node.id} ${fence}`);
+    if (claim === undefined) return;
+    claim.hasStarted = true;
+    if (this.#returned.has(claim))
+      this.#report('S123', `${node.name} started ${claim.name} after it had returned the claim`);
+  }
+
+  applied(applied: Applied): void {
+    const { node, cell, first, inherited, events } = applied;
+    if (!first) return;
+    for (const { number, modules } of inherited ?? [])
+      for (const { index } of modules) this.#live.delete(`${cell} ${number}/${index}`);
+    for (const event of inherited === undefined ? events : []) {
+      if (event.type !== 'module') continue;
+      const module = node.replica?.state.runs.get(event.run)?.modules[event.module];
+      if (module !== undefined) this.#module(applied, event, module);
+    }
+  }
+
+  #module({ cell, command }: Applied, event: ModuleEvent, module: ModuleRecord): void {
+    const key = `${cell} ${event.run}/${event.module}`;
+    if (command?.type === 'claimBatch' && event.phase === 'claimed') {
+      // Another cell may have used this fence.
+      this.#onNodes.delete(`${module.nodeId} ${event.fence}`);
+      if (command.ahead === true) this.#claimed(key, event, module);
+      return;
+    }
+    const claim = this.#live.get(key);
+    if (claim === undefined || event.phase === 'claimed') return;
+    this.#live.delete(key);
+    if (claim.hasStarted) return;
+    this.unstarted += 1;
+    if (command?.type === 'release' && command.reason === 'declined') this.#returned.add(claim);
+    const { attempt, failures, losses, past } = module;
+    const isListed = past.some(({ fence }) => fence === claim.fence);
+    if (attempt > 0 || failures > claim.failures || losses > claim.losses || isListed)
+      this.#report(
+        'S122',
+        `${claim.name} never started, but has ${attempt} attempts, ${failures} failures, ${losses} losses and ${past.length} past executions`,
+      );
+  }
+
+  #claimed(key: string, { runId, fence }: ModuleEvent, module: ModuleRecord): void {
+    const { failures, losses } = module;
+    const name = `${moduleName(module)} of ${runId}`;
+    const claim: Claim = { name, fence, failures, losses, hasStarted: false };
+    this.claims += 1;
+    this.#live.set(key, claim);
+    this.#onNodes.set(`${module.nodeId} ${fence}`, claim);
+    const problem = problemOf(module);
+    if (problem !== '') this.#report('S121', `${name} was claimed ahead, although ${problem}`);
+  }
+}
+
+function problemOf(module: ModuleRecord): string {
+  const spec = specOf(module);
+  if (spec.effectful || (spec.policy?.limits.length ?? 0) > 0) return 'it is exclusive';
+  if (module.past.length + module.earlier.length > 0) return 'it may have run before';
+  const { durationMs } = behaviourOf(behaviourText(spec));
+  // A module that resumes from a checkpoint is measured as shorter than it is.
+  return durationMs > LONG_MS && spec.checkpoint === undefined ? `it takes ${durationMs} ms` : '';
+}

@@ -1,0 +1,75 @@
+/**
+ * Queued claims: claims that were granted ahead of a free slot, and whose start is not recorded
+ * yet. Such a module is `claimed` and reserves resources like any other, because its node may have
+ * started it already. Only its attempt and start time are missing. See docs/internals/claims.md.
+ */
+import { supports } from '../../spec/level.ts';
+import { isExclusive, modulePolicy } from '../../spec/policy.ts';
+import { isForWorkers, specOf } from '../accessors.ts';
+import {
+  countOf,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+  type SessionRecord,
+} from '../state.ts';
+
+/** Whether a module has been claimed, but no start of it was ever recorded. */
+export function isUnstarted({ fence, attempt, startedAt }: ModuleRecord): boolean {
+  return fence !== 0 && attempt === 0 && startedAt === 0;
+}
+
+/** Whether a module's last claim was granted ahead and has not started, as far as the log knows. */
+export function wasQueued({ level }: CellState, module: ModuleRecord): boolean {
+  return isUnstarted(module) && supports(level, 'claimsAhead');
+}
+
+/** Whether a module waits in the queue of a node. */
+export function isQueued(module: ModuleRecord): boolean {
+  return module.phase === 'claimed' && isUnstarted(module);
+}
+
+/** Whether a module is claimed and has started. */
+export function isRunning(module: ModuleRecord): boolean {
+  return module.phase === 'claimed' && !isUnstarted(module);
+}
+
+export function queuedCount(run: RunRecord): number {
+  if (countOf(run, 'claimed') === 0) return 0;
+  return run.modules.reduce((count, module) => count + (isQueued(module) ? 1 : 0), 0);
+}
+
+/** Returns the CPU and memory that a session's claims reserve, without the queued ones. */
+export function startedUse({ claims, milliCpuUsed, memoryUsed }: SessionRecord): {
+  milliCpu: number;
+  memory: number;
+} {
+  const use = { milliCpu: milliCpuUsed, memory: memoryUsed };
+  for (const module of claims.values()) {
+    if (!isQueued(module)) continue;
+    use.milliCpu -= module.requirement.milliCpu;
+    use.memory -= module.requirement.memory;
+  }
+  return use;
+}
+
+/**
+ * Whether the rules allow a module to be claimed ahead. The planner also requires it to be short.
+ *
+ * Only a first execution qualifies. A queued claim that is lost counts as no node loss, although it
+ * may have started and crashed its node, so the next claim must be an ordinary one.
+ */
+export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
+  const spec = specOf(module);
+  const { requirement, fence, countedFence, attempt, startedAt, failures, losses } = module;
+  return (
+    supports(level, 'claimsAhead') &&
+    attempt + startedAt + failures + losses === 0 &&
+    fence === countedFence &&
+    requirement.milliCpu > 0 &&
+    !requirement.usesGpus &&
+    !isForWorkers(module) &&
+    !isExclusive(spec) &&
+    modulePolicy(spec).hedgeFactor === 0
+  );
+}

@@ -1,0 +1,271 @@
+/**
+ * Plans claims ahead: short modules that wait in a node's queue, so that a slot need not idle while
+ * one result and the next claim are committed. It also chooses the queued claims to recall. Both
+ * use the same conditions, so a recalled claim is not queued again while its reason lasts.
+ */
+import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import { queueIsPaused, runProblem } from '../../cell/state/admission.ts';
+import { isQueued, isUnstarted } from '../../cell/state/ahead/queued.ts';
+import { sessionFits } from '../../cell/state/node-capacity.ts';
+import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
+import { Heap } from '../../lib/collections/heap.ts';
+import type { NodeId, SessionId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { AHEAD_QUEUES_MAX, QUEUE_REST_MS, RECALL_CHECKS_PER_MS } from '../limits.ts';
+import { hasCapacity, type NodeCapacity } from '../placement.ts';
+import type { PlanContext, Placer } from '../placer.ts';
+import { queueBefore, type Bucket, type Queue } from '../queues.ts';
+import type { ReadyModules } from '../ready.ts';
+import { NodeQueues, type Waiter } from './node-queues.ts';
+import { ShortModules } from './short-modules.ts';
+
+export interface ClaimsAheadInit {
+  readonly ready: ReadyModules;
+  readonly placer: Placer;
+  readonly isEnding: (module: ModuleRecord) => boolean;
+}
+
+/** One planner call, after it has used all free capacity. */
+export interface AheadCall {
+  readonly state: CellState;
+  readonly now: number;
+  /** The buckets whose modules wait for the capacity of a node. */
+  readonly buckets: readonly Bucket[];
+  /** Computes the capacity of the nodes, which most calls do not need. */
+  readonly look: () => PlanContext;
+  /** Whether the bucket's limits admit another claim. */
+  readonly isOpen: (bucket: Bucket) => boolean;
+  /** Claims the first module of the queue, and returns whether the plan may have more claims. */
+  readonly claim: (seen: PlanContext, queue: Queue, room: NodeCapacity) => boolean;
+  /** Whether to add claims. Recalls are computed in any case. */
+  readonly mayAdd: boolean;
+}
+
+export class ClaimsAhead {
+  private readonly init: ClaimsAheadInit;
+  private readonly short = new ShortModules();
+  /** The modules that are queued on a node, oldest claim first. It may have stale entries. */
+  private readonly queued = new Set<ModuleRecord>();
+  /** The time until which each node that has returned a claim gets no claims ahead. */
+  private readonly restsUntil = new Map<NodeId, number>();
+  private checkAt = 0;
+  private isCheckOwed = false;
+
+  constructor(init: ClaimsAheadInit) {
+    this.init = init;
+  }
+
+  clear(): void {
+    this.short.clear();
+    this.queued.clear();
+    this.restsUntil.clear();
+    this.checkAt = 0;
+    this.isCheckOwed = false;
+  }
+
+  rebuild(state: CellState): void {
+    for (const { claims } of state.sessions.values())
+      for (const module of claims.values()) if (isQueued(module)) this.queued.add(module);
+  }
+
+  /** The time at which a check for recalls that had to be postponed is due. */
+  get nextAt(): number {
+    return this.isCheckOwed ? this.checkAt : Infinity;
+  }
+
+  onModule(state: CellState, module: ModuleRecord): void {
+    if (isQueued(module)) return void this.queued.add(module);
+    const wasQueued = this.queued.delete(module);
+    if (module.phase === 'succeeded') this.short.succeeded(state, module);
+    if (wasQueued && module.phase === 'ready' && isUnstarted(module) && module.nodeId !== '')
+      this.restsUntil.set(module.nodeId, state.now + QUEUE_REST_MS);
+  }
+
+  /** Adds claims through `call.claim`, and returns the queued modules to recall. */
+  plan(call: AheadCall): ModuleRecord[] {
+    const { state, now, buckets } = call;
+    const { ready, isEnding } = this.init;
+    const heads = buckets.flatMap((bucket) => ready.head(state, bucket, now) ?? []);
+    const adds = call.mayAdd && heads.some((queue) => this.isQueueable(state, queue));
+    const checks = this.queued.size > 0 && now >= this.checkAt;
+    this.isCheckOwed = this.queued.size > 0 && !checks;
+    if (!adds && !checks) return [];
+    const seen = call.look();
+    const queues = new NodeQueues({ state, now, short: this.short, isEnding });
+    queues.waiters.push(...this.waiters(state, heads));
+    if (checks) this.checkAt = now + Math.floor(this.queued.size / RECALL_CHECKS_PER_MS);
+    const recalls = checks ? this.recalls(seen, queues) : [];
+    if (adds && recalls.length === 0) this.add(call, seen, queues, heads);
+    return recalls;
+  }
+
+  private isQueueable(state: CellState, queue: Queue): boolean {
+    // A queue that has aged must compete for a free slot, which its priority alone cannot win.
+    return queue.level === queue.priority && this.short.isQueueable(state, queue.modules.peek()!);
+  }
+
+  /** @param heads The best queue of each bucket. */
+  private waiters(state: CellState, heads: readonly Queue[]): Waiter[] {
+    return heads.flatMap(({ bucket, level }): Waiter[] => {
+      const { requirement, queues } = bucket!;
+      if (queues.size > AHEAD_QUEUES_MAX)
+        return [{ requirement, level, needsSlot: true, run: undefined }];
+      // The best queue stands for those that can be claimed ahead, and one waiter for the rest.
+      const [first, ...others] = queues.all().filter((queue) => !this.isQueueable(state, queue));
+      const best = { requirement, level, needsSlot: false, run: undefined };
+      if (first === undefined) return [best];
+      const highest = Math.max(first.level, ...others.map((queue) => queue.level));
+      const run = others.length === 0 ? first.run.record : undefined;
+      return [best, { requirement, level: highest, needsSlot: true, run }];
+    });
+  }
+
+  /** Serves the queues in the planner's order, each module from the node with the shortest queue. */
+  private add(call: AheadCall, seen: PlanContext, queues: NodeQueues, heads: Queue[]): void {
+    const { state, now } = seen;
+    for (const [node, until] of this.restsUntil) if (until <= now) this.restsUntil.delete(node);
+    const rooms = seen.rooms.filter(
+      ({ hasQueue, isAvoided, record }) =>
+        hasQueue && !isAvoided && !this.restsUntil.has(record.nodeId),
+    );
+    const fronts = new Heap<{ bucket: Bucket; queue: Queue; rooms?: Heap<NodeCapacity> }>(
+      (a, b) => queueBefore(a.queue, b.queue),
+      heads.map((queue) => ({ bucket: queue.bucket!, queue })),
+    );
+    for (let front = fronts.peek(); front !== undefined; front = fronts.peek()) {
+      const { bucket } = front;
+      const queue = this.init.ready.head(state, bucket, now);
+      if (queue !== undefined) front.queue = queue;
+      fronts.topChanged();
+      if (fronts.peek() !== front) continue;
+      if (queue === undefined || !call.isOpen(bucket)) {
+        fronts.pop();
+        continue;
+      }
+      if (!this.isQueueable(state, queue)) {
+        const { requirement } = bucket;
+        queues.waiters.push({ requirement, level: queue.level, needsSlot: true, run: undefined });
+        fronts.pop();
+        continue;
+      }
+      front.rooms ??= new Heap(
+        isEmptier,
+        rooms.filter(({ record }) => sessionFits(record, bucket.requirement)),
+      );
+      const room = this.roomFor(seen, queues, queue, front.rooms);
+      if (room === undefined) {
+        fronts.pop();
+        continue;
+      }
+      reserve(room, queue.modules.peek()!);
+      front.rooms.topChanged();
+      if (!call.claim(seen, queue, room)) return;
+    }
+  }
+
+  /** Returns the first of `rooms` that can queue the first module, and drops those before it. */
+  private roomFor(
+    seen: PlanContext,
+    queues: NodeQueues,
+    { modules, priority }: Queue,
+    rooms: Heap<NodeCapacity>,
+  ): NodeCapacity | undefined {
+    const module = modules.peek()!;
+    const durationMs = this.short.durationMs(seen.state, module)!;
+    for (let room = rooms.peek(); room !== undefined; room = rooms.peek()) {
+      if (
+        queues.hasSpace(room, module.requirement, durationMs) &&
+        queues.delayedBy(room, priority).length === 0 &&
+        !avoids(seen, room, module) &&
+        this.init.placer.isNearest(seen, module, room)
+      )
+        return room;
+      rooms.pop();
+    }
+    return undefined;
+  }
+
+  private recalls(seen: PlanContext, queues: NodeQueues): ModuleRecord[] {
+    const { state, rooms } = seen;
+    for (const module of this.queued)
+      if (
+        !isQueued(module) ||
+        state.sessions.get(module.session)?.claims.has(module.fence) !== true
+      )
+        this.queued.delete(module);
+    const isPaused = queueIsPaused(state) && !mutant(state.hooks, 'queue-kept-in-pause');
+    // The copies keep the changes below away from the claims that this call adds.
+    const copies = new Map<SessionId, NodeCapacity>(
+      rooms.map((room) => [room.record.id, { ...room }]),
+    );
+    const idle = [...copies.values()].filter((room) => room.milliCpu > 0 && !room.isAvoided);
+    const recalls: ModuleRecord[] = [];
+    for (const module of [...this.queued].reverse()) {
+      const room = copies.get(module.session);
+      const isRecalled =
+        room === undefined ||
+        isPaused ||
+        this.mustYield(seen, queues, room, module) ||
+        this.isTakenOver(seen, idle, room, module);
+      if (isRecalled) recalls.push(module);
+    }
+    return recalls;
+  }
+
+  private mustYield(
+    seen: PlanContext,
+    queues: NodeQueues,
+    room: NodeCapacity,
+    module: ModuleRecord,
+  ): boolean {
+    const { run, requirement } = module;
+    const priority = modulePolicy(specOf(module)).priority || runPolicy(run.spec).priority;
+    // The claim itself counts towards `max-parallel`, so that limit is no reason to recall it.
+    const isHeld = runProblem(seen.state, run, -Infinity) !== '';
+    return (
+      (isHeld && !mutant(seen.state.hooks, 'queue-kept-in-pause')) ||
+      avoids(seen, room, module) ||
+      queues.isStuck(room, requirement) ||
+      // Within a run and a priority, the queued modules were first in the planner's order.
+      queues.delayedBy(room, priority).some((one) => one.run !== run || one.level > priority)
+    );
+  }
+
+  /** Reserves an idle node for a claim that its own node cannot start yet, if there is one. */
+  private isTakenOver(
+    seen: PlanContext,
+    idle: readonly NodeCapacity[],
+    room: NodeCapacity,
+    module: ModuleRecord,
+  ): boolean {
+    const { requirement } = module;
+    const waits = room.milliCpu < 0 || (requirement.memory > 0 && room.memory < 0);
+    if (!waits || mutant(seen.state.hooks, 'queue-not-taken-over')) return false;
+    const taker = idle.find(
+      (other) =>
+        hasCapacity(other, requirement) &&
+        sessionFits(other.record, requirement) &&
+        !avoids(seen, other, module),
+    );
+    if (taker === undefined) return false;
+    reserve(taker, module);
+    reserve(room, module, -1);
+    return true;
+  }
+}
+
+function isEmptier(a: NodeCapacity, b: NodeCapacity): boolean {
+  const difference = a.milliCpu * b.totalMilliCpu - b.milliCpu * a.totalMilliCpu;
+  return difference === 0 ? a.record.id < b.record.id : difference > 0;
+}
+
+function reserve(room: NodeCapacity, { requirement }: ModuleRecord, by: 1 | -1 = 1): void {
+  room.milliCpu -= by * requirement.milliCpu;
+  room.memory -= by * requirement.memory;
+}
+
+/** Whether modules, or those of this module's pipeline, keep failing on the node. */
+function avoids({ failing, now }: PlanContext, room: NodeCapacity, { run }: ModuleRecord): boolean {
+  return room.isAvoided || failing.avoids(room.record.nodeId, run.spec.name, now);
+}

@@ -1,0 +1,107 @@
+/**
+ * What one planner call knows about the queues of the nodes: how much each may hold, and which
+ * waiting modules it must yield to.
+ */
+import type { Requirement } from '../../cell/spec/matching.ts';
+import { QUEUED_PER_SLOT_MAX } from '../../cell/spec/limits.ts';
+import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { sessionFits } from '../../cell/state/node-capacity.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { AHEAD_MS, QUEUED_PER_NODE_MAX, SHORT_MODULE_MS_MAX } from '../limits.ts';
+import { hasFreeGpus, type NodeCapacity } from '../placement.ts';
+import { hasDependents, type ShortModules } from './short-modules.ts';
+
+/** Ready modules that wait for capacity, and that other modules must not be queued in front of. */
+export interface Waiter {
+  readonly requirement: Requirement;
+  readonly level: number;
+  /**
+   * Whether the modules need a free slot, because they cannot be claimed ahead. They would never
+   * get one beside a queue, so queues of the same priority yield too.
+   */
+  readonly needsSlot: boolean;
+  /** It is undefined for a waiter that stands for many runs. */
+  readonly run: RunRecord | undefined;
+}
+
+/** The resources of a node that long modules hold. They will not serve its queue. */
+interface Held {
+  milliCpu: number;
+  memory: number;
+  /** Whether the node has recently started a module with dependents. */
+  awaitsDependents: boolean;
+}
+
+export interface NodeQueuesInit {
+  readonly state: CellState;
+  readonly now: number;
+  readonly short: ShortModules;
+  /** Whether a module has a proposed result, so that its resources already count as free. */
+  readonly isEnding: (module: ModuleRecord) => boolean;
+}
+
+export class NodeQueues {
+  readonly waiters: Waiter[] = [];
+  private readonly init: NodeQueuesInit;
+  private readonly held = new Map<NodeCapacity, Held>();
+
+  constructor(init: NodeQueuesInit) {
+    this.init = init;
+  }
+
+  /** Whether the node's queue has space for one more module of this size and duration. */
+  hasSpace(room: NodeCapacity, requirement: Requirement, durationMs: number): boolean {
+    const { milliCpu } = requirement;
+    const depth = Math.min(QUEUED_PER_SLOT_MAX, Math.ceil(AHEAD_MS / Math.max(1, durationMs)));
+    const excess = milliCpu - room.milliCpu;
+    // These bounds spare the scan of the node's claims while its queue is full.
+    if (excess > room.totalMilliCpu * depth || excess > QUEUED_PER_NODE_MAX * milliCpu)
+      return false;
+    const held = this.heldOn(room);
+    const wanted = room.totalMilliCpu - held.milliCpu + excess;
+    return !held.awaitsDependents && wanted <= this.servingCpu(room, requirement) * (1 + depth);
+  }
+
+  /** Whether long modules leave the node no capacity for queued modules of this size. */
+  isStuck(room: NodeCapacity, requirement: Requirement): boolean {
+    return this.servingCpu(room, requirement) === 0;
+  }
+
+  /** Returns the waiters that a module of this priority would delay on the node. */
+  delayedBy(room: NodeCapacity, priority: number): Waiter[] {
+    if (mutant(this.init.state.hooks, 'queue-ignores-priority')) return [];
+    return this.waiters.filter(
+      ({ requirement, level, needsSlot }) =>
+        (level > priority || (needsSlot && level === priority)) &&
+        sessionFits(room.record, requirement) &&
+        (!requirement.usesGpus || hasFreeGpus(room, requirement)),
+    );
+  }
+
+  /** Returns the CPU that modules of this size can use at once beside the node's long modules. */
+  private servingCpu(room: NodeCapacity, { milliCpu, memory }: Requirement): number {
+    const held = this.heldOn(room);
+    const byCpu = (room.totalMilliCpu - held.milliCpu) / milliCpu;
+    const byMemory =
+      memory === 0 ? Infinity : (room.record.capabilities.memory - held.memory) / memory;
+    return Math.max(0, Math.floor(Math.min(byCpu, byMemory))) * milliCpu;
+  }
+
+  private heldOn(room: NodeCapacity): Held {
+    return getOrCreate(this.held, room, () => {
+      const { state, now, short, isEnding } = this.init;
+      const held: Held = { milliCpu: 0, memory: 0, awaitsDependents: false };
+      for (const [fence, module] of room.record.claims) {
+        if (isQueued(module) || isEnding(module) || state.awaitingCopies.has(fence)) continue;
+        const isRecent = now - module.startedAt <= SHORT_MODULE_MS_MAX;
+        held.awaitsDependents ||= isRecent && hasDependents(module);
+        if (isRecent && short.durationMs(state, module) !== undefined) continue;
+        held.milliCpu += module.requirement.milliCpu;
+        held.memory += module.requirement.memory;
+      }
+      return held;
+    });
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Delays the reply to a pause or a drain until the nodes have returned the queued claims that it
+ * covers. Whoever gets the reply can then rely on it: a module that is not running will not start.
+ */
+import type { Command } from '../../core/cell/spec/types.ts';
+import { isQueued } from '../../core/cell/state/ahead/queued.ts';
+import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
+import type { NodeContext } from '../context.ts';
+
+/** The longest delay. A node that has not answered by then is probably unreachable. */
+const RETURN_WAIT_MS_MAX = 500;
+
+interface Waiting {
+  readonly modules: readonly ModuleRecord[];
+  readonly reply: () => void;
+}
+
+export class PauseReplies {
+  readonly #context: NodeContext;
+  readonly #waiting = new Set<Waiting>();
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  /** Calls `reply` once none of the claims that this applied command recalls is queued. */
+  after(state: CellState, command: Command, reply: () => void): void {
+    const modules = recalledBy(state, command);
+    if (modules.length === 0) return reply();
+    const waiting = { modules, reply };
+    this.#waiting.add(waiting);
+    this.#context.after(RETURN_WAIT_MS_MAX, () => this.#end(waiting));
+  }
+
+  /** Called after each applied entry that has events. */
+  check(): void {
+    for (const waiting of this.#waiting)
+      if (!waiting.modules.some(isQueued)) this.#context.defer(() => this.#end(waiting));
+  }
+
+  stop(): void {
+    for (const waiting of this.#waiting) this.#end(waiting);
+  }
+
+  #end(waiting: Waiting): void {
+    if (this.#waiting.delete(waiting)) waiting.reply();
+  }
+}
+
+function recalledBy(state: CellState, command: Command): ModuleRecord[] {
+  const { type } = command;
+  if ((type !== 'runPause' && type !== 'queuePause' && type !== 'nodeDrain') || !command.on)
+    return [];
+  const isCovered = ({ run, nodeId }: ModuleRecord): boolean =>
+    type === 'queuePause' ||
+    (type === 'runPause' ? run.number === command.run : nodeId === command.node);
+  return [...state.sessions.values()].flatMap(({ claims }) =>
+    [...claims.values()].filter((module) => isQueued(module) && isCovered(module)),
+  );
+}

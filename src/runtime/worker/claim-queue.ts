@@ -1,0 +1,129 @@
+/**
+ * Holds the claims that the leader granted ahead of a free slot, in order, and reports their
+ * starts. A report waits briefly, so that it shares a log write with a result or is made
+ * unnecessary by one.
+ */
+import type { QueuedStart } from '../../core/cell/spec/commands.ts';
+import type { RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
+import type { Fence, RunId } from '../../core/lib/ids.ts';
+import type { AssignItem } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import type { Routine } from '../routine.ts';
+import { claimOf } from './execution.ts';
+
+/** The longest time for which a start remains unreported. */
+const START_REPORT_MS = 100;
+
+export interface QueuedClaim {
+  readonly item: AssignItem;
+  readonly runId: RunId;
+  readonly spec: RunSpec;
+  /** Stops fetching the claim's inputs early. */
+  readonly withdraw: () => void;
+}
+
+export interface ClaimQueueHooks {
+  /**
+   * Whether the node may work through its queue. It may not while it offers fewer slots than it
+   * has, or when it has lost the leader and would miss a recall.
+   */
+  isOpen(): boolean;
+  fits(claim: QueuedClaim): boolean;
+  /** Returns whether the claim is running now. */
+  start(claim: QueuedClaim): boolean;
+  decline(claims: RunningClaim[]): void;
+  report(starts: QueuedStart[]): void;
+}
+
+export class ClaimQueue {
+  readonly #context: NodeContext;
+  readonly #hooks: ClaimQueueHooks;
+  readonly #claims = new Map<Fence, QueuedClaim>();
+  /** The claims whose start is not reported yet, and when each started, in monotonic ms. */
+  readonly #unreported = new Map<Fence, { readonly claim: RunningClaim; readonly at: number }>();
+  readonly #reports: Routine;
+
+  constructor(context: NodeContext, hooks: ClaimQueueHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+    this.#reports = context.routine(
+      () => START_REPORT_MS,
+      () => {
+        this.report([]);
+        return false;
+      },
+    );
+  }
+
+  get isEmpty(): boolean {
+    return this.#claims.size === 0;
+  }
+
+  has(fence: Fence): boolean {
+    return this.#claims.has(fence);
+  }
+
+  items(): AssignItem[] {
+    return Array.from(this.#claims.values(), ({ item }) => item);
+  }
+
+  add(claim: QueuedClaim): void {
+    this.#claims.set(claim.item.fence, claim);
+  }
+
+  /** Starts claims in order while they fit. */
+  advance(): void {
+    while (!this.isEmpty) {
+      if (!this.#hooks.isOpen()) return this.returnAll();
+      // Checking the lease can reveal a suspension, which empties the queue.
+      const [next] = this.#claims.values();
+      if (next === undefined || !this.#hooks.fits(next)) return;
+      const claim = claimOf(next.item);
+      this.#claims.delete(claim.fence);
+      if (!this.#hooks.start(next)) next.withdraw();
+      else this.#unreported.set(claim.fence, { claim, at: this.#context.now() });
+      this.#reports.wake();
+    }
+  }
+
+  /** Declines all claims, so that the leader can place them again. */
+  returnAll(): void {
+    if (!this.isEmpty) this.#hooks.decline(this.clear().map(claimOf));
+  }
+
+  /** Drops a claim that will not start here, and returns it if it was queued. */
+  drop(fence: Fence): AssignItem | undefined {
+    const claim = this.#claims.get(fence);
+    this.#claims.delete(fence);
+    claim?.withdraw();
+    return claim?.item;
+  }
+
+  /** Drops all claims, and returns them. */
+  clear(): AssignItem[] {
+    const items = this.items();
+    for (const { fence } of items) this.drop(fence);
+    return items;
+  }
+
+  /**
+   * Sends the unreported starts. They are not resent, because keepalives correct a lost report.
+   * @param results The results that are being sent. Each proves its own start.
+   */
+  report(results: readonly { readonly fence: Fence }[]): void {
+    for (const { fence } of results) this.#unreported.delete(fence);
+    if (this.#unreported.size === 0) return;
+    const now = this.#context.now();
+    const starts = Array.from(this.#unreported.values(), ({ claim, at }) => ({
+      ...claim,
+      agoMs: Math.round(now - at),
+    }));
+    this.#unreported.clear();
+    this.#hooks.report(starts);
+  }
+
+  /** Forgets the unreported starts, because a new session lists all executions. */
+  forgetStarts(): void {
+    this.#unreported.clear();
+  }
+}
