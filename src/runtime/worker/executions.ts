@@ -482,6 +482,7 @@ export class Executions {
         this.#finished(running, namingGpus(outcome, gpus));
         this.queue.advance();
       },
+      exited: () => this.#exited(running),
       kept: (files) =>
         void (
           this.#running.get(item.fence) === running &&
@@ -493,6 +494,15 @@ export class Executions {
           })
         ),
     });
+  }
+
+  /** Lets a queued claim have the slot of an execution whose files are still being stored. */
+  #exited(running: Running): void {
+    if (this.#running.get(running.item.fence) !== running) return;
+    this.#cpuUsed -= running.cpu;
+    running.cpu = 0;
+    running.memory = 0;
+    this.queue.advance();
   }
 
   /** Reports a change of the GPUs in use, once the current turn has updated the claims too. */

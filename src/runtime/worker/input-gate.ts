@@ -43,6 +43,8 @@ export interface ExecutionCallbacks {
   /** Receives the outcome, either from the executor or from a failed fetch. */
   readonly done: (outcome: Outcome) => void;
   readonly kept: (checkpoint: FilesRef) => void;
+  /** Called if the processes have ended, and the outcome follows once the files are stored. */
+  readonly exited?: (() => void) | undefined;
 }
 
 /** Start delays shorter than this are not reported. Most modules start immediately. */
@@ -93,12 +95,13 @@ export class InputGate {
   start(
     execution: Execution,
     given: ClaimFiles,
-    { mayBegin, done, kept }: ExecutionCallbacks,
+    { mayBegin, done, kept, exited }: ExecutionCallbacks,
   ): void {
     const { listed, checkpoint } = given;
     const told: ExecutionCallbacks = {
       mayBegin,
       kept,
+      exited,
       done:
         listed.length === 0
           ? done
@@ -400,7 +403,11 @@ export class InputGate {
    * Starts an execution on the executor, and adds its start delay to the outcome.
    * @param filesMs The time spent fetching the execution's files.
    */
-  #execute(execution: Execution, { done, kept }: ExecutionCallbacks, filesMs: number): void {
+  #execute(
+    execution: Execution,
+    { done, kept, exited }: ExecutionCallbacks,
+    filesMs: number,
+  ): void {
     const { clock, executor } = this.#context.ports;
     const [wall, now] = [clock.wall(), clock.now()];
     executor.start(
@@ -414,6 +421,7 @@ export class InputGate {
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
       },
       kept,
+      exited,
     );
   }
 
