@@ -139,6 +139,20 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     },
   );
 
+  await step('a burst of calls continues if the leader is killed', async () => {
+    const leader = await cluster.leader();
+    const urls = await Promise.all(
+      [leader, ...cluster.others(leader)].map(async (node) => (await node.status()).httpUrl),
+    );
+    const requests = await runScript(cluster, [cases, 'Failover'], {
+      env: { SKEIN_API: urls.join(',') },
+      onRequest: () => cluster.kill(leader),
+    });
+    assert.deepEqual(requests, ['kill']);
+    await launch(cluster, leader.name);
+    await cluster.ready();
+  });
+
   await step('it survives the loss of the only copy of an argument or a result', async () => {
     const onRequest = async ([verb, name = '']: string[]): Promise<void> => {
       if (verb === 'kill') return cluster.kill(cluster.node(name));

@@ -12,7 +12,7 @@ import numbers
 import re
 import sys
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
 
@@ -253,6 +253,7 @@ def batch_spec(
     share = _INLINE_OUTCOMES_BYTES_MAX // count
     params = {**template.params, "inline": min(_INLINE_OUTCOME_BYTES_MAX, share)}
     outputs = [{"name": "outcome", "pattern": "outcome.pickle", "optional": True}]
+    params["call"] = _common_part([task for tasks in modules.values() for task in tasks])
     bundles, specs = {}, []
     for module, tasks in modules.items():
         inputs = []
@@ -269,16 +270,25 @@ def batch_spec(
             "action": {**action, "sourceName": WORKER_FILE},
             "files": {"inputs": inputs, "outputs": outputs},
         }
-        if count == 1:
-            params["call"] = _item_of(tasks[0])
-        else:
-            source = {"type": "list", "values": [_item_of(task) for task in tasks]}
+        if count > 1:
+            source = {"type": "list", "values": [_item_of(task, params["call"]) for task in tasks]}
             spec["foreach"] = {"source": source, "failFast": False, "parallelMax": 0}
             spec["itemNames"] = [task.title for task in tasks]
         specs.append(spec)
     return {"name": name, "params": params, "env": {}, "modules": specs, "bundles": bundles}
 
 
-def _item_of(task: Task) -> dict[str, str]:
-    inline = {kind: each for kind, each in task.payloads().items() if not each.is_file}
-    return {kind: base64.b64encode(each.data).decode() for kind, each in inline.items()}
+def _common_part(tasks: Sequence[Task]) -> dict[str, str]:
+    """Returns what a run has only once: a lone task, or the function that all its tasks share."""
+    if len(tasks) == 1:
+        return _item_of(tasks[0], ())
+    is_shared = all(task.function.digest == tasks[0].function.digest for task in tasks)
+    return _item_of(tasks[0], ["arguments"]) if is_shared else {}
+
+
+def _item_of(task: Task, omitted: Container[str]) -> dict[str, str]:
+    return {
+        kind: base64.b64encode(each.data).decode()
+        for kind, each in task.payloads().items()
+        if not each.is_file and kind not in omitted
+    }

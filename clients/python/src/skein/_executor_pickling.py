@@ -124,6 +124,10 @@ class CallPickler:
         self.name = "pickle" if self._cloudpickle is None else "cloudpickle"
         self._lock = threading.RLock()
         self._pieces: weakref.WeakValueDictionary[bytes, Payload] = weakref.WeakValueDictionary()
+        #: The functions of unfinished tasks, by what they were made from.
+        self._functions: weakref.WeakValueDictionary[bytes, Envelope] = (
+            weakref.WeakValueDictionary()
+        )
         self._generation = 0
         self._start_generation()
 
@@ -242,7 +246,13 @@ class CallPickler:
         places = writer.finish()
         payloads = [manifest.payload, *manifest.files, *writer.payloads.values()]
         payloads += filter(None, (sources, initializer))
-        return Envelope(tuple(setup), places, payloads, uses.references | manifest.uses.references)
+        references = uses.references | manifest.uses.references
+        parts = [each.digest for each in payloads], sorted(each._number for each in references)
+        key = pickle.dumps((tuple(setup), places, parts))
+        envelope = self._functions.get(key)
+        if envelope is None:
+            envelope = self._functions[key] = Envelope(tuple(setup), places, payloads, references)
+        return envelope
 
     def _update_sources(self) -> Payload | None:
         """Returns the sources found after the bundle was made. A new one would restart processes."""

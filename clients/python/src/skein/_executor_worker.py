@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import importlib
 import io
 import json
@@ -37,6 +38,8 @@ PYTHON_VERSION = f"{sys.version_info[0]}.{sys.version_info[1]}"
 PROJECT_FILE = "project.json"
 #: A larger outcome is unlikely to fit into output values even if it is compressed.
 _COMPRESSED_OUTCOME_BYTES_MAX = 64 * 1024
+#: Compression would not shorten an outcome of this size.
+_PLAIN_OUTCOME_BYTES_MAX = 128
 #: A chunk starts no further call once it has used this share of its timeout.
 _CHUNK_TIMEOUT_SHARE = 0.05
 #: A process warns once it has spent this long on the copies for the calls of default chunks.
@@ -95,9 +98,10 @@ def run_calls(ctx: Any) -> dict[str, str]:
     error = task.error
     outcome = pickle.dumps((task.results, task.failure, this_process.take_warnings()))
     if error is None and len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
-        compressed = pickle.dumps(zlib.compress(outcome, 1))
-        if len(compressed) <= ctx.params["inline"]:
-            text = base64.b64encode(compressed).decode()
+        is_tiny = len(outcome) <= _PLAIN_OUTCOME_BYTES_MAX
+        inline = outcome if is_tiny else pickle.dumps(zlib.compress(outcome, 1))
+        if len(inline) <= ctx.params["inline"]:
+            text = base64.b64encode(inline).decode()
             # Older clusters limit one output value to 4 KiB.
             starts = range(0, len(text), 4000)
             return {f"outcome{at // 4000}": text[at : at + 4000] for at in starts}
@@ -148,7 +152,7 @@ class _TaskRun:
                 del this_process.values[number]
         if setup.sources:
             this_process.add_sources(this_process.load_compressed(setup.sources))
-        directory, given = os.getcwd(), set(os.listdir())
+        directory, given = (os.getcwd(), set(os.listdir())) if self._units[1:] else ("", set())
         this_process.synchronize(setup.manifest)
         _initialize_process(setup.initializer)
         for position, unit in enumerate(self._units):
@@ -170,9 +174,9 @@ class _TaskRun:
 
     def _run_unit(self, unit: Any) -> None:
         # The first unit also pays for imports and for the values from `put`.
-        start, is_repeated = time.thread_time(), bool(self._function_pickle)
+        start = time.thread_time() if self._function_pickle else None
         function, calls = self._load_unit(unit)
-        if is_repeated:
+        if start is not None:
             _note_copying(time.thread_time() - start)
         results = []
         try:
@@ -230,17 +234,25 @@ class _TaskRun:
 
     def _open_envelope(self, name: str) -> Any:
         ctx = self._ctx
-        inline = ctx.params.get("call", ctx.item)
-        if name in inline:
-            data = base64.b64decode(inline[name])
-        else:
+        text = ctx.params["call"].get(name) or (ctx.item or {}).get(name)
+        if text is None:
             with open(ctx.inputs[f"SKEIN_CALL_{name.upper()}"], "rb") as file:
-                data = file.read()
-        content, places, payloads = pickle.loads(zlib.decompress(data))
+                content, places, payloads = pickle.loads(zlib.decompress(file.read()))
+        else:
+            decode = _decode_function if name == "function" else _decode_envelope
+            content, places, payloads = decode(text)
         self._places.update(places)
         for digest, embedded in payloads.items():
             this_process.payloads[digest] = embedded or ctx.inputs[payload_variable(digest)]
         return content
+
+
+def _decode_envelope(text: str) -> Any:
+    return pickle.loads(zlib.decompress(base64.b64decode(text)))
+
+
+#: An envelope holds the function as a pickle, so each call still loads its own copy.
+_decode_function = functools.lru_cache(maxsize=1)(_decode_envelope)
 
 
 def _load_last(data: bytes) -> Any:

@@ -109,6 +109,47 @@ class Calls(Case):
         self.assertRaisesRegex(CallError, "SIGSEGV", futures[3].result)
         self.assertIsInstance(futures[4].exception(), SystemExit)
 
+    def test_calls_in_a_burst_keep_their_own_state_and_log(self) -> None:
+        seen: list[int] = []
+
+        def record(number: int) -> list[int]:
+            print(f"call {number}")
+            seen.append(-number)
+            return seen
+
+        futures = []
+        for number in range(300):
+            # Some runs have one function for all their calls, and others have several.
+            if number in (280, 290):
+                seen.append(number)
+            futures.append(self.executor.submit(record, number))
+        for number, future in enumerate(futures):
+            self.assertEqual(future.result(), [n for n in (280, 290) if n <= number] + [-number])
+        for number in (0, 150, 299):
+            self.assertEqual(futures[number].logs(), f"call {number}\n")
+
+    def test_a_slow_call_holds_up_none_of_the_quick_ones_around_it(self) -> None:
+        def call(directory: Path, number: int) -> int:
+            return hold(directory, number) if number == 150 else number
+
+        futures = [self.executor.submit(call, self.directory, number) for number in range(300)]
+        slow = futures.pop(150)
+        self.assertEqual([each.result(60) for each in futures], [*range(150), *range(151, 300)])
+        self.assertFalse(slow.done())
+        self.open()
+        self.assertEqual(slow.result(), 150)
+
+    def test_a_quick_call_either_runs_once_or_is_cancelled(self) -> None:
+        self.open()
+        futures = [self.executor.submit(hold, self.directory, number) for number in range(400)]
+        futures[100].result()
+        cancelled = [number for number in range(110, 400, 30) if futures[number].cancel()]
+        others = [number for number in range(400) if number not in cancelled]
+        self.assertEqual([futures[number].result() for number in others], others)
+        until(lambda: self.get("status")["runs"]["live"] == 0)
+        self.assertEqual(self.started(), others)
+        self.assertEqual({path.read_text() for path in self.directory.glob("started-*")}, {"x"})
+
     def test_map_yields_the_results_before_an_exception_in_a_chunk(self) -> None:
         results = self.executor.map(lambda n: 6 // (3 - n), range(9), chunksize=5)
         self.assertEqual([next(results) for _ in range(3)], [2, 3, 6])
@@ -302,6 +343,27 @@ class Calls(Case):
     def test_an_unreachable_cluster_fails_the_futures(self) -> None:
         with SkeinExecutor(skein.Client(data_dir=self.directory)) as executor:
             self.assertRaises(skein.UnreachableError, executor.submit(int).result)
+
+
+class Failover(Case):
+    def test_the_leader_is_killed_during_a_burst_of_calls(self) -> None:
+        def call(directory: Path, number: int) -> int:
+            if number in range(200, 200 + SLOTS):
+                return hold(directory, number)
+            with open(directory / f"started-{number}", "a") as file:
+                file.write("x")
+            return number
+
+        futures = [self.executor.submit(call, self.directory, number) for number in range(400)]
+        futures[150].result()
+        finished = [number for number, future in enumerate(futures) if future.done()]
+        ask_test("kill")
+        futures += [self.executor.submit(call, self.directory, n) for n in range(400, 500)]
+        self.open()
+        self.assertEqual([future.result(120) for future in futures], list(range(500)))
+        counts = [len((self.directory / f"started-{n}").read_text()) for n in range(500)]
+        # Only the calls that the killed node had taken may have run again.
+        self.assertEqual({counts[number] for number in [*finished, *range(400, 500)]}, {1})
 
 
 class Losses(Case):
