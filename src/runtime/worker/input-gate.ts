@@ -120,7 +120,8 @@ export class InputGate {
     const { inputs } = filesOf(execution.spec);
     const { caches } = execution.spec;
     const isReady = inputs.length === 0 && refs.length === 0 && checkpoint === null;
-    if (isReady && code === undefined && caches === undefined && !usesImages(execution.spec))
+    const hasCode = code === undefined || this.#recent.isCodeChecked(code, execution.runId);
+    if (isReady && hasCode && caches === undefined && !usesImages(execution.spec))
       return this.#execute(execution, told, 0);
     const gathering: Gathering = {
       execution,
@@ -234,6 +235,7 @@ export class InputGate {
     const named = code === undefined ? refs : [code, ...refs];
     const lack = yield* this.#fetch(gathering, named.flatMap(namesOf), named.every(isSmallRef));
     if (lack !== undefined) return this.#fail(gathering, lack);
+    if (code !== undefined) this.#recent.codeChecked(code, execution.runId);
     const lists: FileTree[] = [];
     for (const ref of refs) {
       const list = yield* this.#lookInto(ref);

@@ -1,7 +1,8 @@
 /**
  * Remembers the file lists that executions have just used. The modules of a run usually share one
  * source, and decoding its list and checking each of its blobs would cost more than running a short
- * module. The executor still checks every blob that it copies.
+ * module. The executor still checks every listed blob that it copies. The check of a function's code
+ * is remembered in the same way.
  */
 import type { FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -33,6 +34,8 @@ export class RecentTrees {
   /** The callers that wait for each list that is being read. */
   readonly #reading = new Map<string, TreeDone[]>();
   #checks = new WeakMap<FileTree, Check>();
+  /** The function's code that was last found intact. */
+  #code: (Check & { readonly cid: string }) | undefined;
   #timer: Timer | undefined;
 
   constructor(context: Pick<NodeContext, 'now' | 'after'>, blobs: Pick<LocalBlobs, 'removals'>) {
@@ -76,7 +79,20 @@ export class RecentTrees {
 
   /** Whether all blobs of the list were found intact for this run a moment ago. */
   isChecked(tree: FileTree, run: string): boolean {
-    const check = this.#checks.get(tree);
+    return this.#isRecent(this.#checks.get(tree), run);
+  }
+
+  /** Like `isChecked`, for the blob with a function's code. */
+  isCodeChecked({ cid }: FilesRef, run: string): boolean {
+    return this.#code?.cid === cid && this.#isRecent(this.#code, run);
+  }
+
+  /** Records that a function's code has just been fetched or found intact. */
+  codeChecked({ cid }: FilesRef, run: string): void {
+    this.#code = { cid, run, at: this.#context.now(), removals: this.#blobs.removals };
+  }
+
+  #isRecent(check: Check | undefined, run: string): boolean {
     return (
       check?.run === run &&
       check.removals === this.#blobs.removals &&
@@ -96,6 +112,7 @@ export class RecentTrees {
   /** Forgets all checks, because the executor has found a blob missing or modified. */
   distrust(): void {
     this.#checks = new WeakMap();
+    this.#code = undefined;
   }
 }
 

@@ -45,3 +45,22 @@ test('a cached directory listing must be rechecked after a timeout, a removal or
     assert.equal(recent.isChecked(tree, 'run'), false);
   }
 });
+
+test("a function's code must be rechecked after a timeout, a removal or a missing blob", () => {
+  const world = { now: 0, removals: 0 };
+  const context = { now: () => world.now, after: () => ({ cancel: () => {} }) };
+  const recent = new RecentTrees(context, world);
+  const doubts = [
+    () => void (world.now += RECENT_TREE_CHECK_MS),
+    () => void world.removals++,
+    () => recent.distrust(),
+  ];
+  for (const doubt of doubts) {
+    recent.codeChecked(ref, 'run');
+    assert.equal(recent.isCodeChecked(ref, 'run'), true);
+    assert.equal(recent.isCodeChecked(ref, 'other'), false);
+    assert.equal(recent.isCodeChecked({ ...ref, cid: 'other' as Cid }, 'run'), false);
+    doubt();
+    assert.equal(recent.isCodeChecked(ref, 'run'), false);
+  }
+});
