@@ -5,6 +5,7 @@ import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
 import { hookFactories } from '../hooks/registry.ts';
 import type { OutputLog } from '../process/output-log.ts';
 import type { EndHead, JobHead, StagedFile } from '../shared/messages.ts';
+import type { DirectoryPool } from '../workdir/directory-pool.ts';
 import {
   executionDirectoryPath,
   makeBareDirectory,
@@ -33,6 +34,7 @@ export class JobFiles {
   #ended = false;
   #succeeded = false;
   #isBare = false;
+  #barePool: DirectoryPool | undefined;
   /** The path that was claimed from `HookTools.stablePaths`, if any. */
   #stablePath: string | undefined;
 
@@ -97,11 +99,13 @@ export class JobFiles {
   /**
    * Creates the directory of a function. Unlike a command, a function does not communicate through
    * files, so it gets only a working directory unless a hook prepares more.
+   * @param pool Supplies that bare directory, and gets it back if it is abandoned.
    */
-  makeForFunction(): void {
+  makeForFunction(pool?: DirectoryPool): void {
     if (this.hasBeforeStart) return void this.make('{}');
-    this.#folder = makeBareDirectory(executionDirectoryPath(this.#tools.folder, this.#id));
+    this.#folder = makeBareDirectory(executionDirectoryPath(this.#tools.folder, this.#id), pool);
     this.#isBare = true;
+    this.#barePool = pool;
   }
 
   /** Returns the hooks' environment variables. Rejects if a hook throws or the execution ends first. */
@@ -212,6 +216,7 @@ export class JobFiles {
 
   #remove(isAbandoned: boolean): void {
     if (this.#succeeded) for (const hook of this.#hooks) hook.recycle?.();
+    if (isAbandoned && this.#barePool !== undefined) return this.#barePool.give(this.#made.path);
     if (this.#isBare) return removeBareDirectory(this.#made.path);
     const path =
       this.#stablePath === undefined

@@ -1,6 +1,6 @@
 /**
  * A pool of the emptied directories of short commands. Creating and deleting directories is the
- * supervisor's largest cost for such a command. The working directory itself is never reused,
+ * supervisor's largest cost for such a command. A command's working directory is never reused,
  * because an unrelated process may be inside it.
  */
 import { lstatSync, readdirSync, renameSync } from 'node:fs';

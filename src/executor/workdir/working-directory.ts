@@ -125,12 +125,21 @@ export function makeExecutionDirectory(path: string, params: string): ExecutionD
 /**
  * Creates an execution's directory with nothing but the working directory, for a function without
  * inputs. Throws file-system errors.
+ * @param pool A pool from `bareDirectoryPool`, which is tried first.
  */
-export function makeBareDirectory(path: string): ExecutionDirectory {
+export function makeBareDirectory(path: string, pool?: DirectoryPool): ExecutionDirectory {
   const work = join(path, 'work');
-  mkdirSync(path, { recursive: true, mode: 0o700 });
-  mkdirSync(work);
+  if (pool?.take(path) !== true) {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    mkdirSync(work);
+    pool?.learn(path);
+  }
   return { path, work, inputs: join(path, 'in'), output: join(path, 'output'), env: {} };
+}
+
+/** Returns a pool for directories from `makeBareDirectory`, working directory included. */
+export function bareDirectoryPool(): DirectoryPool {
+  return new DirectoryPool(['work'], removeBareDirectory);
 }
 
 /** Deletes a directory from `makeBareDirectory` in the background. */

@@ -32,6 +32,7 @@ import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condit
 import { logSizes, OutputLog } from '../../process/output-log.ts';
 import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
+import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import type { CallHead, WrittenHead } from './messages.ts';
 import { adoptWrittenFiles } from './written-files.ts';
@@ -50,6 +51,8 @@ export interface JobHost {
 export interface JobQueue {
   call(job: CallJob): void;
   forget(job: CallJob): void;
+  /** Returns the unused directories of earlier jobs with this pool key, if it has a process. */
+  directoriesOf(poolKey: string): DirectoryPool | undefined;
 }
 
 /** The ways in which a function can fail without throwing. */
@@ -104,6 +107,8 @@ export class CallJob implements Job {
    */
   #made = 0;
   #memory: Readonly<MemoryUse> | undefined;
+  /** Whether the function has succeeded, and has left neither a file nor a process behind. */
+  #isUntouched = false;
   #state: State = { name: 'waiting' };
   /** The timer of the current state. Every transition clears it. */
   #timer: NodeJS.Timeout | undefined;
@@ -157,7 +162,9 @@ export class CallJob implements Job {
     this.context = context;
     try {
       this.#made = this.#tools.root.ensure();
-      this.#files?.makeForFunction();
+      this.#files?.makeForFunction(
+        this.head.reusesDirectory === true ? this.#queue.directoriesOf(this.poolKey) : undefined,
+      );
     } catch (error) {
       return this.lost(codeOfError(error), messageOfError(error), null);
     }
@@ -233,18 +240,24 @@ export class CallJob implements Job {
     await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files.work, this.head);
   }
 
-  /** Handles the function returning or throwing. `head` and `values` are untrusted JSON text. */
-  returned(head: string, values: string): void {
+  /**
+   * Handles the function returning or throwing. `head` and `values` are untrusted JSON text.
+   * @param isTouched Whether the process has sent `touched` or `written`, or is not reused.
+   */
+  returned(head: string, values: string, isTouched = true): void {
     if (this.#state.name === 'stopping') return this.#stopped(this.#state.code, isSuccess(head));
     // The process may report the end more than once. Only the first report counts.
     if (this.#state.name !== 'running') return;
     // Looking for an excuse takes several system calls, and a success needs none.
-    const excuse = isSuccess(head) ? undefined : this.#excuse;
+    const hasSucceeded = isSuccess(head);
+    const excuse = hasSucceeded ? undefined : this.#excuse;
     if (excuse !== undefined) return this.lost(excuse.code, excuse.message, null);
-    const told = this.#withStarved(head);
-    if (this.#files !== undefined) return this.#leave(this.#files, told, values);
+    this.#isUntouched = hasSucceeded && !isTouched && this.head.reusesDirectory === true;
     const tail = this.#finalTail();
-    this.#end(tail === '' ? told : withChange(told, { tail }), values);
+    const explained = hasSucceeded ? head : this.#withStarved(head);
+    const told = tail === '' ? explained : withChange(explained, { tail });
+    if (this.#files === undefined) return this.#end(told, values);
+    this.#leave(this.#files, told, values, hasSucceeded);
   }
 
   /** Adds the function's output to the log. Returns false if the caller should stop reading. */
@@ -273,16 +286,16 @@ export class CallJob implements Job {
   }
 
   /** Runs the hooks after the function has returned or thrown, and then ends the job. */
-  #leave(files: JobFiles, head: string, values: string): void {
-    const told = withChange(head, { tail: this.#finalTail() });
-    if (!isSuccess(told)) {
+  #leave(files: JobFiles, told: string, values: string, hasSucceeded: boolean): void {
+    if (!hasSucceeded) {
       this.#take();
       return void files.afterFailure().then((taken) => this.#end(told, values, taken));
     }
     const rejected = files.verify();
     if (rejected !== undefined)
       return this.#end(JSON.stringify(this.#headOf(rejected.code, rejected.message, null)), '{}');
-    if (!files.hasAfterExit) return this.#end(told, values);
+    const hasNoOutputs = this.#isUntouched && !files.hasBeforeStart;
+    if (hasNoOutputs || !files.hasAfterExit) return this.#end(told, values);
     this.#take();
     files.afterSuccess().then(
       (taken: readonly StagedFile[]) => this.#end(told, values, taken),
@@ -375,7 +388,7 @@ export class CallJob implements Job {
     const told = Object.keys(more).length === 0 ? head : withChange(head, more);
     this.#queue.forget(this);
     endWithLog(this.id, this.log, told, values, this.#tools.onEnd, taken);
-    this.#files?.end();
+    this.#files?.end(this.#isUntouched);
   }
 
   /** Performs a state transition, asserting that the current state is one of `from`. */

@@ -4,15 +4,17 @@
  * Modules that must not share memory should use `run:`.
  *
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
- * while jobs wait longer than GROW_MS. Idle processes exit after `Language.idleMs`. If a job needs
- * another bundle and the pool is full, a process that is idle or has served its bundle for TURN_MS
- * is replaced. Each language has its own pool.
+ * while jobs wait longer than GROW_MS, or wait behind calls that all take QUICK_MS or more. Idle
+ * processes exit after `Language.idleMs`. If a job needs another bundle and the pool is full, a
+ * process that is idle or has served its bundle for TURN_MS is replaced. Each language has its own
+ * pool.
  *
  * The pool cannot tell whether a program has finished. Idle processes therefore also give way, least
  * recently used first, to new processes and when memory is scarce.
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { isMemoryScarce } from '../../../io/capabilities/resources.ts';
 import { gpuKeysOf } from '../../shared/gpus.ts';
 import { BundleDirectory } from './bundle-directory.ts';
@@ -20,6 +22,8 @@ import type { CallJob, JobQueue } from './call-job.ts';
 import type { JobTools } from '../job.ts';
 import { HOST_EXECUTIONS_MAX } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import type { DirectoryPool } from '../../workdir/directory-pool.ts';
+import { bareDirectoryPool } from '../../workdir/working-directory.ts';
 import type { Language } from './language.ts';
 import { PooledHost } from './pooled-host.ts';
 
@@ -33,6 +37,8 @@ const TURN_MS = 500;
  * beyond one process per core.
  */
 const GROW_MS = 50;
+/** A shorter call costs mostly its messages, so further processes would not make it faster. */
+const QUICK_MS = 3;
 /** A process that has been idle for this long is not merely between two calls of a batch. */
 const UNUSED_MS = 2_000;
 
@@ -53,6 +59,10 @@ export class HostPool implements JobQueue {
   readonly #expected = new Set<CallJob>();
   /** The jobs whose bundle is missing from the disk and has been requested from the node again. */
   #absent: CallJob[] = [];
+  /** The unused working directories, by the pool keys that have a process. */
+  readonly #directories = new Map<string, DirectoryPool>();
+  /** The shortest call that has ended since `#growTimer` was set, except each process's first. */
+  #shortestMs = Infinity;
   #stopped = false;
   #idleTimer: NodeJS.Timeout | undefined;
   #growTimer: NodeJS.Timeout | undefined;
@@ -148,6 +158,10 @@ export class HostPool implements JobQueue {
     this.#waiting.delete(job);
   }
 
+  directoriesOf(poolKey: string): DirectoryPool | undefined {
+    return this.#directories.get(poolKey);
+  }
+
   #idleHost(poolKey: string): PooledHost | undefined {
     for (const host of this.#hosts)
       if (host.usable && !host.busy && !host.directoryLost && host.poolKey === poolKey) return host;
@@ -169,11 +183,14 @@ export class HostPool implements JobQueue {
   }
 
   #growLater(): void {
-    this.#growTimer ??= setTimeout(() => {
+    if (this.#growTimer !== undefined) return;
+    this.#shortestMs = Infinity;
+    this.#growTimer = setTimeout(() => {
       this.#growTimer = undefined;
       const [first] = this.#waiting;
       if (first === undefined) return;
-      const late = performance.now() - first.waitingSince >= GROW_MS;
+      const areSlow = this.#shortestMs >= QUICK_MS && this.#shortestMs < Infinity;
+      const late = areSlow || performance.now() - first.waitingSince >= GROW_MS;
       const busy = [...this.#hosts].filter((host) => host.usable && host.busy).length;
       this.#serve(late ? Math.min(busy + 1, this.#countMax()) : this.#base);
     }, GROW_MS);
@@ -243,6 +260,8 @@ export class HostPool implements JobQueue {
     }
     host.idleSince = performance.now();
     host.turnSince ||= host.idleSince;
+    if (host.executions === 1) getOrCreate(this.#directories, host.poolKey, bareDirectoryPool);
+    else this.#shortestMs = Math.min(this.#shortestMs, host.idleSince - host.busySince);
     const next = this.#nextFor(host);
     if (next !== undefined) {
       this.#waiting.delete(next);
@@ -268,6 +287,8 @@ export class HostPool implements JobQueue {
 
   #gone(host: PooledHost): void {
     this.#hosts.delete(host);
+    if (![...this.#hosts].some(({ poolKey }) => poolKey === host.poolKey))
+      this.#directories.delete(host.poolKey);
     if (this.#waiting.size > 0) this.#serve();
     if (this.isEmpty) this.#tools.onPoolEmpty?.();
   }

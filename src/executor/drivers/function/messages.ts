@@ -3,9 +3,11 @@
  * the format of ../../shared/lines.ts:
  *
  *     supervisor → host   call, abort
- *     host → supervisor   end, fatal, output, progress, written, spent
+ *     host → supervisor   end, fatal, output, progress, written, spent, touched
  *
- * `spent` precedes `end` if the process must not run another function.
+ * `spent` precedes `end` if the process must not run another function. For a call with
+ * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
+ * process may be in it.
  */
 import type { JobHead } from '../../shared/messages.ts';
 
@@ -18,6 +20,11 @@ export interface CallHead extends JobHead {
   readonly owner?: string;
   /** Whether the process may stay warm on its GPUs until another module needs them. */
   readonly keepsGpus?: boolean;
+  /**
+   * Whether an unused working directory may be renamed for a later call with the same pool key. The
+   * function's outputs must all be optional.
+   */
+  readonly reusesDirectory?: boolean;
   /**
    * Whether to report MODULE_MEMORY instead of MODULE_THREW when the function throws after the OOM
    * killer has killed one of its processes.

@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import type { ErrorCode } from '../../../errors.ts';
 import { removeTree } from '../../../io/disk/remove-tree.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
@@ -74,6 +75,8 @@ export class PooledHost implements JobHost {
   #progressTimer: NodeJS.Timeout | undefined;
   /** The head of the current job's `written` message, if there was one. */
   #written: string | undefined;
+  /** Whether the current job has sent `touched` or `written`. */
+  #isTouched = false;
   #dying = false;
   #killed: Promise<boolean> | undefined;
   #exited = false;
@@ -82,6 +85,8 @@ export class PooledHost implements JobHost {
   /** The devices that the process was given, as `gpuKeysOf` names them. */
   gpus: readonly string[] = [];
   executions = 0;
+  /** When the process was given its latest job. */
+  busySince = 0;
   idleSince = 0;
   /**
    * When the process finished its first job, or 0 before that. The pool measures from this time how
@@ -186,6 +191,8 @@ export class PooledHost implements JobHost {
   run(job: CallJob): void {
     this.#job = job;
     this.executions++;
+    this.busySince = performance.now();
+    this.#isTouched = false;
     this.#memory =
       this.#pid === undefined
         ? undefined
@@ -243,6 +250,9 @@ export class PooledHost implements JobHost {
       this.#afterOutput(job, () => this.#onEnd(job, line));
     } else if (line.kind === 'written') {
       this.#written = line.head;
+      this.#isTouched = true;
+    } else if (line.kind === 'touched') {
+      this.#isTouched = true;
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
@@ -321,7 +331,7 @@ export class PooledHost implements JobHost {
       const end = (): void => job.returned(line.head, line.body);
       return void (this.#killed?.then(end) ?? end());
     }
-    job.returned(line.head, line.body);
+    job.returned(line.head, line.body, this.#isTouched);
     if (this.usable) this.#events.free(this);
   }
 

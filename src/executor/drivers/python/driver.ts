@@ -3,6 +3,7 @@
  * program in skein_runner/.
  */
 import { join } from 'node:path';
+import { executorIdOf } from '../../../core/lib/gpus/warm.ts';
 import { pythonRunnerPath } from '../../../programs.ts';
 import { findTool } from '../../../io/capabilities/tools.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
@@ -60,7 +61,22 @@ const python: Language = {
   },
 };
 
-export const pythonDriver = pooledDriver<'python'>(python, settingsOf);
+export const pythonDriver = pooledDriver<'python'>(python, (task) => ({
+  ...settingsOf(task),
+  ...(reusesDirectory(task) && { reusesDirectory: true }),
+}));
+
+/**
+ * Creating and deleting a directory costs more than the rest of a quick call. Only the calls of a
+ * SkeinExecutor reuse one, because their files are discarded: a file that an unrelated process
+ * wrote there could otherwise become another module's output.
+ */
+function reusesDirectory({ execution: { spec } }: Task): boolean {
+  return (
+    executorIdOf(spec) !== undefined &&
+    spec.files?.outputs.every(({ optional }) => optional === true) === true
+  );
+}
 
 function settingsOf({ env: all, execution }: Task): ProcessSettings {
   // The trace context differs for every call, so the process sets it for the call's duration.

@@ -46,6 +46,7 @@ function starved(
       end(job);
     },
     forget: () => {},
+    directoriesOf: () => undefined,
   }).start('{}');
   return promise;
 }

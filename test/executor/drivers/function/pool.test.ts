@@ -180,3 +180,18 @@ test('the process pool grows beyond the core count when functions are waiting [f
   const pids = new Set(outcomes.map((outcome) => outcome.values['value']));
   assert.ok(pids.size > Math.min(5, availableParallelism()), `${pids.size} processes`);
 });
+
+test('the process pool grows when short calls keep waiting briefly [full]', async (t) => {
+  const cores = availableParallelism();
+  const { run } = bench(t, { maxPooled: cores + 1 });
+  const code = `export const f = () => new Promise((done) => setTimeout(done, 5, { pid: process.pid }));`;
+  const pids = new Set<unknown>();
+  const call = async () => pids.add((await run(bundled(code, 'f'))).values['pid']);
+  // With these processes warm, no later call waits for long.
+  await Promise.all(Array.from({ length: cores }, call));
+  const chain = async () => {
+    for (let at = 0; at < 1000 && pids.size <= cores; at++) await call();
+  };
+  await Promise.all(Array.from({ length: cores + 1 }, chain));
+  assert.equal(pids.size, cores + 1);
+});

@@ -114,6 +114,8 @@ class Host:
         )
         if is_spent:
             self._channel.send("spent", call_id)
+        elif head.get("reusesDirectory") and self._leftovers.are_in(place["workDir"]):
+            self._channel.send("touched", call_id)
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
 

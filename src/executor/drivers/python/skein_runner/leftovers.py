@@ -5,10 +5,37 @@ from __future__ import annotations
 import os
 import sys
 
+if sys.platform == "linux":
+    import resource
+
+    # The function's own files may include a module of this name.
+    del sys.modules["resource"]
+
 
 class Leftovers:
     def __init__(self) -> None:
         self._known_modules = set(sys.modules)
+        self._child_faults = 0
+
+    def are_in(self, directory: str) -> bool:
+        """Returns whether the directory has files, or a child process may be in it."""
+        try:
+            return self._has_had_children() or bool(os.listdir(directory))
+        except OSError:
+            return True
+
+    def _has_had_children(self) -> bool:
+        """A child that has ended counts too, because it may have started a daemon."""
+        if sys.platform != "linux":
+            return True
+        # Every process has page faults, which are added to this number when it is waited for.
+        faults = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+        before, self._child_faults = self._child_faults, faults
+        try:
+            os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        except ChildProcessError:
+            return faults != before
+        return True
 
     def depend_on(self, directory: str) -> bool:
         return self._has_imported_from(directory) or _has_workers()
