@@ -34,7 +34,7 @@ import { describeItems, measureItems } from './items.bench.ts';
 import { describeScale, measureScale } from './scale.bench.ts';
 import { describeShellRun, measureShellRun } from './shell-run.bench.ts';
 import { describeShell, measureShell } from './shell.bench.ts';
-import { describeSim, measureSim } from './sim.bench.ts';
+import { describeNodes, describeSim, measureNodes, measureSim } from './sim.bench.ts';
 import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulator.bench.ts';
 import { describeSource, measureSource } from './source.bench.ts';
 import { describeStartup, measureStartup } from './startup.bench.ts';
@@ -107,6 +107,7 @@ const alone: readonly Bench[] = [
     (full) => measureLan(full ? [10, 15, 20, 25, 30, 40, 50, 75, 100] : [10]),
     describeLan,
   ),
+  bench('nodes', (full) => Promise.resolve(measureNodes([100, full ? 1000 : 200])), describeNodes),
   bench('mdns', (full) => (full ? measureMdns(10, 120_000) : measureMdns(3, 10_000)), describeMdns),
   bench('failover', (full) => measureFailover(full ? 200 : 2, full ? 20 : 2), describeFailover),
   bench(

@@ -1,10 +1,12 @@
 /**
  * Measures the simulator's speed on one core, with the default faults and all checkers. It also
  * reports a CPU profile, and the traffic of idle clusters of several sizes.
+ * `measureNodes` measures a run on large simulated clusters.
  */
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { simulate } from '../sim/runner/run.ts';
+import { largeRunTraffic, type LargeRunTraffic } from '../sim/scenarios/large-run-traffic.ts';
 import { quietTraffic, type Traffic } from '../sim/scenarios/traffic.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 
@@ -12,6 +14,7 @@ const NODES = 5;
 const TOP = 10;
 /** The virtual seconds of faults per seed. */
 const FAULT_SECONDS = 60;
+const LARGE_RUN_MODULES = 400;
 
 export interface SimFigures {
   readonly seeds: number;
@@ -103,6 +106,30 @@ export function describeSim({
     ...traffic.map(
       ({ nodes, messages, bytes, leaderMessages, leaderBytes, channels }) =>
         `  ${String(nodes).padStart(3)} nodes: ${messages} messages and ${bytes} bytes per node; leader ${leaderMessages} messages and ${leaderBytes} bytes; totals: raft ${channels.raft}, work ${channels.work}, gossip ${channels.gossip}`,
+    ),
+  ].join('\n');
+}
+
+export interface NodesFigures extends LargeRunTraffic {
+  /** The CPU time of the whole simulation, including the formation of the cluster. */
+  readonly cpuSeconds: number;
+}
+
+export function measureNodes(sizes: readonly number[]): NodesFigures[] {
+  return sizes.map((nodes) => {
+    const before = process.cpuUsage();
+    const traffic = largeRunTraffic({ seed: 'nodes', nodes, modules: LARGE_RUN_MODULES });
+    const { user, system } = process.cpuUsage(before);
+    return { ...traffic, cpuSeconds: Math.round((user + system) / 1e6) };
+  });
+}
+
+export function describeNodes(figures: readonly NodesFigures[]): string {
+  return [
+    `a simulated run of ${LARGE_RUN_MODULES} modules whose leader is killed; per worker, median / most:`,
+    ...figures.map(
+      ({ nodes, connections, messages, leaderMessages, seconds, cpuSeconds }) =>
+        `  ${String(nodes).padStart(4)} nodes: ${connections.median} / ${connections.max} connections, ${messages.median} / ${messages.max} messages per second (leader ${leaderMessages}); the run took ${seconds} virtual s, the simulation ${cpuSeconds} CPU s`,
     ),
   ].join('\n');
 }

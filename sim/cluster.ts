@@ -16,6 +16,7 @@ import type { Beacon } from '../src/protocol/messages.ts';
 import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';
 import type { Proposals } from '../src/runtime/member/proposals.ts';
 import { KNOWN_CELL_FILE } from '../src/runtime/cluster/known-cell.ts';
+import { FULL_MESH_NODES_MAX } from '../src/runtime/cluster/mesh.ts';
 import { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import { checkBacklog } from './checkers/scheduling/backlog.ts';
 import { ClockRecord } from './checkers/clocks.ts';
@@ -63,6 +64,8 @@ export interface ClusterInit {
    */
   readonly names?: readonly string[];
   readonly storage?: StorageTuning;
+  /** @default the production limit */
+  readonly fullMeshNodesMax?: number;
   /** @default the production retention */
   readonly blobRetentionMs?: number;
   readonly mutants?: ReadonlySet<string>;
@@ -128,12 +131,15 @@ export class Cluster {
   onWakePacket: ((from: SimNode, mac: string) => void) | undefined;
   readonly #byId: ReadonlyMap<NodeId, SimNode>;
   readonly #beacons = new Map<string, Beacon>();
+  /** All receivers of a gossiped beacon get the same array, which is faster to look up. */
+  readonly #gossiped = new WeakMap<Uint8Array, Beacon>();
 
   constructor(init: ClusterInit) {
     this.init = init;
     this.random = new Prng(init.seed);
     this.trace = new Trace(init.print);
     this.network = new Network(this.kernel, init.network, this.random.fork('network'));
+    this.network.repairsGossip = init.nodes > (init.fullMeshNodesMax ?? FULL_MESH_NODES_MAX);
     this.nodes = Array.from({ length: init.nodes }, (_, index) => this.#makeNode(index));
     this.#byId = new Map(this.nodes.map((node) => [node.id, node]));
     for (const node of this.nodes) {
@@ -289,6 +295,7 @@ export class Cluster {
       ...(this.init.blobRetentionMs === undefined
         ? {}
         : { blobRetentionMs: this.init.blobRetentionMs }),
+      fullMeshNodesMax: this.init.fullMeshNodesMax ?? FULL_MESH_NODES_MAX,
       readBeacon: (bytes) => this.#readBeacon(bytes),
       ...(this.init.proposals === undefined ? {} : { proposals: this.init.proposals }),
       ...(mutants === undefined
@@ -548,12 +555,13 @@ export class Cluster {
 
   /** Decodes a beacon. Results are cached because many nodes receive the same bytes. */
   #readBeacon(bytes: Uint8Array): Beacon {
-    const text = latin1.decode(bytes);
-    let beacon = this.#beacons.get(text);
+    let beacon = this.#gossiped.get(bytes);
     if (beacon !== undefined) return beacon;
-    beacon = decodeBeacon(bytes);
+    const text = latin1.decode(bytes);
+    beacon = this.#beacons.get(text) ?? decodeBeacon(bytes);
     if (this.#beacons.size >= BEACONS_KEPT_MAX) this.#beacons.clear();
     this.#beacons.set(text, beacon);
+    this.#gossiped.set(bytes, beacon);
     return beacon;
   }
 

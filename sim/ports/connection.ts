@@ -45,6 +45,7 @@ export class End implements ConnectionEnd {
   readonly owner: Endpoint;
   readonly peer: NodeId;
   readonly peerBootId: string;
+  readonly isOutbound: boolean;
   /** False once this side knows that the connection is gone. */
   open = true;
   other!: End;
@@ -52,7 +53,8 @@ export class End implements ConnectionEnd {
   readonly #path: NetworkPath;
   readonly #lanes: Partial<Record<Channel, Lane>> = {};
 
-  constructor(network: Medium, owner: Endpoint, peer: Endpoint) {
+  constructor(network: Medium, owner: Endpoint, peer: Endpoint, isOutbound: boolean) {
+    this.isOutbound = isOutbound;
     this.#network = network;
     this.owner = owner;
     this.peer = peer.self;
@@ -246,8 +248,9 @@ function newLane(channel: Channel): Lane {
   };
 }
 
+/** Opens a connection that `a` has dialled. */
 export function connect(network: Medium, a: Endpoint, b: Endpoint): [End, End] {
-  const ends: [End, End] = [new End(network, a, b), new End(network, b, a)];
+  const ends: [End, End] = [new End(network, a, b, true), new End(network, b, a, false)];
   [ends[0].other, ends[1].other] = [ends[1], ends[0]];
   return ends;
 }

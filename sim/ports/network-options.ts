@@ -91,8 +91,10 @@ export const RETRANSMIT_MIN_MS = 200;
 export const RETRANSMIT_MAX_MS = 3200;
 /**
  * Number of peers to which each node forwards a beacon. The real mesh is smaller, but gossipsub
- * repairs missed messages, and the simulator does not.
+ * also tells further peers which beacons it has.
  */
 export const GOSSIP_FANOUT = 6;
+/** The interval at which gossipsub tells its peers which beacons it has. */
+export const GOSSIP_REPAIR_MS = 1000;
 /** Number of hops after which a beacon is dropped. */
 export const GOSSIP_HOPS_MAX = 6;

@@ -60,6 +60,11 @@ export interface Medium {
   readonly hosts: readonly Host[];
   readonly options: NetworkOptions;
   readonly onSend: SendHook | undefined;
+  /**
+   * Whether a node that missed a beacon requests it from a peer, as in gossipsub. A sparse mesh
+   * depends on that. A full mesh is simulated without it, which is harsher.
+   */
+  readonly repairsGossip: boolean;
   latestArrival: number;
   path(from: Host, to: Host): NetworkPath;
   isBlocked(from: Host, to: Host): boolean;
@@ -85,10 +90,13 @@ export interface Endpoint {
   readonly wireVersion: number;
   readonly clusterKey: string;
   readonly listening: boolean;
+  /** Whether the process leaves mDNS queries unanswered. */
+  readonly isQuiet: boolean;
+  /** The open connections. */
+  readonly ends: readonly ConnectionEnd[];
   addresses(): string[];
   queued(to: NodeId, channel: Channel): number;
   endTo(peer: NodeId): ConnectionEnd | undefined;
-  gossipEnds(): readonly ConnectionEnd[];
   receive(
     from: NodeId,
     end: ConnectionEnd,
@@ -108,6 +116,8 @@ export interface ConnectionEnd {
   readonly peer: NodeId;
   readonly peerBootId: string;
   readonly other: ConnectionEnd;
+  /** Whether this side dialled. */
+  readonly isOutbound: boolean;
   open: boolean;
   queued(channel: Channel): number;
   send(channel: Channel, bytes: Uint8Array): boolean;

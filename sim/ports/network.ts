@@ -49,6 +49,7 @@ export class Network implements Medium {
    */
   options: NetworkOptions;
   onSend: SendHook | undefined;
+  repairsGossip = false;
   /**
    * Virtual time at which the last frame now in flight arrives. Delays from earlier faults can last
    * until then.

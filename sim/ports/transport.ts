@@ -10,7 +10,7 @@ import type { Timer } from '../../src/ports/clock.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
 import type { Process } from '../kernel/kernel.ts';
 import type { ConnectionEnd, Endpoint, Host, Medium } from './network-types.ts';
-import { GOSSIP_FANOUT, GOSSIP_HOPS_MAX } from './network-options.ts';
+import { gossip } from './gossip.ts';
 
 interface KnownPeer {
   addresses: readonly string[];
@@ -29,10 +29,11 @@ export class SimTransport implements Transport, Endpoint {
   readonly wireVersion: number;
   /** Only peers with the same key can connect. Set it before `start`. */
   clusterKey = '';
+  isQuiet = false;
   readonly #network: Medium;
   readonly #ends = new Map<NodeId, ConnectionEnd>();
   /** The values of `#ends` in the same order, so that gossip can pick peers by index. */
-  readonly #endList: ConnectionEnd[] = [];
+  readonly ends: ConnectionEnd[] = [];
   readonly #known = new Map<NodeId, KnownPeer>();
   #events: TransportEvents | undefined;
 
@@ -116,6 +117,19 @@ export class SimTransport implements Transport, Endpoint {
     this.#known.delete(peer);
   }
 
+  release(peer: NodeId): void {
+    this.forget(peer);
+    const end = this.#ends.get(peer);
+    if (end?.isOutbound !== true) return;
+    this.process.defer(() => {
+      if (!this.#known.has(peer)) end.close();
+    });
+  }
+
+  setQuiet(on: boolean): void {
+    this.isQuiet = on;
+  }
+
   addresses(): string[] {
     return this.host.addresses;
   }
@@ -138,57 +152,8 @@ export class SimTransport implements Transport, Endpoint {
     this.#network.probeListener(this, peer, (listens) => this.process.run(() => done(listens)));
   }
 
-  /**
-   * Gossips a beacon over the existing connections. Each hop has its own delay and chance of loss.
-   */
   publish(bytes: Uint8Array): void {
-    const { kernel, options, random, figures } = this.#network;
-    figures.beacons += 1;
-    const arrival = new Map<Endpoint, number>([[this, 0]]);
-    const heardFrom = new Map<Endpoint, Endpoint>();
-    let front: Endpoint[] = [this];
-    for (let hop = 0; hop < GOSSIP_HOPS_MAX && front.length > 0; hop += 1) {
-      const next: Endpoint[] = [];
-      for (const sender of front) {
-        for (const end of sender.gossipEnds()) {
-          const target = end.other.owner;
-          if (
-            target === heardFrom.get(sender) ||
-            !end.other.open ||
-            !this.#network.canReach(sender.host, target.host)
-          )
-            continue;
-          // Count the message as traffic even if the target already has the beacon, since a real
-          // gossip mesh also sends duplicates.
-          sender.host.messagesSent += 1;
-          sender.host.bytesSent += bytes.length;
-          if (arrival.has(target)) continue;
-          if (random.chance(options.gossipLossRate)) continue;
-          heardFrom.set(target, sender);
-          arrival.set(target, (arrival.get(sender) as number) + this.#network.drawDelay());
-          next.push(target);
-        }
-      }
-      front = next;
-    }
-    arrival.delete(this);
-    for (const [target, delay] of arrival)
-      kernel.after(delay, target.process, () => target.receiveGossip(this.self, bytes));
-  }
-
-  /**
-   * Picks the peers to forward a beacon to. They are drawn anew each time, like a self-repairing
-   * mesh. With a fixed choice, the node that connected last would never receive a beacon and would
-   * bootstrap its own cell.
-   */
-  gossipEnds(): readonly ConnectionEnd[] {
-    const ends = this.#endList;
-    if (ends.length <= GOSSIP_FANOUT) return ends;
-    const first = this.#network.random.int(0, ends.length - 1);
-    return Array.from(
-      { length: GOSSIP_FANOUT },
-      (_, i) => ends[(first + i) % ends.length] as ConnectionEnd,
-    );
+    gossip(this.#network, this, bytes);
   }
 
   // ── Called by the network ──────────────────────────────────────────────────────────────────────
@@ -228,7 +193,7 @@ export class SimTransport implements Transport, Endpoint {
     const old = this.#ends.get(end.peer);
     if (old !== undefined) this.#drop(old);
     this.#ends.set(end.peer, end);
-    this.#endList.push(end);
+    this.ends.push(end);
     if (old !== undefined) {
       old.open = false;
       this.#network.dropped(old);
@@ -258,12 +223,12 @@ export class SimTransport implements Transport, Endpoint {
       end.notifyPeerOfClose();
     }
     this.#ends.clear();
-    this.#endList.length = 0;
+    this.ends.length = 0;
   }
 
   #drop(end: ConnectionEnd): void {
     this.#ends.delete(end.peer);
-    this.#endList.splice(this.#endList.indexOf(end), 1);
+    this.ends.splice(this.ends.indexOf(end), 1);
   }
 
   // ── Dialling ───────────────────────────────────────────────────────────────────────────────────
@@ -301,8 +266,10 @@ export class SimTransport implements Transport, Endpoint {
         const heard =
           host.segment === this.host.segment &&
           host.transport?.listening === true &&
+          !host.transport.isQuiet &&
           this.#network.canReach(this.host, host);
-        if (heard && host !== this.host) this.learn(host.id, host.addresses);
+        if (heard && host !== this.host && this.#events?.found?.(host.id) !== false)
+          this.learn(host.id, host.addresses);
       }
     }
     this.process.setTimer(options.mdnsIntervalMs * random.between(0.75, 1.25), () =>

@@ -47,6 +47,11 @@ export interface SimArguments {
    * @default false
    */
   readonly batches?: boolean;
+  /**
+   * The largest cluster with a full mesh. A low value tests the sparse mesh with few nodes.
+   * @default the production limit
+   */
+  readonly fullMeshNodesMax?: number;
   readonly mutants?: ReadonlySet<string>;
   readonly print?: (line: string) => void;
 }

@@ -131,7 +131,7 @@ export class Simulation {
 
   constructor(args: SimArguments, options: SimOptions) {
     const { seed, nodes, timing, slots, storage, blobRetentionMs, faults, workload } = options;
-    const { print, mutants } = args;
+    const { print, mutants, fullMeshNodesMax } = args;
     this.#options = options;
     this.#cluster = new Cluster({
       seed,
@@ -143,6 +143,7 @@ export class Simulation {
       diskMeanMs: faults.diskMeanMs,
       takeover: options.parting?.takeover ?? 'never',
       ...(blobRetentionMs === undefined ? {} : { blobRetentionMs }),
+      ...(fullMeshNodesMax === undefined ? {} : { fullMeshNodesMax }),
       ...(mutants === undefined ? {} : { mutants }),
       ...(print === undefined ? {} : { print }),
     });

@@ -32,6 +32,7 @@ export interface StageSetup {
   readonly network?: Partial<NetworkOptions>;
   readonly storage?: StorageTuning;
   readonly blobRetentionMs?: number;
+  readonly fullMeshNodesMax?: number;
   readonly diskMeanMs?: number;
   /**
    * Number of CPU slots on each node.
@@ -86,6 +87,7 @@ export class Stage {
       network = {},
       storage,
       blobRetentionMs,
+      fullMeshNodesMax,
       diskMeanMs = 0.2,
       slots = 4,
       capabilities = {},
@@ -105,6 +107,7 @@ export class Stage {
       takeover,
       ...(storage === undefined ? {} : { storage }),
       ...(blobRetentionMs === undefined ? {} : { blobRetentionMs }),
+      ...(fullMeshNodesMax === undefined ? {} : { fullMeshNodesMax }),
       ...(print === undefined ? {} : { print }),
     });
     for (const node of this.cluster.nodes) Object.assign(node, { level, capabilities });

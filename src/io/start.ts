@@ -175,9 +175,11 @@ async function assemble(
   const api = createNodeApi(runtime);
   const { self, keys: channel } = transport;
   const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));
+  const connectAll = (): Promise<void> =>
+    new Promise((resolve) => runtime.context.mesh.connectAll(resolve));
   const rotator = isRehearsal
     ? undefined
-    : new KeyRotator({ key, keyring, self, channel, api, demandCell, observer });
+    : new KeyRotator({ key, keyring, self, channel, api, demandCell, connectAll, observer });
   opened.push(() => rotator?.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
   const watches = new Watches(runtime, api.triggers, blobs, join(dataDir.path, 'watches'));

@@ -33,6 +33,11 @@ export interface TransportEvents {
   incompatiblePeer(peer: NodeId, why: string): void;
   /** Called when a gossiped beacon arrives, possibly from a node that is not directly connected. */
   gossip(from: NodeId, bytes: Uint8Array): void;
+  /**
+   * Called each time that a peer is found on the local network.
+   * @returns Whether to dial it. By default every such peer is dialled.
+   */
+  found?(peer: NodeId): boolean;
 }
 
 /**
@@ -81,6 +86,13 @@ export interface Transport {
    */
   learn(peer: NodeId, addresses: readonly string[]): void;
   forget(peer: NodeId): void;
+  /**
+   * Forgets a peer, and closes the connections that this node opened to it. Those that the peer
+   * opened stay, because it may need them.
+   */
+  release?(peer: NodeId): void;
+  /** Sets whether this node refrains from announcing itself on the local network. */
+  setQuiet?(on: boolean): void;
   /** Returns the multiaddrs at which other nodes can reach this node. */
   addresses(): string[];
   /** Returns the known addresses of a peer. */

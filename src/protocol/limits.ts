@@ -37,6 +37,8 @@ export const BEACON_MERGES_MAX = 2;
 export const BEACON_FORMER_CELLS_MAX = 4;
 /** Maximum size of a gossiped beacon. */
 export const BEACON_BYTES_MAX = 8 * 1024;
+/** The maximum number of beacons in one `rosterReply`. */
+export const ROSTER_PAGE_MAX = 100;
 /** Maximum length of IDs, names, keys and labels. */
 export const NAME_LENGTH_MAX = 256;
 /** Maximum length of free text in messages, such as reasons, notes and errors. */

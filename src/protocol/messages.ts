@@ -44,6 +44,7 @@ import {
   MESSAGE_BYTES_MAX,
   OFFLINE_NODES_SENT_MAX,
   NAME_LENGTH_MAX,
+  ROSTER_PAGE_MAX,
   SNAPSHOT_CHUNK_BYTES,
   TEXT_LENGTH_MAX,
   BEACON_CONDITIONS_MAX,
@@ -379,6 +380,14 @@ export const workMessage = union({
   started: struct({ cell, starts: queuedStarts }),
   /** Makes the recipient decline those of these claims that it has not started. */
   recall: struct({ cell, claims: running }),
+  /** Requests the fresh beacons of the nodes whose IDs sort after `after`. */
+  roster: struct({ id: count, after: name }),
+  /** `next` is the `after` of the following page, or '' on the last page. */
+  rosterReply: struct({
+    id: count,
+    beacons: list(struct({ beacon: bytes(BEACON_BYTES_MAX), ageMs: count }), ROSTER_PAGE_MAX),
+    next: name,
+  }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */
@@ -459,6 +468,8 @@ const cellSighting = struct({
   level: added(5, count),
   /** Whether this node is cut off, and serves the clients of nodes without a log. */
   cutOff: added(6, flag),
+  /** The number of nodes with a session. Only the members of a large cell report it. */
+  nodes: added(6, count),
 });
 
 /** A node condition (`core/lib/node-condition.ts`) and the node that it applies to. */

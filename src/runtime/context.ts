@@ -9,6 +9,7 @@ import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
 import { MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';
+import { FULL_MESH, type Connections } from './cluster/connections.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
@@ -46,6 +47,8 @@ export class NodeContext {
   /** The merges in which this node is the leader of either side, for `status`. */
   readonly merges: MergeReports = new MergeReports(this);
   readonly keyWait: KeyWait = new KeyWait(this);
+  /** Dials the nodes that a large cluster does not keep connected. The runtime sets this. */
+  mesh: Connections = FULL_MESH;
   /** Delivers a message to this node as if it came from the network. The runtime sets this. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};
@@ -117,6 +120,7 @@ export class NodeContext {
    * turn.
    */
   sendBlob(to: NodeId, message: BlobMessage): boolean {
+    this.mesh.used(to);
     if (to !== this.self) return this.ports.transport.send(to, 'blob', encodeBlob(message));
     this.defer(() => this.receiveBlob(this.self, message));
     return true;

@@ -14,6 +14,7 @@ import type { CellHost } from './cell-host.ts';
 import type { Gateway } from './client/gateway.ts';
 import type { WatchClient, WatchServer } from './client/events/watch.ts';
 import type { Discovery } from './cluster/discovery.ts';
+import type { Roster } from './cluster/roster.ts';
 import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
 import type { ClusterImages } from './images/cluster-images.ts';
@@ -37,6 +38,7 @@ export interface InboxParts {
   readonly logs: Logs;
   readonly pins: PinClient;
   readonly progress: ProgressBoard;
+  readonly roster: Roster;
   readonly watches: WatchClient;
   readonly watchServer: WatchServer;
   readonly worker: Worker;
@@ -74,6 +76,7 @@ export class Inbox {
           this.#parts.host.bulk(from, decodeBulk(bytes));
           return;
         case 'blob':
+          this.#context.mesh.used(from);
           this.blob(from, decodeBlob(bytes));
       }
     } catch (error) {
@@ -114,6 +117,12 @@ export class Inbox {
     switch (message.type) {
       case 'beacon':
         parts.discovery.receive(from, message.beacon, 'direct');
+        return;
+      case 'roster':
+        parts.roster.answer(from, message);
+        return;
+      case 'rosterReply':
+        parts.roster.receive(from, message);
         return;
       case 'sessionOpen':
       case 'keepalive':

@@ -205,6 +205,11 @@ export interface NodeRuntimeInit {
    * Replaces `decodeBeacon`, so that the simulator can decode a beacon once for a thousand nodes.
    */
   readonly readBeacon?: (bytes: Uint8Array) => Beacon;
+  /**
+   * For tests: the largest cluster in which every node is connected to every other.
+   * @default FULL_MESH_NODES_MAX
+   */
+  readonly fullMeshNodesMax?: number;
   /** For tests: switches that disable individual safety rules. See docs/internals/invariants.md. */
   readonly mutants?: Mutants<RaftMutant | CellMutant | RuntimeMutant>;
 }

@@ -17,6 +17,7 @@ import type { Actor } from '../records/access.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
+import { copyTargets } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
 import type { Read } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
@@ -33,6 +34,7 @@ import { MergeSource } from './cluster/merge-source.ts';
 import { CellHost } from './cell-host.ts';
 import { NodeContext } from './context.ts';
 import { Discovery } from './cluster/discovery.ts';
+import { Mesh } from './cluster/mesh.ts';
 import type { Leaders } from './client/views/activity.ts';
 import { memberEvents } from './client/events/cluster-events.ts';
 import { EventFeed } from './client/events/event-feed.ts';
@@ -92,6 +94,7 @@ export class NodeRuntime {
   readonly host: CellHost;
   readonly worker: Worker;
   readonly discovery: Discovery;
+  readonly #mesh: Mesh;
   readonly feed: EventFeed;
   readonly watches: WatchClient;
   readonly followers: RunFollowers;
@@ -152,6 +155,7 @@ export class NodeRuntime {
     this.#finder = new CellFinder(this.context, () => this);
     this.cutOff = this.#newCutOff();
     this.discovery = this.#newDiscovery();
+    this.context.mesh = this.#mesh = new Mesh(this);
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
       this.request(request, done),
@@ -240,6 +244,7 @@ export class NodeRuntime {
       logs: this.logs,
       pins: this.#pins,
       progress: this.#progress,
+      roster: this.#mesh.roster,
       watches: this.watches,
       watchServer,
       worker: this.worker,
@@ -265,6 +270,7 @@ export class NodeRuntime {
         troubles: reportedConditions(this.context, this.host.leader),
       }),
       beaconReceived: (beacon) => {
+        this.#mesh.sighted(beacon);
         this.history.note(beacon.node, this.context.now(), beacon);
         // A node from outside this cell needs beacons to find it.
         if (beacon.cell?.id !== finder.cell) this.#idle.wake();
@@ -329,7 +335,7 @@ export class NodeRuntime {
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
       lostBlobs: () => this.blobs.losses,
-      others: () => this.#othersOfCell(),
+      others: () => copyTargets(this),
       specOf: (run) => this.#specOf(run),
       place: (claims, done) => {
         const argument = { node: this.context.self, claims };
@@ -406,7 +412,7 @@ export class NodeRuntime {
       reporting: new Set(),
       read: (query, argument, timeoutMs, done) =>
         this.#gateway.read(query, argument, true, timeoutMs, done),
-      others: () => this.#othersOfCell(),
+      others: () => copyTargets(this),
     });
   }
 
@@ -445,6 +451,7 @@ export class NodeRuntime {
       peerDown: (peer) => this.#peerDown(peer),
       incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
       gossip: (from, bytes) => this.discovery.receive(from, bytes, 'gossip'),
+      found: (peer) => this.#mesh.found(peer),
     });
     this.#finder.start();
     this.host.start();
@@ -689,10 +696,12 @@ export class NodeRuntime {
     this.host.peerUp(peer, bootId);
     this.worker.peerUp(peer);
     this.blobs.peerUp();
+    this.#mesh.peerUp(peer);
   }
 
   #peerDown(peer: NodeId): void {
     this.#idle.wake();
+    this.#mesh.peerDown(peer);
     this.context.paced.peerDown(peer);
     this.host.peerDown(peer);
     this.blobs.peerDown(peer);
@@ -753,6 +762,7 @@ export class NodeRuntime {
     this.context.keyWait.tick();
     this.#finder.tick();
     this.discovery.forgetOld();
+    this.#mesh.tick();
     this.host.tick();
     // A replaced voter would otherwise request pre-votes forever. The hold expires by itself.
     if (this.isReplaced) this.replica?.stepDown('replaced');
@@ -781,21 +791,6 @@ export class NodeRuntime {
       (this.cutOff.known ?? this.replica)?.state.nodeNames.get(node) ??
       node.slice(-8)
     );
-  }
-
-  /** Returns the first choices for a copy. The leader names temporary nodes if none can take it. */
-  #othersOfCell(): NodeId[] {
-    const { transport } = this.context.ports;
-    const found: NodeId[] = [];
-    for (const known of this.discovery.nodes())
-      if (
-        known.beacon.cell?.id === this.cell &&
-        known.beacon.capabilities.temporary !== true &&
-        this.discovery.isFresh(known) &&
-        transport.isConnected(known.beacon.node)
-      )
-        found.push(known.beacon.node);
-    return found;
   }
 
   #specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined {

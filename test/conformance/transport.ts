@@ -220,6 +220,19 @@ function linkTests(check: Check, pair: Pair): void {
     assert.equal(level(a, downgraded), 0);
   });
 
+  check('releasing a peer closes only a connection that this node opened', async (world, start) => {
+    const [a, b] = await pair(world, start);
+    b.call((transport) => transport.release!(a.id));
+    await world.settle();
+    assert.ok(a.isUp(b) && b.isUp(a));
+    a.call((transport) => transport.release!(b.id));
+    await world.until(() => !a.isUp(b) && !b.isUp(a), 'both are down');
+    await world.settle();
+    assert.equal(a.isUp(b), false);
+    b.learn(a);
+    await world.until(() => a.isUp(b) && b.isUp(a), 'both are up again');
+  });
+
   check('a forgotten peer is not dialled again', async (world, start) => {
     const [a, b] = await pair(world, start);
     await b.node.crash();

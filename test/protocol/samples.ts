@@ -561,6 +561,8 @@ export const workMessages: WorkMessage[] = [
   { type: 'started', cell, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
   { type: 'recall', cell, claims: [{ run: 5, module: 2, fence: 8192 }] },
   { type: 'wake', name: 'anser', address: { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' } },
+  { type: 'roster', id: 3, after: 'node-1' },
+  { type: 'rosterReply', id: 3, beacons: [{ beacon: Uint8Array.of(1, 2), ageMs: 40 }], next: '' },
   {
     type: 'pinReply',
     id: 7,
@@ -1065,6 +1067,7 @@ export const beacons: Beacon[] = [
       leaderAddresses: [],
       generation: 2,
       former: [{ id: cell, last: 7, agreed: 5 }],
+      nodes: 1000,
     },
   },
 ];

@@ -79,8 +79,8 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     missingFiles: refs.size - files,
     unreachableNodes: api
       .nodes()
-      .filter(({ nodeId }) => nodeId !== runtime.context.self)
-      .filter(({ nodeId }) => !runtime.context.ports.transport.isConnected(nodeId))
+      .filter(({ nodeId }) => !runtime.context.isThere(nodeId))
+      .filter(({ nodeId }) => !runtime.context.mesh.isDormant(nodeId))
       .map(({ name }) => name),
     stale,
   };

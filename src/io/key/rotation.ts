@@ -34,6 +34,8 @@ export interface KeyRotatorInit extends RotationMemberInit {
   readonly api: Pick<NodeApi, 'nodes' | 'status'>;
   /** Makes a cut-off node found a cell, as any other write does. */
   readonly demandCell?: () => Promise<unknown>;
+  /** Connects to every node, which a worker in a large cluster otherwise is not. */
+  readonly connectAll?: () => Promise<void>;
 }
 
 type Target = Pick<NodeView, 'nodeId' | 'name' | 'addresses'>;
@@ -81,6 +83,7 @@ export class KeyRotator {
     const { self, keyring } = this.#init;
     const from = fingerprintOf(keyring.key);
     if (force && this.#init.api.status().cutOff === true) await this.#init.demandCell?.();
+    await this.#init.connectAll?.();
     const known = this.#knownNodes();
     const { targets, leftOut } = this.#select(await this.#askAll(known, { type: 'state' }), force);
     const key = formatKey(randomBytes(CLUSTER_KEY_BYTES));

@@ -60,6 +60,10 @@ export class Dialer {
     return this.#targets.get(peer)?.addresses ?? [];
   }
 
+  has(peer: NodeId): boolean {
+    return this.#targets.has(peer);
+  }
+
   lastHostOf(peer: NodeId): string {
     return this.#targets.get(peer)?.lastHost ?? '';
   }

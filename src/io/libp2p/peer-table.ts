@@ -107,6 +107,12 @@ export class PeerTable {
     }
   }
 
+  /** Closes the connections that this node opened to a peer. */
+  closeOutbound(peer: NodeId): void {
+    for (const link of this.#peers.get(peer)?.links ?? [])
+      if (link.connection.direction === 'outbound') this.#drop(link, 'the connection is unused');
+  }
+
   connected(connection: Connection): void {
     if (connection.status !== 'open' || this.#links.has(connection.id)) return;
     const link = new Link({

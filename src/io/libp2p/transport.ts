@@ -381,6 +381,21 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#running?.dialer.forget(peer);
   }
 
+  release(peer: NodeId): void {
+    const running = this.#running;
+    // A bootstrap address would only be dialled again.
+    if (running === undefined || running.bootstrap.has(peer)) return;
+    this.forget(peer);
+    // Closing emits `peerDown`, which must not happen within this call.
+    queueMicrotask(() => {
+      if (!running.dialer.has(peer)) running.table.closeOutbound(peer);
+    });
+  }
+
+  setQuiet(on: boolean): void {
+    if (this.#running?.discovery !== undefined) this.#running.discovery.isQuiet = on;
+  }
+
   addresses(): string[] {
     // Cache the addresses, because libp2p queries the interfaces each time, which costs more than
     // the rest of a keepalive.
@@ -543,7 +558,7 @@ class TransportOnLibp2p implements Libp2pTransport {
           found: (peer, addresses) => {
             if (peer === this.self) return this.#clones.reported(addresses);
             this.#headStartMs = 0;
-            dialer.learn(peer, addresses, 'seen');
+            if (events.found?.(peer) !== false) dialer.learn(peer, addresses, 'seen');
           },
           earlySearch: this.#init.earlySearch,
         })

@@ -71,8 +71,17 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
     }
   }
 
-  /** Returns the blobs that no connected node reports having. */
+  /** Returns the blobs that no reachable node reports having. */
   *unseen(cids: readonly Cid[]): Flow<readonly Cid[]> {
+    const { mesh } = this.context;
+    const { isSparse } = mesh;
+    const left = yield* this.#unseenByPeers(cids);
+    if (left.length === 0 || !isSparse) return left;
+    yield* wait((done) => mesh.connectAll(done));
+    return yield* this.#unseenByPeers(left);
+  }
+
+  *#unseenByPeers(cids: readonly Cid[]): Flow<readonly Cid[]> {
     const unseen = new Set(cids);
     const blobs = cids.map((cid) => ({ cid, tree: false, size: 0, ageMs: 0 }));
     const peers = cids.length === 0 ? [] : this.context.ports.transport.peers();

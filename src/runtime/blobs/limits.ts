@@ -49,11 +49,15 @@ export const RESPONSE_WAIT_MS_MAX = 60_000;
 export const HOLDER_BACKOFF_MS = 1000;
 /** How long to wait before querying a peer again that did not respond or did not have the blob. */
 export const FIND_AGAIN_MS = 2000;
+/** A node in a sparse mesh dials all nodes if its peers have offered no source for this long. */
+export const FIND_EVERYWHERE_MS = 3000;
 /**
  * A fetch first queries only the nodes that are expected to have the blob. After this long, it
  * queries all peers.
  */
 export const HINT_MS = 200;
+/** Replaces HINT_MS while an expected holder is being dialled. */
+export const HINT_DIAL_MS = 1000;
 /** How long a fetch searches for a holder before it fails. */
 export const FIND_TIMEOUT_MS = 10_000;
 /**

@@ -16,6 +16,8 @@ import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
 
+type Question = Omit<Message<'findCaches'>, 'id'> | Omit<Message<'dropCaches'>, 'id'>;
+
 export class Caches {
   readonly #context: NodeContext;
   readonly #blobs: Blobs;
@@ -131,10 +133,11 @@ export class Caches {
     this.#requests.peerDown(peer);
   }
 
-  #ask(
-    question: Omit<Message<'findCaches'>, 'id'> | Omit<Message<'dropCaches'>, 'id'>,
-    done: (seen: readonly SeenCache[]) => void,
-  ): void {
+  #ask(question: Question, done: (seen: readonly SeenCache[]) => void): void {
+    this.#context.mesh.connectAll(() => this.#askPeers(question, done));
+  }
+
+  #askPeers(question: Question, done: (seen: readonly SeenCache[]) => void): void {
     const { transport } = this.#context.ports;
     const peers = transport
       .peers()

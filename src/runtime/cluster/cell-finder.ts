@@ -207,7 +207,7 @@ export class CellFinder {
         ...(known?.former === undefined ? {} : { former: known.former }),
       };
     }
-    const { createdAt, established, closedFor, lineage, level } = replica.state;
+    const { createdAt, established, closedFor, lineage, level, sessions } = replica.state;
     // A closed cell accepts no new nodes, so it does not advertise its leader.
     const { node, addresses } =
       host.hasLiveLeader() && closedFor === ''
@@ -225,6 +225,7 @@ export class CellFinder {
         ? {}
         : { former: lineage.former.slice(-BEACON_FORMER_CELLS_MAX) }),
       ...(supports(level, 'tables') ? { level } : {}),
+      ...(this.#context.mesh.isLarge(sessions.size) && { nodes: sessions.size }),
     };
   }
 

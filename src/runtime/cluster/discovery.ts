@@ -58,6 +58,9 @@ const CONNECT_GRACE_MS = 6000;
 /** For this long after its start, a node may not know yet which nodes it cannot reach. */
 const STARTING_MS = 4 * CONNECT_GRACE_MS;
 
+/** How often per beacon interval a node in a sparse mesh refreshes the beacons of an idle cell. */
+const CONFIRMS_PER_INTERVAL_MAX = 4;
+
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
 const VOTERS_LISTED_MAX = 1000;
 
@@ -92,10 +95,9 @@ export class Discovery {
   readonly #context: NodeContext;
   readonly #hooks: DiscoveryHooks;
   readonly #nodes = new Map<NodeId, KnownNode>();
-  /**
-   * For each cell, caches the node whose beacon names the leader. `leaderOf` is called for every
-   * beacon, and would otherwise scan thousands of nodes.
-   */
+  /** The few nodes whose beacons name a leader, in the order of `#nodes`. */
+  readonly #namingLeader = new Map<NodeId, KnownNode>();
+  /** For each cell, caches the node whose beacon names the leader. */
   readonly #leaderTold = new Map<CellId, KnownNode>();
   #sequence = 0;
   #announced = '';
@@ -110,6 +112,10 @@ export class Discovery {
   #published: Beacon | undefined;
   /** The number of intervals since the last gossiped beacon. */
   #intervals = 0;
+  #confirmedAt = -Infinity;
+  #isStaggered = false;
+  /** The intervals by which the next gossiped beacon is brought forward. */
+  #lead = 0;
 
   constructor(context: NodeContext, hooks: DiscoveryHooks) {
     this.#context = context;
@@ -119,13 +125,15 @@ export class Discovery {
   start(): void {
     this.publish();
     this.#context.every(
-      () => this.#intervalMs(),
+      () => this.#nextWaitMs(),
       () => {
-        this.#intervals += 1;
+        this.#intervals += 1 + this.#lead;
+        this.#lead = 0;
         if (this.#context.idle.isIdle) {
           if (this.#intervals >= BEACONS_PER_GOSSIPED || this.#hasNews()) this.publish();
-        } else if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking)
-          this.publish();
+        } else if (this.#hooks.self().seeking) {
+          if (!this.#isOutranked()) this.publish();
+        } else if (this.#others < DIRECT_PEERS_MIN) this.publish();
         else {
           if (this.#intervals >= this.#beaconsPerGossiped()) this.publish();
           this.#sendDirectly();
@@ -134,9 +142,37 @@ export class Discovery {
     );
   }
 
+  /**
+   * Returns the wait until the next periodic beacon. Nodes that start together would gossip in the
+   * same second ever after, so in a sparse mesh one wait is shortened at random.
+   */
+  #nextWaitMs(): number {
+    const { mesh, ports } = this.#context;
+    if (this.#isStaggered || !mesh.isSparse || this.#hooks.self().seeking)
+      return this.#intervalMs();
+    this.#isStaggered = true;
+    this.#lead = Math.floor(ports.random.float() * BEACONS_PER_GOSSIPED_IN_DOUBT);
+    return ports.random.float() * this.#intervalMs();
+  }
+
+  /**
+   * Whether this node searches for a cell in a sparse mesh, and another is first to create one. The
+   * other nodes then have no use for its beacon until it joins.
+   */
+  #isOutranked(): boolean {
+    return this.#context.mesh.isSparse && this.#hooks.self().seeking && !this.lowestSeeker();
+  }
+
+  /** The number of other nodes. A sparse mesh knows it before it has all their beacons. */
+  get #others(): number {
+    const { mesh } = this.#context;
+    return mesh.isSparse ? mesh.size - 1 : this.#nodes.size;
+  }
+
   /** In a large cell, gossip is needed only for the nodes that direct beacons may not reach. */
   #beaconsPerGossiped(): number {
     const context = this.#context;
+    if (context.mesh.isSparse) return BEACONS_PER_GOSSIPED_IN_DOUBT;
     const now = context.now();
     const overdueAt = now - DOUBT_INTERVALS * this.#intervalMs();
     const isMember = storesLog(this.#hooks.self().cell);
@@ -158,8 +194,8 @@ export class Discovery {
   #sendDirectly(): void {
     const beacon = this.#encode();
     if (beacon === undefined) return;
-    for (const node of this.#nodes.keys())
-      if (this.#context.isThere(node)) this.#context.sendWork(node, { type: 'beacon', beacon });
+    for (const known of this.connected())
+      this.#context.sendWork(known.beacon.node, { type: 'beacon', beacon });
   }
 
   #hasNews(): boolean {
@@ -180,11 +216,16 @@ export class Discovery {
    * are idle and responding. A stale beacon stays stale: its node is no longer one of them.
    */
   confirm(): void {
+    const now = this.#context.now();
+    // The cost of a pass grows with the cluster, and so does the time for which it is good.
+    const isRecent = now - this.#confirmedAt < this.#intervalMs() / CONFIRMS_PER_INTERVAL_MAX;
+    if (isRecent && this.#context.mesh.isSparse) return;
+    this.#confirmedAt = now;
     const cell = this.#hooks.self().cell?.id;
     for (const known of this.#nodes.values()) {
       if (cell === undefined || known.beacon.cell?.id !== cell) continue;
       if (!this.isFresh(known) && !mutant(this.#context.init, 'stale-beacons-confirmed')) continue;
-      known.seenAt = this.#context.now();
+      known.seenAt = now;
       // Direct beacons resume up to two intervals after the cell wakes. Without this allowance,
       // all nodes would gossip at once just as a run starts.
       if (this.#context.isThere(known.beacon.node))
@@ -195,24 +236,22 @@ export class Discovery {
 
   #intervalMs(): number {
     const { seeking } = this.#hooks.self();
-    const steady = Math.max(
-      this.#context.timing.beaconMs,
-      (this.#nodes.size / BEACONS_PER_SECOND_MAX) * 1000,
-    );
+    const steady = this.#steadyMs;
     return seeking ? Math.min(Math.max(SEEKING_BEACON_MS, this.#burstMs), steady) : steady;
+  }
+
+  get #steadyMs(): number {
+    return Math.max(this.#context.timing.beaconMs, (this.#others / BEACONS_PER_SECOND_MAX) * 1000);
   }
 
   /** The time that all nodes need to send one beacon each at the burst rate. */
   get #burstMs(): number {
-    return (this.#nodes.size / BEACONS_IN_BURST_MAX) * 1000;
+    return (this.#others / BEACONS_IN_BURST_MAX) * 1000;
   }
 
   /** How long a node may be silent before it is considered gone. */
   get silentMs(): number {
-    return (
-      4 *
-      Math.max(this.#context.timing.beaconMs, (this.#nodes.size / BEACONS_PER_SECOND_MAX) * 1000)
-    );
+    return 4 * this.#steadyMs;
   }
 
   publish(): void {
@@ -233,6 +272,7 @@ export class Discovery {
     if (key === this.#announced) return;
     this.#announced = key;
     const { cell, stopping } = this.#hooks.self();
+    if (!stopping && this.#isOutranked()) return;
     const isAwaited = stopping || (cell !== null && cell.leader !== '');
     if (isAwaited || this.#burstMs < SEEKING_BEACON_MS) this.publish();
     else {
@@ -245,7 +285,10 @@ export class Discovery {
   #said(): string {
     const { cell, stopping, troubles } = this.#hooks.self();
     const known = troubles.map(({ node, code }) => `${node} ${code}`).join(' ');
-    return `${cell?.id} ${cell?.leader} ${cell?.term} ${cell?.established} ${cell?.level} ${cell?.cutOff} ${stopping} ${known}`;
+    // Other nodes rank a cell by its members' beacons, so a thousand workers need not repeat that
+    // it has had its first run.
+    const established = this.#context.mesh.isSparse || cell?.established;
+    return `${cell?.id} ${cell?.leader} ${cell?.term} ${established} ${cell?.level} ${cell?.cutOff} ${stopping} ${known}`;
   }
 
   greet(peer: NodeId): void {
@@ -336,22 +379,8 @@ export class Discovery {
    * that it describes.
    */
   receive(from: NodeId, bytes: Uint8Array, via: 'gossip' | 'direct'): void {
-    let beacon: Beacon;
-    try {
-      beacon = (this.#context.init.readBeacon ?? decodeBeacon)(bytes);
-    } catch (error) {
-      if (!isSkeinError(error)) throw error;
-      this.#context.note(
-        'warn',
-        'frame-dropped',
-        `dropped a malformed beacon from ${this.#context.nameOf(from)}: ${error.message}`,
-        { from },
-      );
-      return;
-    }
-    const { init, self, ports } = this.#context;
-    if (beacon.node !== from || beacon.node === self || beacon.clusterName !== init.clusterName)
-      return;
+    const beacon = this.#decode(from, bytes);
+    if (beacon?.node !== from) return;
     const known = this.#nodes.get(beacon.node);
     const seenAt = this.#context.now();
     const same = known?.beacon.bootId === beacon.bootId ? known : undefined;
@@ -360,21 +389,50 @@ export class Discovery {
       same.directAt = directAt;
       return;
     }
-    this.#nodes.delete(beacon.node);
     const now: KnownNode = { beacon, seenAt, directAt, firstSeenAt: same?.firstSeenAt ?? seenAt };
-    this.#nodes.set(beacon.node, now);
+    this.#drop(beacon.node);
+    this.#add(now);
     this.#remember(known, now);
-    if (this.#nodes.size > NODES_MAX) this.#dropOldest();
-    if (!ports.transport.isConnected(beacon.node))
-      ports.transport.learn(beacon.node, beacon.addresses);
+    if (this.#nodes.size > NODES_MAX) this.#drop(this.#nodes.keys().next().value!);
     this.#hooks.beaconReceived(beacon);
   }
 
-  #dropOldest(): void {
-    for (const node of this.#nodes.keys()) {
-      this.#nodes.delete(node);
-      return;
+  /** Adds a beacon from a member's roster, unless its node has been seen already. */
+  introduce(member: NodeId, bytes: Uint8Array, ageMs: number): void {
+    const beacon = this.#decode(member, bytes);
+    if (beacon === undefined || this.#nodes.has(beacon.node) || this.size >= NODES_MAX) return;
+    const seenAt = this.#context.now() - ageMs;
+    this.#add({ beacon, seenAt, directAt: -Infinity, firstSeenAt: seenAt });
+    this.#hooks.beaconReceived(beacon);
+  }
+
+  /** Returns undefined unless the bytes are a beacon of another node of this cluster. */
+  #decode(from: NodeId, bytes: Uint8Array): Beacon | undefined {
+    const { init, self } = this.#context;
+    try {
+      const beacon = (init.readBeacon ?? decodeBeacon)(bytes);
+      return beacon.node !== self && beacon.clusterName === init.clusterName ? beacon : undefined;
+    } catch (error) {
+      if (!isSkeinError(error)) throw error;
+      this.#context.note(
+        'warn',
+        'frame-dropped',
+        `dropped a malformed beacon from ${this.#context.nameOf(from)}: ${error.message}`,
+        { from },
+      );
+      return undefined;
     }
+  }
+
+  #add(known: KnownNode): void {
+    const { node, cell } = known.beacon;
+    this.#nodes.set(node, known);
+    if (cell !== null && cell.leader !== '') this.#namingLeader.set(node, known);
+  }
+
+  #drop(node: NodeId): void {
+    this.#nodes.delete(node);
+    this.#namingLeader.delete(node);
   }
 
   /**
@@ -385,9 +443,14 @@ export class Discovery {
     const oldest = this.#context.now() - this.#context.timing.memberForgottenMs;
     for (const [node, { seenAt }] of this.#nodes) {
       if (seenAt >= oldest) return;
-      this.#nodes.delete(node);
+      this.#drop(node);
       this.#context.ports.transport.forget(node);
     }
+  }
+
+  /** The number of other known nodes. */
+  get size(): number {
+    return this.#nodes.size;
   }
 
   node(id: NodeId): KnownNode | undefined {
@@ -398,6 +461,16 @@ export class Discovery {
     return this.#nodes.values();
   }
 
+  /** Returns the known nodes that are connected. */
+  connected(): KnownNode[] {
+    const { mesh, ports } = this.#context;
+    if (mesh.isSparse)
+      return ports.transport.peers().flatMap((peer) => this.#nodes.get(peer) ?? []);
+    return [...this.#nodes.values()].filter(({ beacon }) =>
+      ports.transport.isConnected(beacon.node),
+    );
+  }
+
   isFresh(known: KnownNode): boolean {
     return this.#context.now() - known.seenAt <= this.silentMs && !known.beacon.stopping;
   }
@@ -405,7 +478,7 @@ export class Discovery {
   /** Returns the highest-ranked cell that has a leader, according to fresh beacons. */
   bestCell(except: CellId | ''): CellSighting | undefined {
     let best: CellSighting | undefined;
-    for (const known of this.#nodes.values()) {
+    for (const known of this.#namingLeader.values()) {
       const { cell } = known.beacon;
       if (cell === null || cell.leader === '' || cell.id === except || !this.isFresh(known))
         continue;
@@ -423,7 +496,7 @@ export class Discovery {
    * Returns the cell that replaced `cell` in a takeover, provided that the new cell has a leader.
    */
   successorOf(cell: CellId): CellSighting | undefined {
-    for (const known of this.#nodes.values()) {
+    for (const known of this.#namingLeader.values()) {
       const other = known.beacon.cell;
       const isOne = other !== null && other.leader !== '' && this.isFresh(known);
       if (isOne && other.former?.some(({ id }) => id === cell) === true) return other;
@@ -461,7 +534,7 @@ export class Discovery {
     let best = this.#leaderTold.get(cell);
     if (best === undefined || !this.isFresh(best)) {
       best = undefined;
-      for (const known of this.#nodes.values()) {
+      for (const known of this.#namingLeader.values()) {
         if (
           this.isFresh(known) &&
           tells(known, cell) &&
@@ -510,7 +583,7 @@ function tells({ beacon: { cell } }: KnownNode, id: CellId): boolean {
 }
 
 /** Only a node that stores the log reports a term. */
-function storesLog(cell: CellSighting | null): boolean {
+export function storesLog(cell: CellSighting | null): boolean {
   return cell !== null && cell.term > 0;
 }
 

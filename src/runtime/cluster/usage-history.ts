@@ -3,6 +3,7 @@
  * so it can be read locally, even for a node that has failed. There is one ring buffer per node,
  * with one sample per time step.
  */
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { HostResources } from '../../protocol/messages.ts';
 import type { NodeHistory } from '../api.ts';
@@ -58,8 +59,7 @@ export class UsageHistory {
     ring.last = step;
     this.#rings.delete(node);
     this.#rings.set(node, ring);
-    const [oldest] = this.#rings.keys();
-    if (this.#rings.size > MACHINES_MAX) this.#rings.delete(oldest!);
+    trimOldest(this.#rings, MACHINES_MAX);
   }
 
   of(node: NodeId, now: number): NodeHistory {
@@ -97,7 +97,7 @@ function grow(ring: Ring): void {
 }
 
 function emptyValues(steps: number): number[] {
-  return Array.from({ length: steps * measures.length }, () => NaN);
+  return Array<number>(steps * measures.length).fill(NaN);
 }
 
 function placeOf(step: number, size: number): [from: number, to: number] {

@@ -112,11 +112,12 @@ export class ImageResolver {
   }
 
   /**
-   * Asks all connected nodes about a name. Fails if this node's lookup fails.
+   * Asks all reachable nodes about a name. Fails if this node's lookup fails.
    * @param image An image that the nodes should also look for, or ''.
    */
   *survey(name: string, image: ImageId): Flow<Survey | ImageFailure> {
-    const { self, ports } = this.#context;
+    const { self, ports, mesh } = this.#context;
+    yield* wait((done) => mesh.connectAll(done));
     const peers = ports.transport
       .peers()
       .filter((peer) => supports(ports.transport.levelOf(peer), 'images'));

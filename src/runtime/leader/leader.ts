@@ -96,6 +96,8 @@ export class Leader {
   readonly #openings: SessionOpenings;
   readonly #expiring = new Set<SessionId>();
   #tickedAt: number;
+  /** Whether a keepalive has arrived that the planner has not seen yet. */
+  #isPlanDue = false;
   readonly #survey: KeepaliveInfo;
   readonly #tickTimer: { cancel(): void };
 
@@ -464,7 +466,9 @@ export class Leader {
       this.sessions.recordKeepalive(session, message, this.#context.now());
       this.#repair.keepalive(from, message.lostBlobs ?? 0);
       if (message.wall > 0) session.clockAheadMs = message.wall - this.#context.ports.clock.wall();
-      this.planning.planSoon();
+      // A planning pass visits every session, so a large cell makes one for many keepalives.
+      if (this.#context.mesh.isLarge(this.#state.sessions.size)) this.#isPlanDue = true;
+      else this.planning.planSoon();
     }
     const { replication } = this;
     const { voters, standbys } = this.#replica.config;
@@ -610,6 +614,8 @@ export class Leader {
     );
     if (overdue.length > 0)
       this.#replica.propose({ type: 'release', now: stamp, claims: overdue, reason: 'timeout' });
+    if (this.#isPlanDue) this.planning.planSoon();
+    this.#isPlanDue = false;
     this.planning.tick(stamp);
     this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);

@@ -55,8 +55,23 @@ export class PendingRequests<Reply extends { readonly type: string; readonly id?
     this.#nextId = firstId;
   }
 
-  /** Sends a request, and returns a function that withdraws it without calling `done`. */
+  /**
+   * Sends a request once its recipients have been dialled.
+   * @returns A function that withdraws the request without calling `done`.
+   */
   start(request: Request<Reply>): () => void {
+    let isWithdrawn = false;
+    let pending: Pending<Reply> | undefined;
+    this.context.mesh.connect(request.to, () => {
+      if (!isWithdrawn) pending = this.#add(request);
+    });
+    return () => {
+      isWithdrawn = true;
+      if (pending !== undefined) this.#forget(pending);
+    };
+  }
+
+  #add(request: Request<Reply>): Pending<Reply> {
     const now = this.context.now();
     this.#nextId ??= this.context.firstId() + 1;
     const pending: Pending<Reply> = {
@@ -70,7 +85,7 @@ export class PendingRequests<Reply extends { readonly type: string; readonly id?
     this.#pending.set(pending.id, pending);
     this.#schedule(pending);
     if (!this.#send(pending)) this.context.defer(() => this.#end(pending));
-    return () => void this.#forget(pending);
+    return pending;
   }
 
   /** Passes a reply to the request with its ID, or to every request if it has no ID. */

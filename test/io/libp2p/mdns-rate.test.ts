@@ -122,3 +122,32 @@ test(
     assert.equal(after, 0);
   },
 );
+
+test(
+  'a quiet node does not respond to mDNS, and a found peer is dialled only if wanted [full]',
+  { skip: noOwnNetwork },
+  () => {
+    const seen = inOwnNetwork(
+      ['10.9.0.1/24'],
+      `const { execSync } = await import('node:child_process');
+      execSync('ip route add default dev wan');
+      const make = () => makeTransport({ listen: { port: 0, fixed: true }, mdns: true });
+      const [watcher, quiet, loud] = [await make(), await make(), await make()];
+      const found = [];
+      let isWanted = false;
+      quiet.start({ ...silence, found: () => false });
+      quiet.setQuiet(true);
+      loud.start({ ...silence, found: () => false });
+      watcher.start({ ...silence, found: (peer) => (found.push(peer), isWanted) });
+      const times = ({ self }) => found.filter((peer) => peer === self).length;
+      await until(() => times(loud) >= 2, 'the other node responds repeatedly');
+      const seen = { responses: times(quiet), peers: watcher.peers().length };
+      isWanted = true;
+      quiet.setQuiet(false);
+      await until(() => watcher.peers().length === 2, 'both are dialled');
+      console.log(JSON.stringify(seen));
+      await stopAll([watcher, quiet, loud]);`,
+    );
+    assert.deepEqual(seen, { responses: 0, peers: 0 });
+  },
+);

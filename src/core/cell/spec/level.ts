@@ -72,6 +72,7 @@
  *      `upload` and `uploadFailed`.
  *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and
  *      `recall`.
+ *    - Members of a large cell report its `nodes`, and answer the message `roster`.
  */
 export const LEVEL = 6;
 
@@ -164,6 +165,8 @@ export const featureLevels = {
   mergeFacts: 6,
   /** A member that is cut off stands in for the leader until it gets a write. */
   standIns: 6,
+  /** In a large cluster, nodes without the log connect to each other only on demand. */
+  sparseMesh: 6,
   /** Modules store codes beside their notes. */
   noteCodes: 6,
   /** The command `fire` has `fileTimes`. */

@@ -99,7 +99,7 @@ export const SOURCE_BYTES_MAX = 16 * 1024 * 1024;
  * their records stays.
  */
 export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
-/** Number of nodes in one cluster. @limit cluster */
+/** The maximum number of sessions. The transport's `CONNECTIONS_MAX` is reached first. */
 export const SESSIONS_MAX = 10_000;
 /**
  * The maximum number of claims that keep their `limit` or `mutex` permits while their executions

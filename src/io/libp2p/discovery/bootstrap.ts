@@ -76,9 +76,14 @@ export class Bootstrap {
    */
   gone(peer: NodeId): void {
     for (const entry of this.#entries) {
-      if (entry.timer !== undefined && [...entry.found.values()].includes(peer))
+      if (entry.timer !== undefined && leadsTo(entry, peer))
         this.#schedule(entry, backoffMs(0, Math.random()));
     }
+  }
+
+  /** Whether the peer was found at a bootstrap address. */
+  has(peer: NodeId): boolean {
+    return this.#entries.some((entry) => leadsTo(entry, peer));
   }
 
   stop(): void {
@@ -146,4 +151,8 @@ export class Bootstrap {
       return [];
     }
   }
+}
+
+function leadsTo({ found }: Entry, peer: NodeId): boolean {
+  return [...found.values()].includes(peer);
 }

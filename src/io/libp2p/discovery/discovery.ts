@@ -44,6 +44,8 @@ export class Discovery {
   #hasLibraryAnswered = false;
   /** The network interfaces at the last poll, as JSON. */
   #interfaces = '';
+  /** Whether queries are left unanswered. Every response reaches every host on the network. */
+  isQuiet = false;
   #seeking = false;
   #running = false;
   #polls: Timer | undefined;
@@ -151,6 +153,7 @@ export class Discovery {
   /** Returns the addresses for the library's immediate response, or none if it would be too soon. */
   #libraryAnswer(card: NetworkInterface): readonly string[] {
     const { clock, addresses } = this.#init;
+    if (this.isQuiet) return [];
     if (this.#hasLibraryAnswered || clock.now() < this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS)
       return [];
     this.#hasLibraryAnswered = true;
@@ -165,7 +168,7 @@ export class Discovery {
    */
   #answer(): void {
     const { clock, self, addresses } = this.#init;
-    if (this.#answers !== undefined) return;
+    if (this.#answers !== undefined || this.isQuiet) return;
     const waitMs = Math.max(
       MDNS_RESPONSE_DELAY_MS,
       this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS - clock.now(),

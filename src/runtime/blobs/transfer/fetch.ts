@@ -151,7 +151,7 @@ export class Fetch {
     )
       this.#state = { name: 'learning' };
     this.#go();
-    if (this.#hopeful) this.#hopeAt = now;
+    if (this.#hopeful || this.#search.isDialling) this.#hopeAt = now;
     else if (this.#seeks && now - this.#hopeAt >= FIND_TIMEOUT_MS) this.#fail(this.#notFound());
   }
 
@@ -160,6 +160,7 @@ export class Fetch {
     // While no source is known, also query the peers that have already responded, because a message
     // about a chunk they gained may have been missed.
     const settled = this.#hopeful;
+    if (!settled && this.#seeks) this.#search.widen(now - this.#hopeAt);
     this.#search.ask(now, (peer) => !(settled && this.#said.has(peer)) && this.#trust.has(peer));
   }
 

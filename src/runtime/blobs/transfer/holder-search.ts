@@ -2,7 +2,7 @@
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import type { NodeContext } from '../../context.ts';
-import { FIND_AGAIN_MS, HINT_MS } from '../limits.ts';
+import { FIND_AGAIN_MS, FIND_EVERYWHERE_MS, HINT_DIAL_MS, HINT_MS } from '../limits.ts';
 
 export interface HolderSearchInit {
   readonly context: NodeContext;
@@ -17,10 +17,30 @@ export class HolderSearch {
   readonly #startedAt: number;
   /** When each peer was last queried. */
   readonly #askedAt = new Map<NodeId, number>();
+  #everyone: 'dialling' | 'dialled' | undefined;
 
   constructor(init: HolderSearchInit) {
     this.#init = init;
     this.#startedAt = init.context.now();
+  }
+
+  /** Whether nodes that may have the blob are still being dialled. */
+  get isDialling(): boolean {
+    return this.#everyone === 'dialling';
+  }
+
+  /**
+   * Dials the nodes that a sparse mesh is not connected to: the expected holders, and all nodes once
+   * the search has been fruitless for a while.
+   */
+  widen(fruitlessMs: number): void {
+    const { context, holders } = this.#init;
+    const { mesh } = context;
+    if (!mesh.isSparse) return;
+    for (const holder of holders) mesh.connect([holder]);
+    if (fruitlessMs < FIND_EVERYWHERE_MS || this.#everyone !== undefined) return;
+    this.#everyone = 'dialling';
+    mesh.connectAll(() => (this.#everyone = 'dialled'));
   }
 
   /**
@@ -47,8 +67,11 @@ export class HolderSearch {
   #peers(): readonly NodeId[] {
     const { context, holders } = this.#init;
     const peers = context.ports.transport.peers();
+    const searchedMs = context.now() - this.#startedAt;
+    const isAwaited =
+      searchedMs < HINT_DIAL_MS && [...holders].some((holder) => context.mesh.isDormant(holder));
     const named =
-      context.now() - this.#startedAt < HINT_MS ? peers.filter((peer) => holders.has(peer)) : [];
-    return named.length > 0 ? named : peers;
+      searchedMs < HINT_MS || isAwaited ? peers.filter((peer) => holders.has(peer)) : [];
+    return named.length > 0 || isAwaited ? named : peers;
   }
 }
