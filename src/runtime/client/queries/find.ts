@@ -12,6 +12,7 @@ import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/stat
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
+import { moduleByName } from './module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
 
 /** Declares a query whose argument is a run. */
@@ -82,7 +83,7 @@ function findModule(run: RunRecord, name: string): ModuleRecord | SkeinError {
   const { modules } = run;
   const legacyNames = legacyNamesIn(run);
   const exact =
-    modules.find((module) => moduleName(module) === name) ??
+    moduleByName(run, name) ??
     modules.find((module) => module.item !== -1 && moduleTitle(module) === name) ??
     modules.find((module) => legacyNames(module).includes(name)) ??
     itemByLongerPath(run, name);
