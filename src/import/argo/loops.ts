@@ -9,7 +9,7 @@ import { comparison, endedAs } from './comparisons.ts';
 import { fixedIn, textIn, type Items, type Scope } from './scope.ts';
 import { constantOf, expressionOf, fixedOf, templateOf, type Text } from './text.ts';
 
-/** The most items that a sequence is written out with. It equals the limit of `foreach`. */
+/** The most items that a sequence is written out with. */
 const ITEMS_MAX = 10_000;
 
 export interface Loop {

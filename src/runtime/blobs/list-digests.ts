@@ -4,10 +4,17 @@
  */
 import { exactPaths, fileNames } from '../../core/cell/spec/file-names.ts';
 import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files.ts';
-import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
+import { DIGEST_BYTES } from '../../core/cell/spec/limits.ts';
+import type { BlobFile, Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
+import type { Slice } from '../../core/lib/slice.ts';
 import type { NodeContext } from '../context.ts';
+import { inTurns } from '../turns.ts';
 import type { Blobs } from './blobs.ts';
 import { readFiles } from './read-tree.ts';
+
+/** The number of files that are digested together, and the `Slice` steps for each. */
+const FILES_AT_ONCE = 1000;
+const FILE_STEPS = 10;
 
 /**
  * Adds the digests to an outcome whose files are stored locally.
@@ -30,12 +37,16 @@ export function reportList(
       return done(due.length === 0 ? outcome : { ...outcome, digests, names });
     const ref = outcome.files![output]!;
     readFiles(context, blobs, ref, (error, { files }) => {
-      if (error === undefined) {
-        digests[output] = digestsOfFiles(files);
-        const isExact = declared.some(({ name, listsPaths }) => name === output && listsPaths);
-        names[output] = (isExact ? exactPaths : fileNames)(files.map(({ path }) => path));
-        return next(at + 1);
-      }
+      const isExact = declared.some(({ name, listsPaths }) => name === output && listsPaths);
+      if (error === undefined)
+        return inTurns(
+          context,
+          (slice) => describeFiles(files, isExact, slice),
+          (described) => {
+            [digests[output], names[output]] = described;
+            next(at + 1);
+          },
+        );
       const { files: _files, ...rest } = outcome;
       done({
         ...rest,
@@ -49,4 +60,18 @@ export function reportList(
     });
   };
   next(0);
+}
+
+function* describeFiles(
+  files: readonly BlobFile[],
+  isExact: boolean,
+  slice: Slice,
+): Generator<undefined, [digests: Uint8Array, names: string]> {
+  const digests = new Uint8Array(files.length * DIGEST_BYTES);
+  for (let at = 0; at < files.length; at += FILES_AT_ONCE) {
+    const some = files.slice(at, at + FILES_AT_ONCE);
+    digests.set(digestsOfFiles(some), at * DIGEST_BYTES);
+    if (slice.spent(some.length * FILE_STEPS)) yield undefined;
+  }
+  return [digests, (isExact ? exactPaths : fileNames)(files.map(({ path }) => path))];
 }

@@ -47,6 +47,8 @@ export interface ExecutionCallbacks {
   readonly exited?: (() => void) | undefined;
 }
 
+/** A module that gathers the files of more items than this lists them over several turns. */
+const REFS_PER_TURN = 2000;
 /** Start delays shorter than this are not reported. Most modules start immediately. */
 const AT_ONCE_MS = 10;
 
@@ -240,7 +242,8 @@ export class InputGate {
     for (const ref of refs) {
       const list = yield* this.#lookInto(ref);
       if (list instanceof Error) return this.#fail(gathering, { error: list });
-      lists.push(list);
+      if (lists.push(list) % REFS_PER_TURN === 0)
+        yield* wait((done) => void this.#context.after(0, done));
     }
     const { item } = given;
     // `refsOf` puts the list that contains the item's file last.

@@ -64,17 +64,22 @@ export function inheritCheckpoint(state: CellState, module: ModuleRecord): void 
   let { run, template } = module;
   if (fence !== 0 || specOf(module).checkpoint === undefined) return;
   // The earlier run may itself have been resumed, and have ended before it claimed the module.
-  for (const seen = new Set<RunRecord>(); !seen.has(run);) {
-    seen.add(run);
+  for (const seen = new Map<RunRecord, number>(); !seen.has(run);) {
+    seen.set(run, template);
     const { resumes } = run.spec;
     const entry = resumes?.checkpoints?.find((one) => one.module === template);
     const before = entry && findRun(state, resumes!.run);
-    if (entry === undefined || before === undefined || followsSideEffects(run, template)) return;
+    if (entry === undefined || before === undefined) return;
     [run, template] = [before, entry.earlier];
     const { first = 0, count = 0 } = run.expansions.get(template) ?? {};
     const old = item < count ? run.modules[item === -1 ? template : first + item] : undefined;
     if (old === undefined || (old.fence === 0 && old.checkpoint === null)) continue;
-    editModule(state, module).checkpoint = old.checkpoint;
+    // Few items have a checkpoint, and `followsSideEffects` visits all items of the dependencies.
+    if (
+      old.checkpoint !== module.checkpoint &&
+      ![...seen].some((one) => followsSideEffects(...one))
+    )
+      editModule(state, module).checkpoint = old.checkpoint;
     return;
   }
 }

@@ -49,7 +49,7 @@ export function keptNames(due: readonly string[], { names, files }: Outcome): Ou
     return text !== undefined &&
       text.length <= namesLengthMax(count) &&
       text.isWellFormed() &&
-      namesIn(text).length === count
+      text.split('\n').length === count
       ? [[output, text]]
       : [];
   });

@@ -340,12 +340,27 @@ export function itemsAhead(
 
 /** Returns the names of the files in a list, with '' for each file whose name was not reported. */
 export function namesOfFiles(run: RunRecord, source: FilesSource): readonly string[] {
-  if (source.type === 'param') return namesIn(source.names ?? '').slice(0, countFiles(run, source));
+  if (source.type === 'param')
+    return knownNamesIn(source, source.names ?? '').slice(0, countFiles(run, source));
   return contributorsOf(run, source.module).flatMap(({ outcome }) => {
     const count = own(outcome?.files, source.output)?.count ?? 0;
     const names = own(outcome?.names, source.output);
-    return names === undefined ? Array.from({ length: count }, () => '') : namesIn(names);
+    return names === undefined
+      ? Array.from({ length: count }, () => '')
+      : knownNamesIn(outcome!, names);
   });
+}
+
+/** Shorter lists of names are cheaper to decode again than to remember. */
+const NAMES_MEMOISED_LENGTH_MIN = 100_000;
+const namesByHolder = new WeakMap<object, { text: string; names: readonly string[] }>();
+
+/** Returns `namesIn(text)`, memoised for as long as `holder` lives. */
+function knownNamesIn(holder: object, text: string): readonly string[] {
+  if (text.length < NAMES_MEMOISED_LENGTH_MIN) return namesIn(text);
+  if (namesByHolder.get(holder)?.text !== text)
+    namesByHolder.set(holder, { text, names: namesIn(text) });
+  return namesByHolder.get(holder)!.names;
 }
 
 /** Returns the paths of the files in a list, or undefined if the log does not have them all. */

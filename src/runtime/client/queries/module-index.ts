@@ -16,7 +16,8 @@ export function moduleByName(run: RunRecord, name: string): ModuleRecord | undef
   const position = positions.get(name);
   if (position !== undefined) return modules[position];
   const [, template, item] = /^(.*)\[(0|[1-9]\d*)\]$/s.exec(name) ?? [];
-  const expansion = template === undefined ? undefined : expansions.get(positions.get(template) ?? -1);
+  const expansion =
+    template === undefined ? undefined : expansions.get(positions.get(template) ?? -1);
   return expansion !== undefined && Number(item) < expansion.count
     ? modules[expansion.first + Number(item)]
     : undefined;

@@ -112,7 +112,8 @@ class Prediction {
         this.#verdicts.set(module, yield* this.#lookUp(module));
       for (const event of this.#events.splice(0))
         if (event.type === 'module') queue.push(modules[event.module]!);
-        else if (event.type === 'expanded') queue.push(...producersOf(this.#run, event.module));
+        else if (event.type === 'expanded')
+          for (const item of producersOf(this.#run, event.module)) queue.push(item);
       if (this.#slice.spent(MODULE_STEPS)) yield undefined;
     }
   }

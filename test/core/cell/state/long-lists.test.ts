@@ -21,6 +21,7 @@ import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { SkeinError } from '../../../../src/errors.ts';
 import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrade.ts';
 import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
+import { moduleByName } from '../../../../src/runtime/client/queries/module-index.ts';
 import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { claimBytes } from '../../../../src/runtime/leader/claim-size.ts';
@@ -116,6 +117,14 @@ test('a long literal list is refused below level 6, and survives a snapshot at l
   );
   assert.equal(stateHash(restored), stateHash(cell.state));
   assert.equal(moduleTitle(restored.runs.get(run)!.modules.at(-1)!), 'each (10000)');
+});
+
+test('an item is found by its exact name only', () => {
+  const [cell] = cellAt(6);
+  const run = cell.state.runs.get(cell.submit([overList(12), module('last', [0])]))!;
+  const names = ['each', 'last', 'each[0]', 'each[11]', 'each[12]', 'each[01]', 'last[0]', '[0]'];
+  const found = names.map((name) => moduleByName(run, name)?.index ?? -1);
+  assert.deepEqual(found, [0, 1, 2, 13, -1, -1, -1, -1]);
 });
 
 test('the names and digests of a file parameter can be decoded, and older nodes do not get them', () => {
