@@ -4,7 +4,7 @@
  * level 2 have no execution timings.
  */
 import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files.ts';
-import { withoutLongTexts } from '../core/cell/spec/long-lists.ts';
+import { withoutLongTexts } from '../core/cell/spec/lists/long-lists.ts';
 import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { Command, ResultItem, RunSpec } from '../core/cell/spec/types.ts';

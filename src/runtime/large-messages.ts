@@ -6,8 +6,7 @@ import type { NodeId } from '../core/lib/ids.ts';
 import { LARGE_MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { Assembler } from './client/assembler.ts';
-import type { NodeContext } from './context.ts';
-import { sliceCount, sliceOf, type Payload } from './paced-sender.ts';
+import { sliceCount, sliceOf, type PacedSender, type Payload } from './paced-sender.ts';
 import type { Routine } from './routine.ts';
 
 /** The combined size of all incomplete messages. The sender of one that is dropped resends it. */
@@ -17,15 +16,21 @@ const IDLE_MS = 30_000;
 
 type MessagePart = Extract<WorkMessage, { type: 'messagePart' }>;
 
+/** The part of `NodeContext` that is used here. */
+interface Context {
+  readonly paced: PacedSender;
+  routine(intervalMs: () => number, work: () => boolean): Routine;
+}
+
 export class LargeMessages {
-  readonly #context: NodeContext;
+  readonly #context: Context;
   readonly #assembler = new Assembler(LARGE_MESSAGE_BYTES_MAX, INCOMPLETE_BYTES_MAX);
   #expiry: Routine | undefined;
   #id = 0;
   /** The number of messages that are being sent to each node. */
   readonly #sending = new Map<NodeId, number>();
 
-  constructor(context: NodeContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -4,7 +4,7 @@ import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files.ts';
 import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
-import { needsLongLists } from '../../core/cell/spec/long-lists.ts';
+import { needsLongLists } from '../../core/cell/spec/lists/long-lists.ts';
 import {
   LONG_LISTS,
   needsNewer,

@@ -16,7 +16,7 @@ import {
   STEPS_TOOL,
   STRICT_CACHE_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
-import { hasLongDigests } from '../../core/cell/spec/long-lists.ts';
+import { hasLongDigests } from '../../core/cell/spec/lists/long-lists.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';

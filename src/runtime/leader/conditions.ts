@@ -16,7 +16,7 @@ import { itemBase } from '../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { namesLengthMax } from '../../core/cell/spec/file-names.ts';
-import { foreachItemsMax } from '../../core/cell/spec/long-lists.ts';
+import { foreachItemsMax } from '../../core/cell/spec/lists/long-lists.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
 import { awaitsStop } from '../../core/cell/state/permits.ts';

@@ -7,7 +7,7 @@ import type { CommandOf } from '../spec/commands.ts';
 import { begin, dropKeptEvent, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
-import { foreachItemsMax } from '../spec/long-lists.ts';
+import { foreachItemsMax } from '../spec/lists/long-lists.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
 import { ownFailure } from './outcome.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';

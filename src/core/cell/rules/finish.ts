@@ -7,7 +7,7 @@ import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
-import { foreachItemsMax } from '../spec/long-lists.ts';
+import { foreachItemsMax } from '../spec/lists/long-lists.ts';
 import {
   FINISHED_MODULES_MAX,
   LIVE_MODULES_MAX,

@@ -13,7 +13,7 @@ import {
   isSoundLog,
 } from '../spec/files.ts';
 import { supports } from '../spec/level.ts';
-import { foreachItemsMax } from '../spec/long-lists.ts';
+import { foreachItemsMax } from '../spec/lists/long-lists.ts';
 import { listedOutputs } from '../state/foreach.ts';
 import { specOf } from '../state/accessors.ts';
 import {

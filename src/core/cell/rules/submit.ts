@@ -10,7 +10,7 @@ import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
-import { exceedsLegacyLimits } from '../spec/long-lists.ts';
+import { exceedsLegacyLimits } from '../spec/lists/long-lists.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import { firstOf, joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';

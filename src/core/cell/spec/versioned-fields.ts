@@ -9,7 +9,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams } from './files.ts';
 import { indexesOfItems, needsIndexes, requiresOf, requiresOfItems } from './foreach-spec.ts';
-import { needsLongLists, withoutLongTexts } from './long-lists.ts';
+import { needsLongLists, withoutLongTexts } from './lists/long-lists.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';

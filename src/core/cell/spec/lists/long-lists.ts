@@ -2,12 +2,12 @@
  * The limits on `foreach` lists that depend on the level. Record shapes declare the current limits,
  * and this file holds specs and results to the lower ones of older nodes and logs.
  */
-import { changed } from '../../../records/level.ts';
-import { pathsIn } from './file-names.ts';
-import { filesOfParam } from './files.ts';
-import { supports } from './level.ts';
-import { FOREACH_ITEMS_MAX, LEGACY_FOREACH_ITEMS_MAX } from './limits.ts';
-import type { ModuleSpec, RunSpec } from './types.ts';
+import { changed } from '../../../../records/level.ts';
+import { pathsIn } from '../file-names.ts';
+import { filesOfParam } from '../files.ts';
+import { supports } from '../level.ts';
+import { FOREACH_ITEMS_MAX, LEGACY_FOREACH_ITEMS_MAX } from '../limits.ts';
+import type { ModuleSpec, RunSpec } from '../types.ts';
 
 /** The longest text in a spec that nodes below level 6 can decode. */
 const LEGACY_TEXT_LENGTH_MAX = 128 * 1024;
