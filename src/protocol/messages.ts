@@ -380,7 +380,7 @@ export const workMessage = union({
   started: struct({ cell, starts: queuedStarts }),
   /** Makes the recipient decline those of these claims that it has not started. */
   recall: struct({ cell, claims: running }),
-  /** Requests the fresh beacons of the nodes whose IDs sort after `after`. */
+  /** Requests the last beacons of the nodes whose IDs sort after `after`. */
   roster: struct({ id: count, after: name }),
   /** `next` is the `after` of the following page, or '' on the last page. */
   rosterReply: struct({

@@ -80,7 +80,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     unreachableNodes: api
       .nodes()
       .filter(({ nodeId }) => !runtime.context.isThere(nodeId))
-      .filter(({ nodeId }) => !runtime.context.mesh.isDormant(nodeId))
+      .filter(({ nodeId, state }) => state !== 'alive' || !runtime.context.mesh.isDormant(nodeId))
       .map(({ name }) => name),
     stale,
   };

@@ -10,7 +10,7 @@ export interface Connections {
   readonly size: number;
   /** Whether a cluster of this many nodes is too large for a full mesh. */
   isLarge(nodes: number): boolean;
-  /** Whether a node seems to be alive, and is not connected only because nothing has needed it. */
+  /** Whether a node may be alive, and not connected only because nothing has needed it. */
   isDormant(node: NodeId): boolean;
   /**
    * Connects to these nodes, and calls back when each is connected or has failed to respond. The

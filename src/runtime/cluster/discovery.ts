@@ -19,7 +19,7 @@ import type { NodeContext } from '../context.ts';
 import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 
 /** The maximum number of known nodes. The least recently seen is dropped first. */
-const NODES_MAX = 10_000;
+export const NODES_MAX = 10_000;
 /**
  * The target maximum rate of beacons that a node receives, at any cluster size, not counting
  * those that arrive both directly and through gossip. See docs/internals/leases.md.
@@ -403,7 +403,7 @@ export class Discovery {
     if (beacon === undefined || this.#nodes.has(beacon.node) || this.size >= NODES_MAX) return;
     const seenAt = this.#context.now() - ageMs;
     this.#add({ beacon, seenAt, directAt: -Infinity, firstSeenAt: seenAt });
-    this.#hooks.beaconReceived(beacon);
+    if (ageMs <= this.silentMs) this.#hooks.beaconReceived(beacon);
   }
 
   /** Returns undefined unless the bytes are a beacon of another node of this cluster. */

@@ -75,6 +75,7 @@ export class Mesh implements Connections {
     this.#context = context;
     this.#dials = new PendingDials(context, {
       isDormant: (node) => this.isDormant(node),
+      isSilent: (node) => this.#isSilent(node),
       dial: (node) => this.#dial(node, UNUSED_MS),
       timedOut: (node) => this.#timedOut(node),
     });
@@ -85,9 +86,7 @@ export class Mesh implements Connections {
   }
 
   get size(): number {
-    const { discovery } = this.#node;
-    const { roster } = this;
-    return Math.max(this.#found.size + 1, discovery.size + 1, roster.cellSize);
+    return Math.max(this.#found.size + 1, this.#node.discovery.size + 1, this.roster.cellSize);
   }
 
   isLarge(nodes: number): boolean {
@@ -97,11 +96,16 @@ export class Mesh implements Connections {
 
   isDormant(node: NodeId): boolean {
     if (!this.isSparse || this.#context.isThere(node)) return false;
-    const { discovery } = this.#node;
-    const known = discovery.node(node);
+    const known = this.#node.discovery.node(node);
     if (known === undefined || this.#unreachable.has(known) || this.#isMember(node)) return false;
-    // A node that is stopping counts too, because it may be handing over its files.
-    return this.#context.now() - known.seenAt <= discovery.silentMs;
+    // Gossip can be late, so only a dial shows that a silent node is gone. A node that is stopping
+    // may still be handing over its files.
+    return !known.beacon.stopping || !this.#isSilent(node);
+  }
+
+  #isSilent(node: NodeId): boolean {
+    const { discovery } = this.#node;
+    return this.#context.now() - (discovery.node(node)?.seenAt ?? -Infinity) > discovery.silentMs;
   }
 
   // ── Connections on demand ──
@@ -114,8 +118,7 @@ export class Mesh implements Connections {
   connectAll(done: () => void): void {
     if (!this.isSparse) return done();
     const { discovery } = this.#node;
-    const { roster } = this;
-    roster.complete(() => {
+    this.roster.complete(() => {
       const nodes = Array.from(discovery.nodes(), ({ beacon }) => beacon.node);
       this.#connect(nodes, SURVEYED_MS, done);
     });
@@ -242,11 +245,10 @@ export class Mesh implements Connections {
   #chooseNeighbours(): void {
     const context = this.#context;
     const { discovery } = this.#node;
-    const { roster } = this;
     for (const node of this.#neighbours)
       if (this.#isMember(node) || (!context.isThere(node) && !this.#dials.has(node)))
         this.#neighbours.delete(node);
-    if (this.#neighbours.size === NEIGHBOURS || roster.isPending) return;
+    if (this.#neighbours.size === NEIGHBOURS || this.roster.isPending) return;
     const candidates = [...discovery.nodes()].filter(
       (known) =>
         discovery.isFresh(known) &&

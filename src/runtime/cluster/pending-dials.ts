@@ -13,6 +13,8 @@ const ROUNDS_MAX = 3;
 export interface PendingDialsHooks {
   /** Whether a dial to this node is needed and worth waiting for. */
   isDormant(node: NodeId): boolean;
+  /** Whether the node's beacons have stopped. */
+  isSilent(node: NodeId): boolean;
   dial(node: NodeId): void;
   timedOut(node: NodeId): void;
 }
@@ -45,8 +47,9 @@ export class PendingDials {
     this.#waiters.add({ missing, done: () => this.await(nodes, done, rounds - 1) });
     for (const node of missing) {
       if (this.#active.has(node)) continue;
-      // A request to one node does not wait behind a request to all.
-      if (nodes.length === 1) this.#begin(node);
+      // A request to one node does not wait behind a request to all. Dials to silent nodes will
+      // probably time out, so they all do that at once.
+      if (nodes.length === 1 || this.#hooks.isSilent(node)) this.#begin(node);
       else this.#queued.add(node);
     }
     this.#next();

@@ -10,7 +10,7 @@ import type { CellSighting, WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
-import { storesLog, type Discovery } from './discovery.ts';
+import { NODES_MAX, storesLog, type Discovery } from './discovery.ts';
 
 type Request = Extract<WorkMessage, { type: 'roster' }>;
 type Page = Extract<WorkMessage, { type: 'rosterReply' }>;
@@ -89,6 +89,7 @@ export class Roster extends PendingRequests<Page> {
 
   /** Returns whether the member sent all its pages. */
   *#fetchFrom(member: NodeId): Flow<boolean> {
+    const beacons: Page['beacons'][number][] = [];
     for (let after = ''; ;) {
       const page = yield* wait<Page | undefined>((done) =>
         this.start({
@@ -98,17 +99,20 @@ export class Roster extends PendingRequests<Page> {
         }),
       );
       if (page === undefined) return false;
-      for (const { beacon, ageMs } of page.beacons)
-        this.#discovery.introduce(member, beacon, ageMs);
-      if (page.next <= after) return true;
+      beacons.push(...page.beacons);
+      if (page.next <= after || beacons.length >= NODES_MAX) break;
       after = page.next;
     }
+    // `Discovery` forgets nodes in the order in which it has seen them.
+    for (const { beacon, ageMs } of beacons.sort((a, b) => b.ageMs - a.ageMs))
+      this.#discovery.introduce(member, beacon, ageMs);
+    return true;
   }
 
+  /** Sends stale beacons too, because all nodes must derive the same interval from their number. */
   answer(to: NodeId, { id, after }: Request): void {
-    const discovery = this.#discovery;
-    const rest = [...discovery.nodes()]
-      .filter((known) => known.beacon.node > after && discovery.isFresh(known))
+    const rest = [...this.#discovery.nodes()]
+      .filter(({ beacon }) => beacon.node > after)
       .sort((a, b) => (a.beacon.node < b.beacon.node ? -1 : 1));
     const page = rest.slice(0, ROSTER_PAGE_MAX);
     const now = this.context.now();

@@ -98,7 +98,10 @@ test('workers reach files, caches and images on nodes that they are not connecte
   );
 
   const image = buildImage(['layer'], 0);
-  strangerTo(scene, d).images.tag(IMAGE, image);
+  const builder = strangerTo(scene, d);
+  builder.images.tag(IMAGE, image);
+  // A late beacon must not hide the newest image.
+  d.runtime!.discovery.node(builder.id)!.seenAt -= 60_000;
   const found = ask<ResolvedImage>(scene, d, ({ images }, done) => images.resolve(IMAGE, done));
   assert.equal(found.type === 'resolved' && found.id, image.id);
 
@@ -135,13 +138,16 @@ test('a node that joins asks every node about an image before their beacons arri
   const scene = settled(newScene({ absent: 1 }));
   const late = scene.cluster.nodes.at(-1)!;
   const image = buildImage(['layer'], 0);
+  scene.crash(workersOf(scene)[0]!);
+  scene.run(10_000);
   scene.boot(late);
   scene.until('a session', () => late.runtime!.worker.sessionId !== 0);
   const unknown = workersOf(scene).filter(({ id }) => !late.runtime!.discovery.node(id));
   unknown.find((node) => node !== late)!.images.tag(IMAGE, image);
   const found = ask<ResolvedImage>(scene, late, ({ images }, done) => images.resolve(IMAGE, done));
   assert.equal(found.type === 'resolved' && found.id, image.id);
-  assert.equal(aliveFor(late), NODES);
+  assert.equal(aliveFor(late), NODES - 1);
+  assert.equal(late.runtime!.discovery.size, NODES - 1);
 });
 
 test('every node lists all others as alive while idle, busy and after a failover [full]', () => {
