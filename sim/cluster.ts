@@ -233,6 +233,7 @@ export class Cluster {
       node.wireVersion,
     );
     transport.clusterKey = node.clusterKey;
+    const blobs = new SimBlobStore(node.blobs, process);
     const executor = new SimExecutor(
       this.kernel,
       process,
@@ -241,7 +242,10 @@ export class Cluster {
       this.ledger,
       random.fork('executor'),
       node.blobs,
-      (cid, size) => node.runtime?.blobs.added(cid, size),
+      (cid, size) => {
+        blobs.track(cid);
+        node.runtime?.blobs.added(cid, size);
+      },
       (name) => node.lacksPrerequisite || node.failsModule?.(name) === true,
     );
     const timing = node.timing ?? this.init.timing;
@@ -264,7 +268,7 @@ export class Cluster {
           this.onWakePacket?.(node, mac);
           done('');
         },
-        blobs: new SimBlobStore(node.blobs, process),
+        blobs,
         imageEngine: new SimImageEngine(node.images, node.blobs, process, (cid, size) =>
           node.runtime?.blobs.added(cid, size),
         ),

@@ -82,6 +82,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'copies-not-demanded', invariants: ['S24'], drill: 'outOfReach', seed: '1' },
   { mutant: 'room-freed-twice', invariants: ['S33'], drill: 'outOfReach', seed: '1' },
   { mutant: 'code-not-awaited', invariants: ['S24'], drill: 'codeElsewhere', seed: '1' },
+  { mutant: 'result-before-sync', invariants: ['S24'], drill: 'lostFile', seed: '1' },
   { mutant: 'no-repair', invariants: ['L13'], drill: 'replacedInTurn', seed: '1' },
   { mutant: 'needs-ignored', invariants: ['S32'], drill: 'oldAndNeeded', seed: '1' },
   { mutant: 'checkpoint-ignores-inputs', invariants: ['S19'], drill: 'madeAgain', seed: '1' },

@@ -219,11 +219,17 @@ export class SimBlobStore implements BlobStore {
         fetched: true,
         loose: true,
       });
-      const before = this.#loose.get(cid) ?? [];
-      this.#loose.set(cid, before);
-      this.#clock.setTimer(before.length > 0 ? SETTLE_MS : LAZY_MS, () => this.#settle(cid));
+      this.track(cid);
       done();
     });
+  }
+
+  /** Takes responsibility for syncing a blob, if it was put on the disk without a sync. */
+  track(cid: Cid): void {
+    if (this.#shelf.whole.get(cid)?.loose !== true) return;
+    const before = this.#loose.get(cid) ?? [];
+    this.#loose.set(cid, before);
+    this.#clock.setTimer(before.length > 0 ? SETTLE_MS : LAZY_MS, () => this.#settle(cid));
   }
 
   #settle(cid: Cid): void {

@@ -101,15 +101,18 @@ export function storeSimBlob(
   { cid, bytes }: SimBlob,
   at: number,
   added: BlobAdded,
+  isSynced = true,
 ): boolean {
   if (!shelf.whole.has(cid) && shelf.bytes + bytes.byteLength > shelf.bytesMax) return false;
-  shelf.put(cid, bytes, undefined, at);
+  // A durable blob stays durable when it is stored again.
+  const loose = !isSynced && (shelf.whole.get(cid) ?? { loose: true }).loose === true;
+  shelf.keep(cid, { bytes, manifest: undefined, usedAt: at, loose });
   added(cid, bytes.byteLength);
   return true;
 }
 
 /**
- * Stores a module's output files on its node's disk.
+ * Stores a module's output files on its node's disk. As in production, the worker has to sync them.
  * @param sum The module's output value.
  * @param at Wall time in ms.
  * @returns undefined if the disk is full.
@@ -122,7 +125,7 @@ export function storeOutputFiles(
   added: BlobAdded,
 ): Record<string, FilesRef> | undefined {
   const refs: Record<string, FilesRef> = {};
-  const keep = (one: SimBlob): boolean => storeSimBlob(shelf, one, at, added);
+  const keep = (one: SimBlob): boolean => storeSimBlob(shelf, one, at, added, false);
   for (const output of files?.outputs ?? []) {
     const { isTree, parts } = partsOf(ownName(name), output.name, sum);
     if (!parts.every(keep)) return undefined;

@@ -95,6 +95,12 @@ export interface BlobStore {
  */
 export type SealState = 'whole' | 'missing' | 'broken';
 
+/**
+ * When small files that are imported become durable. `now`: before the import ends. `later`: when
+ * `sync` is called for them.
+ */
+export type SyncTime = 'now' | 'later';
+
 export interface BlobHasher {
   update(bytes: Uint8Array): void;
   /** Returns the digest of all input. The hasher cannot be updated afterwards. */

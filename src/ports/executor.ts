@@ -215,6 +215,7 @@ export interface LogPiece {
 export interface Executor {
   /**
    * Starts one execution. It never throws and calls `done` exactly once, even after `cancel`.
+   * @param done Receives the outcome. The small artifacts of a success may not be synced yet.
    * @param kept Receives each checkpoint once it is stored on this node, before `done` is called.
    * @param exited Called before `done` if the module's processes have ended, but its files or its log
    * are still being stored. The execution then uses no more CPU slots, memory or GPUs.

@@ -34,6 +34,7 @@ import {
   CACHE_KEYS_PER_MESSAGE_MAX,
   NAME_LENGTH_MAX,
   PACK_BLOBS_MAX,
+  PUSH_BLOBS_MAX,
   REMOVED_MAX,
 } from './limits.ts';
 import { decodePiece, encodePiece, isPiece, type Piece } from './piece-codec.ts';
@@ -271,6 +272,15 @@ const listed = union({
     id: count,
     error: text(IMAGE_ERROR_LENGTH_MAX),
     parts: list(struct({ digest, cid, size: whole(0, BLOB_BYTES_MAX) }), IMAGE_LAYERS_MAX + 1),
+  }),
+  /**
+   * Stands for an urgent `keep` of each of `refs`, and carries small blobs that the recipient would
+   * otherwise fetch. It needs level 6.
+   */
+  push: struct({
+    refs: list(struct({ cid, tree: flag }), PUSH_BLOBS_MAX),
+    holders: values(text<NodeId>(NAME_LENGTH_MAX), HOLDERS_MAX),
+    blobs: list(struct({ cid, bytes: piece }), PUSH_BLOBS_MAX),
   }),
 });
 

@@ -64,6 +64,8 @@ export const BLOB_BYTES_MAX = 102_400 * BLOB_CHUNK_BYTES;
 export const BLOB_PIECE_BYTES = 256 * 1024;
 /** Maximum number of small blobs requested in one pack. */
 export const PACK_BLOBS_MAX = 256;
+/** The maximum number of blobs in a `push` message. */
+export const PUSH_BLOBS_MAX = 64;
 /** Number of IDs and names whose encodings are cached, because they recur in every message. */
 export const NAME_CACHE_SIZE = 1024;
 /** Size of the buffer that small outgoing messages share until they are sent. */

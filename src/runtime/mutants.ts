@@ -31,6 +31,7 @@ export type RuntimeMutant =
   | 'step-is-sleep'
   | 'ages-by-log-time'
   | 'code-not-awaited'
+  | 'result-before-sync'
   | 'needs-ignored'
   | 'damage-forgotten'
   | 'reads-go-back'

@@ -927,6 +927,12 @@ export const blobMessages: BlobMessage[] = [
     bytes: new Uint8Array([1, 2, 3]),
     rawBytes: 262_144,
   },
+  {
+    type: 'push',
+    refs: [{ cid, tree: true }],
+    holders: [node],
+    blobs: [{ cid, bytes: new Uint8Array([1, 2, 3]) }],
+  },
   { type: 'wantPack', id: 9, cids: [cid, cid], zstd: true },
   { type: 'wantPack', id: 9, cids: [cid], zstd: true, repair: true },
   { type: 'want', id: 9, cid, chunk: 0, zstd: false, repair: true },

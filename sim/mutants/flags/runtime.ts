@@ -161,6 +161,11 @@ export const runtimeMutants = [
     breaks: 'A function is started before the blob with its code has arrived.',
   },
   {
+    name: 'result-before-sync',
+    rule: 'claims: files',
+    breaks: 'A result is reported before its artifacts are synced on the node that made them.',
+  },
+  {
     name: 'needs-ignored',
     rule: 'claims: files',
     breaks: 'A sweep removes old blobs even if an unfinished run refers to them.',

@@ -14,6 +14,7 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
+import type { SyncTime } from '../../ports/blobs.ts';
 import type { ExecutionInput, Execution } from '../../ports/executor.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
@@ -40,8 +41,8 @@ export interface BlobFileStore {
    * Moves files into the store, and returns their blobs in the same order.
    * @throws SkeinError BLOB_…
    */
-  takeFiles(files: readonly string[]): Promise<readonly Named[]>;
-  takeBytes(bytes: Uint8Array): Promise<Named>;
+  takeFiles(files: readonly string[], syncTime?: SyncTime): Promise<readonly Named[]>;
+  takeBytes(bytes: Uint8Array, syncTime?: SyncTime): Promise<Named>;
 }
 
 interface Named {
@@ -167,13 +168,14 @@ export async function recordAll(
   shelf: BlobFileStore,
   observer: Observer,
 ): Promise<Outcome> {
+  const outputStore = outcome.ok ? syncingLater(shelf) : shelf;
   // `recordLog` and `moved` both move their files out of the supervisor's directory synchronously,
   // so the files survive if the supervisor dies.
   const [log, files] = await Promise.allSettled([
     kept === undefined ? undefined : recordLog(kept, shelf),
     outputs.length === 0
       ? undefined
-      : moved(taken, (here) => namedFiles(here, leftOf(outputs, outcome, here), shelf)),
+      : moved(taken, (here) => namedFiles(here, leftOf(outputs, outcome, here), outputStore)),
   ]);
   const whole =
     log.status === 'fulfilled' && log.value !== undefined
@@ -197,6 +199,15 @@ export async function recordAll(
     ok: false,
     error: { code, message },
     tail: tailAtEnd(whole.tail, code, message, true),
+  };
+}
+
+/** The worker syncs the artifacts of a success, while it copies them to another node. */
+function syncingLater(shelf: BlobFileStore): BlobFileStore {
+  return {
+    pathOf: (cid) => shelf.pathOf(cid),
+    takeFiles: (files) => shelf.takeFiles(files, 'later'),
+    takeBytes: (bytes) => shelf.takeBytes(bytes, 'later'),
   };
 }
 

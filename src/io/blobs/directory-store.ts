@@ -1,6 +1,6 @@
 /**
  * Implements the `BlobStore` port on a directory: `whole/<cid>`, `manifests/<cid>`, `parts/<cid>`,
- * and `new/` for temporary files.
+ * `journal/` for small blobs that are not synced yet, and `new/` for temporary files.
  */
 import { createHash, hash, webcrypto } from 'node:crypto';
 import fs from 'node:fs';
@@ -16,6 +16,7 @@ import {
 } from 'node:fs/promises';
 import path from 'node:path';
 import type { Cid } from '../../core/lib/ids.ts';
+import { tryOr } from '../../errors.ts';
 import type {
   BlobDone,
   BlobHasher,
@@ -35,12 +36,22 @@ import { setAccessTime } from './access-time.ts';
 import { codeOf, moveTo, readAt, syncDirectory } from './file-operations.ts';
 import { syncFileSystem } from './sync-file-system.ts';
 import { SyncAhead } from './sync-ahead.ts';
+import { BlobJournal } from './journal.ts';
+import {
+  keptAs,
+  placeSmallFile,
+  readSmallFile,
+  SMALL_BYTES_MAX,
+  syncsLater,
+  writeSmallFile,
+} from './small-io.ts';
 import { SmallBatches } from './small-batches.ts';
 import { UnsyncedBlobs } from './unsynced.ts';
 import {
   isSealed,
   isUnsealed,
   isUnsynced,
+  JOURNAL,
   MANIFESTS,
   manifestFile,
   NEW,
@@ -62,7 +73,7 @@ const HASHED_HERE_BYTES_MAX = 32 * 1024;
 /** Repeated uses of one blob within this time are written to disk only once. */
 const TOUCH_AGAIN_MS = 1000;
 
-const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
+const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW, JOURNAL];
 
 /** A hashed file that is ready to be moved into the store. */
 export interface HashedFile {
@@ -93,11 +104,7 @@ export class DirectoryBlobStore implements BlobStore {
   /** The blob writes in progress. A removal of the same blob waits for the write. */
   readonly #arrivals = new Map<Cid, Promise<unknown>>();
   readonly #small: SmallBatches;
-  readonly #unsynced = new UnsyncedBlobs(
-    (name) => this.fileOf(name),
-    () => syncDirectory(path.join(this.path, WHOLE)),
-    () => syncFileSystem(this.path),
-  );
+  readonly #unsynced: UnsyncedBlobs;
   #temporary = 0;
   /**
    * The files for the next batch. They are moved into the store when the current batch has
@@ -132,7 +139,8 @@ export class DirectoryBlobStore implements BlobStore {
   onStray: (file: string) => void = () => undefined;
 
   /**
-   * Opens the store, and deletes any temporary files that a killed process left in `new/`.
+   * Opens the store, deletes any temporary files that a killed process left in `new/`, and restores
+   * the blobs in the journal.
    * @param folder The store's directory. It is created with mode 0700 if it is missing.
    */
   constructor(folder: string) {
@@ -142,7 +150,21 @@ export class DirectoryBlobStore implements BlobStore {
       fs.mkdirSync(path.join(this.path, name), { recursive: true, mode: 0o700 });
     this.#parts = new FileHandles(path.join(this.path, PARTS));
     this.#whole = new FileHandles(this.path, 'read');
-    this.#small = new SmallBatches(path.join(this.path, WHOLE), path.join(this.path, NEW));
+    const places = { folder: this.fileOf(WHOLE), through: this.fileOf(NEW) };
+    this.#small = new SmallBatches(places.folder, places.through);
+    const journal = new BlobJournal(this.fileOf(JOURNAL));
+    this.#unsynced = new UnsyncedBlobs(
+      (name) => this.fileOf(name),
+      () => syncDirectory(places.folder),
+      () => syncFileSystem(this.path),
+      journal,
+    );
+    journal.replay(({ cid, bytes }) => {
+      const restore = (): unknown =>
+        keptAs(this.fileOf(wholeFile(cid)), bytes) ?? writeSmallFile(places, cid, bytes);
+      // If the disk is full, the journal keeps the blob for the next start.
+      if (tryOr(restore, undefined) !== undefined) this.#unsynced.add(cid, true);
+    });
   }
 
   /** Recreates directories that were deleted while the node is running. The data directory itself is never recreated. */
@@ -188,9 +210,17 @@ export class DirectoryBlobStore implements BlobStore {
 
   read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
     if (offset > 0 || length > SMALL_BYTES_MAX) return this.#read(cid, offset, length, done);
-    this.#small.read(cid, length, (outcome, bytes) =>
-      typeof outcome === 'number' ? done(undefined, bytes) : this.#read(cid, offset, length, done),
-    );
+    this.#small.read(cid, length, (outcome, batched) => {
+      const bytes = typeof outcome === 'number' ? batched : this.#readFresh(cid, length);
+      if (bytes === undefined) this.#read(cid, offset, length, done);
+      else done(undefined, bytes);
+    });
+  }
+
+  /** Reads a blob that was just written. It is in the page cache, so this does not block. */
+  #readFresh(cid: Cid, length: number): Uint8Array | undefined {
+    if (!this.#unsynced.has(cid)) return undefined;
+    return tryOr(() => readSmallFile(this.fileOf(wholeFile(cid)), length), undefined);
   }
 
   #read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
@@ -261,15 +291,26 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   /**
+   * Moves a small file with the time `UNSYNCED` into the store. It is durable after `sync`.
+   * @returns False if the blob is being removed or verified, and the file was left in place.
+   */
+  takeSmall(cid: Cid, file: string, bytes: Uint8Array): boolean {
+    if (this.#removals.has(cid) || this.isDoubted(cid)) return false;
+    const outcome = placeSmallFile(file, this.fileOf(wholeFile(cid)), bytes);
+    this.#whole.forget(wholeFile(cid));
+    if (outcome === 'written') this.#unsynced.add(cid);
+    return true;
+  }
+
+  /**
    * Writes one blob without batching. If `later` is set, the sync is deferred.
    * @returns False if a durable copy was already stored.
    */
   async #write(cid: Cid, bytes: Uint8Array, later: boolean): Promise<boolean> {
     // A module may have stored the same blob meanwhile. Never replace a durable file with an
     // unsynced one.
-    const present = await stat(this.fileOf(wholeFile(cid))).catch(() => undefined);
-    if (present !== undefined && present.size === bytes.byteLength && isSealed(present))
-      return false;
+    const kept = tryOr(() => keptAs(this.fileOf(wholeFile(cid)), bytes), undefined);
+    if (kept !== undefined) return kept === 'written';
     const temporary = this.temporary();
     let handle: FileHandle | undefined;
     try {
@@ -427,6 +468,7 @@ export class DirectoryBlobStore implements BlobStore {
 
   /** Deletes the content first, because a leftover manifest without content is ignored. */
   async #remove(cid: Cid): Promise<void> {
+    await this.#unsynced.remove(cid);
     for (const name of [wholeFile(cid), manifestFile(cid), pinFile(cid)])
       await rm(this.fileOf(name), { force: true });
   }
@@ -565,12 +607,3 @@ function stored(
     return undefined;
   return { cid: read.cid, size, usedAt: atimeMs };
 }
-
-/** Whether syncing can be deferred. Windows cannot sync a file that is open read-only. */
-const syncsLater = process.platform !== 'win32';
-/**
- * The largest blob whose sync is deferred. Larger blobs are rare, and modules may receive them as
- * hard links. A deferred sync ends by changing the modification time, which would look like a write
- * by the module.
- */
-const SMALL_BYTES_MAX = 128 * 1024;

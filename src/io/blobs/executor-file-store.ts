@@ -7,7 +7,7 @@ import { wholeFile } from './layout.ts';
 export function executorFileStore(store: DirectoryBlobStore): BlobFileStore {
   return {
     pathOf: (cid) => store.fileOf(wholeFile(cid)),
-    takeFiles: (files) => moveFilesIn(store, files),
-    takeBytes: (bytes) => importBytes(store, bytes),
+    takeFiles: (files, syncTime) => moveFilesIn(store, files, syncTime),
+    takeBytes: (bytes, syncTime) => importBytes(store, bytes, syncTime),
   };
 }

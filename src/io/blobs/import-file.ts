@@ -2,10 +2,15 @@
  * Imports external data as blobs. Data is chunked, hashed and written as it arrives, and gets its
  * CID at the end.
  */
+import { hash } from 'node:crypto';
+import fs from 'node:fs';
 import { chmod, open, rm, stat, utimes, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, tryOr } from '../../errors.ts';
+import type { SyncTime } from '../../ports/blobs.ts';
 import { isDiskFull } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blob-manifest.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
@@ -14,8 +19,14 @@ import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
 import { chunksOf } from './upload/chunks.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
-import { isSealed, SEAL } from './layout.ts';
+import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
+
+/** A file that was written this recently is in the page cache, so reading it does not block. */
+const CACHED_MS = 30_000;
+/** How many small outputs are moved into the store before other work gets a turn. */
+const SMALL_FILES_PER_TURN = 16;
 
 /**
  * Stores `source` as a blob. If the source fails early, nothing is left behind. An existing blob
@@ -44,11 +55,46 @@ export async function importFile(
 export async function importBytes(
   store: DirectoryBlobStore,
   bytes: Uint8Array,
+  syncTime: SyncTime = 'now',
 ): Promise<NamedBlob> {
+  const small = await putSmall(store, bytes);
+  if (small !== undefined) {
+    if (syncTime === 'now') await syncAll(store, [small]);
+    return small;
+  }
   const named = await hashBytes(bytes);
   if (!store.isDurable(named.cid)) return importFile(store, Readable.from([bytes]));
   store.onAdded(named.cid, named.size);
   return named;
+}
+
+/**
+ * Stores a small blob without syncing it.
+ * @returns Undefined if the blob must take the path of large files, which also reports any error.
+ */
+async function putSmall(
+  store: DirectoryBlobStore,
+  bytes: Uint8Array,
+): Promise<NamedBlob | undefined> {
+  const size = bytes.byteLength;
+  if (size > SMALL_BYTES_MAX) return undefined;
+  const cid = cidOf('raw', hash('sha256', bytes, 'buffer'));
+  if (store.isDoubted(cid)) return undefined;
+  try {
+    if (!store.has(cid)) {
+      await store.makeRoom(size, 0);
+      await promisify(store.write.bind(store))(cid, bytes);
+    }
+  } catch {
+    return undefined;
+  }
+  store.onAdded(cid, size);
+  return { cid, size };
+}
+
+async function syncAll(store: DirectoryBlobStore, blobs: readonly NamedBlob[]): Promise<void> {
+  const sync = promisify(store.sync.bind(store));
+  await stored(Promise.all(blobs.map(({ cid }) => sync(cid))));
 }
 
 /**
@@ -120,6 +166,60 @@ export class IncomingFile {
 export async function moveFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
+  syncTime: SyncTime = 'now',
+): Promise<NamedBlob[]> {
+  const named = new Map<string, NamedBlob>();
+  for (const [at, file] of files.entries()) {
+    if (at > 0 && at % SMALL_FILES_PER_TURN === 0) await nextTurn();
+    const small = await moveIfSmall(store, file);
+    if (small !== undefined) named.set(file, small);
+  }
+  const rest = files.filter((file) => !named.has(file));
+  const [moved] = await Promise.all([
+    renameFilesIn(store, rest),
+    syncTime === 'now' && syncAll(store, [...named.values()]),
+  ]);
+  for (const [at, file] of rest.entries()) named.set(file, moved[at]!);
+  return files.map((file) => named.get(file)!);
+}
+
+/**
+ * Moves a small file into the store without syncing it. The calls are synchronous, because each
+ * takes far less time than a round trip to the thread pool.
+ * @returns Undefined if the file must take the path of large files, which also reports any error.
+ */
+async function moveIfSmall(
+  store: DirectoryBlobStore,
+  file: string,
+): Promise<NamedBlob | undefined> {
+  const bytes = await markAndRead(file).catch(() => undefined);
+  if (bytes === undefined) return undefined;
+  const stats = fs.statSync(file, { throwIfNoEntry: false });
+  if (stats?.size !== bytes.byteLength || !isUnsynced(stats)) throw stillWritten(file);
+  const named = { cid: cidOf('raw', hash('sha256', bytes, 'buffer')), size: stats.size };
+  if (!store.has(named.cid)) await store.makeRoom(0, named.size);
+  if (!tryOr(() => store.takeSmall(named.cid, file, bytes), false)) return undefined;
+  store.onAdded(named.cid, named.size);
+  return named;
+}
+
+/** Reads a small file, after giving it a modification time that any later write would change. */
+async function markAndRead(file: string): Promise<Uint8Array | undefined> {
+  const { size, mtimeMs } = fs.statSync(file);
+  if (size > SMALL_BYTES_MAX || !syncsLater) return undefined;
+  fs.chmodSync(file, 0o400);
+  fs.utimesSync(file, new Date(), UNSYNCED);
+  return Date.now() - mtimeMs < CACHED_MS ? readSmallFile(file) : await fs.promises.readFile(file);
+}
+
+function stillWritten(file: string): SkeinError {
+  const message = 'an output file was still being written after its module had exited';
+  return new SkeinError('MODULE_OUTPUT', message, { file });
+}
+
+async function renameFilesIn(
+  store: DirectoryBlobStore,
+  files: readonly string[],
 ): Promise<NamedBlob[]> {
   // Without this, a module whose optional outputs are all missing would wait for a directory sync.
   if (files.length === 0) return [];
@@ -133,12 +233,7 @@ export async function moveFilesIn(
     // is therefore detected.
     await stored(utimes(file, new Date(), SEAL));
     const named = (read[at] = { ...(await readFile(file)), sealed: true });
-    if (!isSealed(await stored(stat(file))))
-      throw new SkeinError(
-        'MODULE_OUTPUT',
-        'an output file was still being written after its module had exited',
-        { file },
-      );
+    if (!isSealed(await stored(stat(file)))) throw stillWritten(file);
     const isHere = store.isDurable(named.cid);
     // Mark the blob as used now, so that it is not evicted to make space for the other files.
     if (isHere) store.onAdded(named.cid, named.size);
@@ -211,7 +306,7 @@ async function digestChunks(handle: FileHandle): Promise<Written> {
   const digests: Uint8Array[] = [];
   let size = 0;
   do {
-    const chunk = new Uint8Array(Math.min(BLOB_CHUNK_BYTES, length - size));
+    const chunk = Buffer.allocUnsafeSlow(Math.min(BLOB_CHUNK_BYTES, length - size));
     let filled = 0;
     while (filled < chunk.byteLength) {
       const { bytesRead } = await stored(

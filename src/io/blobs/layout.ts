@@ -10,6 +10,8 @@ export const PARTS = 'parts';
 export const PINS = 'pins';
 /** The directory for temporary files whose CID is not known yet. */
 export const NEW = 'new';
+/** The directory for the journal's segments (journal.ts). */
+export const JOURNAL = 'journal';
 
 /**
  * Returns the relative path of a blob. All blobs share one directory, so one directory sync covers

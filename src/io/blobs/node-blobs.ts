@@ -8,6 +8,7 @@ import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
@@ -198,7 +199,7 @@ export class NodeBlobs implements BlobPlace {
    */
   async readPack(cids: readonly string[], signal: AbortSignal): Promise<Uint8Array> {
     const names = cids.map((text) => checkedCid(text).cid);
-    const sizes = await this.#bring(names, signal);
+    const sizes = await this.#bring(names, signal, true);
     const [large] = [...sizes].filter(([, size]) => size > PACKED_BYTES_MAX);
     if (large !== undefined)
       throw new SkeinError(
@@ -210,23 +211,24 @@ export class NodeBlobs implements BlobPlace {
         'REQUEST_TOO_LARGE',
         `the requested blobs exceed ${PACK_BYTES_MAX} bytes in total: request fewer at a time`,
       );
-    const files: Uint8Array[] = [];
-    await inParallel(
-      [...names.entries()],
-      async ([at, cid]) => void (files[at] = await readFile(this.#store.fileOf(wholeFile(cid)))),
-    );
-    return encodePack(files);
+    const read = promisify(this.#store.read.bind(this.#store));
+    const files = await Promise.all(names.map((cid) => read(cid, 0, sizes.get(cid)!)));
+    return encodePack(files.map((bytes) => bytes!));
   }
 
   /** Fetches blobs to this node and returns their sizes. */
-  #bring(cids: readonly Cid[], signal: AbortSignal): Promise<ReadonlyMap<Cid, number>> {
+  #bring(
+    cids: readonly Cid[],
+    signal: AbortSignal,
+    isSmall = false,
+  ): Promise<ReadonlyMap<Cid, number>> {
     signal.throwIfAborted();
     return new Promise((resolve, reject) => {
       const sizes = new Map<Cid, number>();
       const giveUp = fetchAll(
         this.#blobs,
         cids,
-        { durable: false },
+        { durable: false, isSmall },
         (error) => (error === undefined ? end() : this.#blobs.explain(error, end)),
         (cid, size) => sizes.set(cid, size),
       );

@@ -7,10 +7,11 @@ import { programPath } from '../../programs.ts';
 import type { SmallJob, SmallOutcome, SmallResult } from './small-io.ts';
 
 /**
- * The minimum number of operations for using the worker thread. Smaller batches use the libuv
- * thread pool.
+ * The minimum number of operations for using the worker thread. Writes count together if they are
+ * less than `BURST_GAP_MS` apart, because each would take seven round trips to the thread pool.
  */
 const BATCH_MIN = 8;
+const BURST_GAP_MS = 500;
 /**
  * The maximum number of files per job, so that one request does not wait for thousands of others.
  */
@@ -43,6 +44,8 @@ export class SmallBatches {
   readonly #underWay: (readonly Wanted[])[] = [];
   #worker: Worker | undefined;
   #planned = false;
+  /** The writes of the current burst, and the time of its last one. */
+  #burst = { at: -Infinity, count: 0 };
   #idle: NodeJS.Timeout | undefined;
 
   /** @param through The directory for temporary files. */
@@ -89,14 +92,20 @@ export class SmallBatches {
   #start(op: SmallJob['op']): void {
     const waiting = this.#waiting[op].splice(0);
     if (waiting.length === 0) return;
-    // Small batches use the thread pool, unless the worker thread is already busy. In that case,
-    // sending it more work costs no more than using the pool.
-    if (waiting.length < BATCH_MIN && this.#underWay.length === 0) {
+    if (!this.#isWorthThread(op, waiting.length)) {
       for (const { done } of waiting) done(undefined, NOTHING);
       return;
     }
     for (let at = 0; at < waiting.length; at += BATCH_MAX)
       this.#send(op, waiting.slice(at, at + BATCH_MAX));
+  }
+
+  #isWorthThread(op: SmallJob['op'], count: number): boolean {
+    if (op !== 'write') return count >= BATCH_MIN;
+    const now = performance.now();
+    const before = now - this.#burst.at < BURST_GAP_MS ? this.#burst.count : 0;
+    this.#burst = { at: now, count: before + count };
+    return this.#worker !== undefined || this.#burst.count >= BATCH_MIN;
   }
 
   #send(op: SmallJob['op'], batch: readonly Wanted[]): void {

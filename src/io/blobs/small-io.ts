@@ -5,7 +5,15 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { isSealed, UNSYNCED } from './layout.ts';
+import { isSealed, isUnsynced, UNSYNCED } from './layout.ts';
+
+/**
+ * The largest blob whose sync is deferred. Syncing a larger one costs little compared with
+ * transferring it, and keeps the Raft log's syncs from waiting behind much data.
+ */
+export const SMALL_BYTES_MAX = 128 * 1024;
+/** Whether syncing can be deferred. Windows cannot sync a file that is open read-only. */
+export const syncsLater = process.platform !== 'win32';
 
 export type SmallJob = {
   readonly folder: string;
@@ -47,6 +55,7 @@ export interface SmallResult {
 }
 
 const NOTHING = new Uint8Array(0);
+const scratch = new Uint8Array(SMALL_BYTES_MAX);
 /** O_NOATIME preserves the access time, but only the owner of a file may use it. */
 let readFlags = fs.constants.O_RDONLY | (process.platform === 'linux' ? fs.constants.O_NOATIME : 0);
 
@@ -54,7 +63,7 @@ export function doSmallJob(job: SmallJob): SmallResult {
   if (job.op === 'write')
     return {
       outcomes: eachOf(job, (name, at, length) =>
-        writeOne(job, name, job.bytes.subarray(at, at + length)),
+        writeSmallFile(job, name, job.bytes.subarray(at, at + length)),
       ),
       bytes: NOTHING,
     };
@@ -89,8 +98,9 @@ function eachOf(
   });
 }
 
-function writeOne(
-  { folder, through }: Extract<SmallJob, { op: 'write' }>,
+/** Performs one `write`, as `SmallJob` describes it. */
+export function writeSmallFile(
+  { folder, through }: { readonly folder: string; readonly through: string },
   name: string,
   bytes: Uint8Array,
 ): SmallOutcome {
@@ -104,7 +114,7 @@ function writeOne(
     } finally {
       fs.closeSync(fd);
     }
-    return place(temporary, path.join(folder, name), bytes.byteLength);
+    return placeSmallFile(temporary, path.join(folder, name), bytes);
   } catch (error) {
     fs.rmSync(temporary, { force: true });
     throw error;
@@ -129,21 +139,33 @@ function openNew(temporary: string): number {
  * Moves a file into place. It uses `link`, which fails if the target exists, so that an unsynced
  * file never replaces a durable one that another thread just stored.
  */
-function place(temporary: string, file: string, size: number): SmallOutcome {
+export function placeSmallFile(temporary: string, file: string, bytes: Uint8Array): SmallOutcome {
+  let outcome: SmallOutcome | undefined = 'written';
   try {
     fs.linkSync(temporary, file);
   } catch {
     // Either the target exists or the file system does not support hard links.
-    const present = fs.statSync(file, { throwIfNoEntry: false });
-    if (present === undefined || present.size !== size || !isSealed(present)) {
-      fs.renameSync(temporary, file);
-      return 'written';
-    }
-    fs.unlinkSync(temporary);
-    return 'present';
+    outcome = keptAs(file, bytes);
   }
-  fs.unlinkSync(temporary);
-  return 'written';
+  if (outcome === undefined) fs.renameSync(temporary, file);
+  else fs.unlinkSync(temporary);
+  return outcome ?? 'written';
+}
+
+/**
+ * Returns the outcome of a write that keeps the existing file, or undefined if the file must be
+ * replaced. An intact unsynced file is kept too, because it may be getting synced at this moment.
+ */
+export function keptAs(file: string, bytes: Uint8Array): 'present' | 'written' | undefined {
+  const stats = fs.statSync(file, { throwIfNoEntry: false });
+  if (stats?.size !== bytes.byteLength) return undefined;
+  if (isSealed(stats)) return 'present';
+  return isUnsynced(stats) && readSmallFile(file).equals(bytes) ? 'written' : undefined;
+}
+
+/** Reads a whole file, but at most `bytesMax` bytes, without changing its access time. */
+export function readSmallFile(file: string, bytesMax = SMALL_BYTES_MAX): Buffer {
+  return Buffer.from(scratch.subarray(0, readOne(file, scratch.subarray(0, bytesMax))));
 }
 
 function readOne(file: string, target: Uint8Array): number {

@@ -1,17 +1,31 @@
 /**
  * Tracks small blobs that are written but not synced yet. If callers are waiting for blobs to
- * become durable, those blobs are synced in batches. All other blobs are synced after the kernel
- * has written them back. Such a late sync is nearly free, so it does not compete with the Raft log
- * for the disk. A power loss may destroy the content of an unsynced file, but the file is not
- * sealed (marked as intact) until it is synced.
+ * become durable, those blobs are appended to the journal in groups. The files themselves are
+ * synced after the kernel has written them back. Such a late sync is nearly free, so it does not
+ * compete with the Raft log for the disk. A power loss may destroy the content of an unsynced file,
+ * but the file is not sealed (marked as intact) until it is synced.
  */
-import { open } from 'node:fs/promises';
+import fs from 'node:fs';
+import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
+import { tryOr } from '../../errors.ts';
 import type { BlobDone } from '../../ports/blobs.ts';
 import { inParallel } from '../in-parallel.ts';
+import { codeOf } from './file-operations.ts';
+import type { BlobJournal, JournalRecord } from './journal.ts';
 import { isUnsynced, SEAL, wholeFile } from './layout.ts';
+import { readSmallFile } from './small-io.ts';
 
-/** Sync requests that arrive within this time are batched. */
+/** The first blob of a group waits this long for others, such as the rest of its result. */
+const GROUP_WAIT_MS = 2;
+/** Groups start at least this far apart, so that they grow with the load even on a fast disk. */
+const GROUP_EVERY_MS = 10;
+/** A group ends when it reaches either limit, because its files are read on the main thread. */
+const GROUP_BLOBS_MAX = 256;
+const GROUP_BYTES_MAX = 4 * 1024 * 1024;
+/** If more blobs than this wait for the journal, syncing their own files is faster. */
+const JOURNAL_BACKLOG_MAX = 2048;
+/** Requests to sync the files themselves are batched for this long. */
 const SETTLE_MS = 20;
 /**
  * A blob that no caller is waiting for is synced after this delay. Linux has written it back by
@@ -37,27 +51,39 @@ const LANES = 3;
 interface Unsynced {
   readonly since: number;
   readonly waiting: BlobDone[];
+  /** Whether the journal has the blob, which makes it durable. */
+  isJournaled: boolean;
 }
 
 export class UnsyncedBlobs {
   readonly #fileOf: (name: string) => string;
   readonly #syncFolder: () => Promise<void>;
   readonly #syncDisk: () => Promise<boolean>;
+  readonly #journal: BlobJournal | undefined;
   readonly #blobs = new Map<Cid, Unsynced>();
-  /** The unsynced blobs that a caller is waiting for. */
+  /** The blobs that wait to be appended to the journal. */
+  readonly #queued = new Set<Cid>();
+  /** The blobs whose own files are synced next. */
   readonly #wanted = new Set<Cid>();
   #settling = false;
   #timer: NodeJS.Timeout | undefined;
+  #isTimerLazy = false;
+  /** Set from the moment a group is planned until it is durable. */
+  #groupTimer: NodeJS.Timeout | undefined;
+  #groupAt = -Infinity;
+  #isClosed = false;
 
   /** @param syncDisk Syncs the whole file system, and resolves to false if that is not possible. */
   constructor(
     fileOf: (name: string) => string,
     syncFolder: () => Promise<void>,
     syncDisk: () => Promise<boolean> = () => Promise.resolve(false),
+    journal?: BlobJournal,
   ) {
     this.#fileOf = fileOf;
     this.#syncFolder = syncFolder;
     this.#syncDisk = syncDisk;
+    this.#journal = journal;
   }
 
   has(cid: Cid): boolean {
@@ -65,35 +91,102 @@ export class UnsyncedBlobs {
   }
 
   /** Registers a blob that was written and moved into place without a sync. */
-  add(cid: Cid): void {
+  add(cid: Cid, isJournaled = false): void {
     // If the blob replaces an unsynced copy, transfer the waiting callers from the old copy to the
     // new one.
-    const waiting = this.#blobs.get(cid)?.waiting ?? [];
+    const old = this.#blobs.get(cid);
+    const waiting = old?.waiting.splice(0) ?? [];
+    isJournaled ||= old?.isJournaled === true;
     this.#blobs.delete(cid);
-    this.#blobs.set(cid, { since: performance.now(), waiting: [...waiting] });
-    if (waiting.length > 0) this.#wanted.add(cid);
-    waiting.length = 0;
+    this.#blobs.set(cid, { since: performance.now(), waiting: [], isJournaled });
+    for (const done of waiting) this.sync(cid, done);
     this.#plan();
   }
 
   sync(cid: Cid, done: BlobDone): void {
     const blob = this.#blobs.get(cid);
-    if (blob === undefined) return done();
-    blob.waiting.push(done);
-    this.#wanted.add(cid);
-    this.#plan();
+    if (blob === undefined || blob.isJournaled) return done();
+    if (blob.waiting.push(done) > 1) return;
+    if (this.#journal === undefined) return this.#syncFiles([cid]);
+    this.#queued.add(cid);
+    this.#planGroup(this.#journal);
+  }
+
+  /** Stops tracking a blob whose file is about to be deleted. */
+  async remove(cid: Cid): Promise<void> {
+    const waiting = this.#blobs.get(cid)?.waiting.splice(0) ?? [];
+    this.#blobs.delete(cid);
+    this.#queued.delete(cid);
+    this.#wanted.delete(cid);
+    const erased = this.#journal?.erase(cid);
+    for (const done of waiting) done(new Error('the blob was removed before it was synced'));
+    await erased;
   }
 
   close(): void {
+    this.#isClosed = true;
     clearTimeout(this.#timer);
+    clearTimeout(this.#groupTimer);
+    this.#journal?.close();
+  }
+
+  #planGroup(journal: BlobJournal): void {
+    if (this.#groupTimer !== undefined || this.#queued.size === 0 || this.#isClosed) return;
+    const waitMs = Math.max(GROUP_WAIT_MS, this.#groupAt + GROUP_EVERY_MS - performance.now());
+    this.#groupTimer = setTimeout(() => void this.#commit(journal), waitMs);
+  }
+
+  /** Makes the next group durable. Blobs that the journal cannot take are synced themselves. */
+  async #commit(journal: BlobJournal): Promise<void> {
+    this.#groupAt = performance.now();
+    if (journal.isFull || this.#queued.size > JOURNAL_BACKLOG_MAX) this.#syncFiles(this.#queued);
+    const records = this.#takeGroup();
+    const blobs = records.map(({ cid }) => [cid, this.#blobs.get(cid)!] as const);
+    try {
+      if (records.length > 0) await journal.append(records);
+    } catch {
+      this.#syncFiles(blobs.splice(0).map(([cid]) => cid));
+    }
+    for (const [cid, blob] of blobs) {
+      // The file may have been synced or removed meanwhile.
+      if (!this.#blobs.has(cid)) journal.release([cid]);
+      blob.isJournaled = true;
+      for (const done of blob.waiting.splice(0)) done();
+    }
+    this.#syncFiles(journal.overdue());
+    this.#groupTimer = undefined;
+    this.#planGroup(journal);
+  }
+
+  #takeGroup(): JournalRecord[] {
+    const records: JournalRecord[] = [];
+    let size = 0;
+    for (const cid of this.#queued) {
+      if (records.length === GROUP_BLOBS_MAX || size >= GROUP_BYTES_MAX) break;
+      this.#queued.delete(cid);
+      const bytes = tryOr(() => readSmallFile(this.#fileOf(wholeFile(cid))), undefined);
+      if (bytes === undefined) this.#syncFiles([cid]);
+      else records.push({ cid, bytes });
+      size += bytes?.byteLength ?? 0;
+    }
+    return records;
+  }
+
+  #syncFiles(cids: Iterable<Cid>): void {
+    for (const cid of cids) {
+      if (this.#blobs.has(cid)) this.#wanted.add(cid);
+      this.#queued.delete(cid);
+    }
+    this.#plan();
   }
 
   #plan(): void {
-    if (this.#settling || this.#blobs.size === 0) return;
+    if (this.#settling || this.#blobs.size === 0 || this.#isClosed) return;
     const soon = this.#wanted.size > 0;
-    if (this.#timer !== undefined && !soon) return;
+    if (this.#timer !== undefined && !(soon && this.#isTimerLazy)) return;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#settle(), soon ? SETTLE_MS : LAZY_EVERY_MS);
+    this.#isTimerLazy = !soon;
     if (!soon) this.#timer.unref();
   }
 
@@ -134,14 +227,19 @@ export class UnsyncedBlobs {
             () => undefined,
             (error: unknown) => error as Error,
           );
+    const synced: Cid[] = [];
     for (const [cid, blob] of due) {
       // The blob may have been written again during the sync.
       if (this.#blobs.get(cid) === blob) {
         this.#blobs.delete(cid);
         this.#wanted.delete(cid);
+        this.#queued.delete(cid);
+        // After a failure, the journal keeps the blob for the next start.
+        if (!failed.has(cid) && folder === undefined) synced.push(cid);
       }
       for (const done of blob.waiting.splice(0)) done(failed.get(cid) ?? folder);
     }
+    if (synced.length > 0) this.#journal?.release(synced);
     this.#settling = false;
     this.#plan();
   }
@@ -150,21 +248,23 @@ export class UnsyncedBlobs {
    * @param syncedUntil Files last changed before this wall-clock time, in ms, are already on disk.
    */
   async #sync(cid: Cid, syncedUntil: number): Promise<void> {
-    const handle = await open(this.#fileOf(wholeFile(cid)), 'r').catch(
-      (error: NodeJS.ErrnoException) => {
-        // The blob has been removed.
-        if (error.code === 'ENOENT') return undefined;
-        throw error;
-      },
-    );
-    if (handle === undefined) return;
+    let fd: number;
     try {
-      if ((await handle.stat()).ctimeMs >= syncedUntil) await handle.datasync();
+      // Only the calls that may wait for the disk are worth a round trip to the thread pool.
+      fd = fs.openSync(this.#fileOf(wholeFile(cid)), 'r');
+    } catch (error) {
+      // The blob has been removed.
+      if (codeOf(error as Error) === 'ENOENT') return;
+      throw error;
+    }
+    try {
+      if (fs.fstatSync(fd).ctimeMs >= syncedUntil) await promisify(fs.fdatasync)(fd);
       // Mark the file as durable with the time `SEAL`, unless it was modified or replaced by a
       // synced copy in the meantime.
-      if (isUnsynced(await handle.stat())) await handle.utimes(new Date(), SEAL);
+      const stats = fs.fstatSync(fd);
+      if (isUnsynced(stats)) await promisify(fs.futimes)(fd, stats.atime, SEAL);
     } finally {
-      await handle.close();
+      fs.closeSync(fd);
     }
   }
 }

@@ -16,6 +16,7 @@ import { CopyReceiver } from './copy-receiver.ts';
 import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
+import { Pushes } from './transfer/pushes.ts';
 import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
 import { BlobServer } from './transfer/server.ts';
@@ -51,6 +52,7 @@ export class Blobs implements LocalBlobs {
   losses = 0;
   readonly #here = new Map<Cid, StoredBlob>();
   readonly #packs: Packs;
+  readonly #pushes: Pushes;
   readonly #wishes: FetchQueue;
   readonly #verifier: Verifier;
   /** Blobs that were stored again while they were being verified. */
@@ -126,14 +128,16 @@ export class Blobs implements LocalBlobs {
         done,
       });
     });
-    this.requests = new CopyRequests(context);
+    const rate = new RateLimit(bytesPerSecond);
+    this.#pushes = new Pushes({ context, store, rate, sizeOf: (cid) => this.get(cid)?.size });
+    this.requests = new CopyRequests(context, this.#pushes);
     this.#keeper = new CopyReceiver(context, this);
     this.inventories = new InventoryRequests(context);
     this.#inventory = new Inventory(context, this);
     this.#server = new BlobServer({
       context,
       store,
-      rate: new RateLimit(bytesPerSecond),
+      rate,
       send: this.#send,
       size: (cid, chunk, repair) => this.#sizeWith(cid, chunk, repair),
       // The file was deleted or corrupted. Verification drops it from the index, so the node stops
@@ -157,7 +161,7 @@ export class Blobs implements LocalBlobs {
   }
 
   get sentBytes(): number {
-    return this.#server.sentBytes;
+    return this.#server.sentBytes + this.#pushes.sentBytes;
   }
 
   /** Returns all local blobs, least recently used first. */
@@ -516,6 +520,8 @@ export class Blobs implements LocalBlobs {
       case 'want':
         return this.#server.wanted(from, message);
       case 'wantPack':
+        for (const cid of message.repair ? [] : message.cids)
+          this.requests.readers.requested(from, cid);
         return this.#server.wantedPack(from, message);
       case 'piece':
         return this.#asks.piece(from, message);
@@ -527,6 +533,8 @@ export class Blobs implements LocalBlobs {
         return this.#doubted(from, message.cid);
       case 'keep':
         return this.#keeper.receive(from, message);
+      case 'push':
+        return this.#pushed(from, message);
       case 'kept':
         return this.requests.receive(from, message);
       case 'inventory':
@@ -549,7 +557,17 @@ export class Blobs implements LocalBlobs {
     this.#asks.peerDown(peer);
   }
 
+  /** Stores the pushed blobs and then handles the copy requests, which fetch whatever is missing. */
+  #pushed(from: NodeId, { refs, holders, blobs }: Extract<BlobMessage, { type: 'push' }>): void {
+    const absent = blobs.filter(({ cid }) => !this.#here.has(cid));
+    this.#packs.pushed(from, absent, () => {
+      for (const ref of refs)
+        this.#keeper.receive(from, { type: 'keep', ...ref, check: false, urgent: true, holders });
+    });
+  }
+
   #find(from: NodeId, cid: Cid): void {
+    this.requests.readers.requested(from, cid);
     const blob = this.#here.get(cid);
     if (blob !== undefined)
       return void this.#send(from, { type: 'have', cid, size: blob.size, chunks: null });

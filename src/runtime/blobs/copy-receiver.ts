@@ -28,6 +28,8 @@ interface Keeping {
   next: () => void;
   giveUp: () => void;
   bytesDone: number;
+  /** Whether the blob is a file list that has been fetched and decoded. */
+  isListRead: boolean;
 }
 
 /**
@@ -76,6 +78,7 @@ export class CopyReceiver {
       next: nothing,
       giveUp: nothing,
       bytesDone: 0,
+      isListRead: false,
     };
     this.#keeping.set(keyOf(asked), keeping);
     this.#bring(keeping, [asked.cid], () =>
@@ -119,11 +122,10 @@ export class CopyReceiver {
   #files(keeping: Keeping): void {
     readTree(this.#context, this.#blobs, keeping.asked.cid, (error, files) => {
       if (error !== undefined) return this.#failed(keeping, error);
-      this.#bring(
-        keeping,
-        files.map(({ cid }) => cid),
-        () => this.#end(keeping, 'whole'),
-      );
+      keeping.isListRead = true;
+      // The list is synced together with its files.
+      const cids = [keeping.asked.cid, ...files.map(({ cid }) => cid)];
+      this.#bring(keeping, cids, () => this.#end(keeping, 'whole'));
     });
   }
 
@@ -143,11 +145,15 @@ export class CopyReceiver {
     const giveUp = fetchAll(
       keeping.asked.check ? checked : this.#blobs,
       open,
-      { urgency: keeping.urgency, holders: keeping.holders },
+      {
+        urgency: keeping.urgency,
+        holders: keeping.holders,
+        durable: !keeping.asked.tree || keeping.isListRead,
+      },
       ended,
       (cid, size) => {
         open.delete(cid);
-        keeping.bytesDone += size;
+        if (!keeping.isListRead || cid !== keeping.asked.cid) keeping.bytesDone += size;
       },
     );
     if (lives()) keeping.giveUp = giveUp;

@@ -8,6 +8,8 @@ import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
 import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS } from './limits.ts';
+import { OutputReaders } from './output-readers.ts';
+import type { Pushes } from './transfer/pushes.ts';
 
 /**
  * The outcome of a copy request. `whole`: the node has synced everything to disk. `full`: it has no
@@ -24,6 +26,8 @@ export interface CopyRequest {
   readonly check: boolean;
   /** Whether other work is blocked on the copy. */
   readonly urgent: boolean;
+  /** Whether to send small blobs along, because this node has just made them. It implies `urgent`. */
+  readonly push?: boolean;
   readonly done: (end: CopyOutcome) => void;
 }
 
@@ -35,9 +39,13 @@ const POLICY = {
 };
 
 export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: 'kept' }>> {
-  constructor(context: NodeContext) {
+  readonly readers = new OutputReaders();
+  readonly #pushes: Pushes;
+
+  constructor(context: NodeContext, pushes: Pushes) {
     // These messages carry no request ID, so the first one need not be random.
     super(context, POLICY, 0);
+    this.#pushes = pushes;
   }
 
   /**
@@ -52,12 +60,19 @@ export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: '
     const bytes = new Map<Cid, number>();
     const holders = request.holders.filter((holder) => holder !== node);
     let failure: CopyOutcome = 'silent';
+    let isPushDue = request.push === true && this.#pushes.canPush(node, refs);
     return this.start({
       to: waiting.size === 0 ? [] : [node],
-      send: () =>
-        [...waiting].every(([cid, tree]) =>
-          this.context.sendBlob(node, { type: 'keep', cid, tree, check, urgent, holders }),
-        ),
+      send: () => {
+        if (!isPushDue)
+          return [...waiting].every(([cid, tree]) =>
+            this.context.sendBlob(node, { type: 'keep', cid, tree, check, urgent, holders }),
+          );
+        isPushDue = false;
+        const roots = Array.from(waiting, ([cid, tree]) => ({ cid, tree }));
+        this.#pushes.push(node, roots, holders);
+        return true;
+      },
       onReply: ({ cid, tree, check: wasChecked, state, bytesHere }) => {
         // A response applies only to a request with the same `check` and `tree` flags.
         if (wasChecked !== check || waiting.get(cid) !== tree) return 'unrelated';

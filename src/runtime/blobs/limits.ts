@@ -85,6 +85,18 @@ export const PACKS_RESERVED = 1;
  * long.
  */
 export const PACK_BACKOFF_MS = 60_000;
+/** The maximum total size of the blobs that accompany one copy request. */
+export const PUSH_BYTES_MAX = 256 * 1024;
+/** Blobs accompany a copy request only while less than this is queued for the peer. */
+export const PUSH_QUEUED_BYTES_MAX = 1024 * 1024;
+/** The limit for pushed blobs that wait for the disk. Further ones are dropped and fetched. */
+export const PUSH_WAITING_BYTES_MAX = 16 * 1024 * 1024;
+/** How many recent outputs are watched to learn which node reads them. */
+export const READER_OUTPUTS_MAX = 4096;
+/** The maximum number of runs for which a node remembers who reads their outputs. */
+export const READER_RUNS_MAX = 64;
+/** How many further copies go to a node after it has requested one of a run's outputs. */
+export const READER_COPIES_MAX = 64;
 /** The maximum number of responses in progress to one peer. */
 export const SERVED_PER_PEER_MAX = 256;
 /** The maximum number of peers that are notified of each new chunk of one blob. */

@@ -1,13 +1,15 @@
 /**
- * Holds back module results until their files are copied to other nodes. The target node is chosen
- * from the run and the module; if it is full or unresponsive, the next node is tried. If no
- * candidate is left, the result lists the nodes that failed, and the leader accepts it with the
- * copies that exist. See docs/internals/claims.md.
+ * Holds back module results until their files are synced on this node and copied to others. The
+ * target is the node that reads the run's artifacts, or else is chosen from the run and the module.
+ * If it is full or unresponsive, the next node is tried. If no candidate is left, the result lists
+ * the nodes that failed, and the leader accepts it with the copies that exist. See
+ * docs/internals/claims.md.
  */
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
-import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
+import type { Outcome, ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
@@ -18,6 +20,15 @@ import {
   EMPTY_COPY_TRUSTED_MS,
 } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
+
+const LOST = {
+  code: 'OUTPUT_LOST',
+  message: 'its artifacts were lost on this node before they could be copied to another',
+};
+const NOT_SYNCED = {
+  code: 'NODE_EXHAUSTED',
+  message: "its artifacts could not be synced to this node's disk",
+};
 
 interface Waiting {
   readonly item: ResultItem;
@@ -36,10 +47,14 @@ interface Waiting {
   readonly since: number;
   sent: boolean;
   giveUp: (() => void) | undefined;
+  /** Cancels the sync of the local files. It is undefined once they are synced. */
+  stopSync: (() => void) | undefined;
+  /** Whether the result waits for nothing but that sync. */
+  isCopied: boolean;
 }
 
 export interface AwaitingCopiesHooks {
-  readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly requests: Pick<CopyRequests, 'ask' | 'readers'>;
   /** Returns the other nodes that appear to be in the same cell. */
   others(): readonly NodeId[];
   /** Called with a result that has enough copies, as far as this node can determine. */
@@ -105,13 +120,46 @@ export class AwaitingCopies {
       since: this.#context.now(),
       sent: false,
       giveUp: undefined,
+      stopSync: undefined,
+      isCopied: false,
     };
     const known = this.#emptyCopy;
     if (known !== undefined && waiting.since < known.until && copies > 1 && hasNoFiles(item))
       waiting.holders.add(known.node);
     this.#waiting.set(item.fence, waiting);
+    if (!mutant(this.#context.init, 'result-before-sync')) this.#syncOwn(waiting);
     this.#step(waiting);
     if (!waiting.sent) this.#tellSoon();
+  }
+
+  /** Syncs the local files, which the executor leaves to this step so that it overlaps the copy. */
+  #syncOwn(waiting: Waiting): void {
+    waiting.stopSync = this.#hooks.requests.ask({
+      node: this.#context.self,
+      refs: blobsOfOutcome(waiting.item.outcome),
+      holders: [],
+      check: false,
+      urgent: true,
+      done: (end) => {
+        if (!this.#lives(waiting)) return;
+        if (end === 'silent') return this.#syncOwn(waiting);
+        if (end !== 'whole') return this.#fail(waiting, end === 'full' ? NOT_SYNCED : LOST);
+        waiting.stopSync = undefined;
+        if (waiting.isCopied) this.#send(waiting);
+      },
+    });
+  }
+
+  #fail(waiting: Waiting, error: NonNullable<Outcome['error']>): void {
+    const { item } = waiting;
+    waiting.sent = true;
+    waiting.giveUp?.();
+    waiting.stopSync?.();
+    const { startedAt, durationMs, tail, values } = item.outcome;
+    this.#hooks.send({
+      ...item,
+      outcome: { ok: false, values, error, exitCode: null, tail, startedAt, durationMs },
+    });
   }
 
   #tellSoon(): void {
@@ -141,6 +189,7 @@ export class AwaitingCopies {
   drop(fence: Fence): boolean {
     const waiting = this.#waiting.get(fence);
     waiting?.giveUp?.();
+    waiting?.stopSync?.();
     return this.#waiting.delete(fence);
   }
 
@@ -154,11 +203,11 @@ export class AwaitingCopies {
 
   #next({ item, holders, unable, silent, nodes }: Waiting): NodeId | undefined {
     const others = new Set([...this.#hooks.others(), ...nodes]);
-    return rankedNodes(
-      [...others].filter((node) => !holders.has(node) && !unable.has(node) && !silent.has(node)),
-      item.run,
-      item.module,
-    )[0];
+    const able = [...others].filter(
+      (node) => !holders.has(node) && !unable.has(node) && !silent.has(node),
+    );
+    const reader = this.#hooks.requests.readers.of(item.run);
+    return able.find((node) => node === reader) ?? rankedNodes(able, item.run, item.module)[0];
   }
 
   #step(waiting: Waiting): void {
@@ -169,12 +218,14 @@ export class AwaitingCopies {
     const node = this.#next(waiting);
     if (node === undefined) return this.#nobody(waiting);
     const refs = blobsOfOutcome(waiting.item.outcome);
+    this.#hooks.requests.readers.copying(waiting.item.run, refs, node);
     waiting.giveUp = this.#hooks.requests.ask({
       node,
       refs,
       holders: namedOf(waiting),
       check: false,
       urgent: true,
+      push: true,
       done: (end) => {
         if (!this.#lives(waiting)) return;
         if (end === 'whole' && hasNoFiles(waiting.item))
@@ -200,16 +251,7 @@ export class AwaitingCopies {
       done: (end) => {
         if (!this.#lives(waiting)) return;
         if (end === 'whole' || end === 'silent') return this.#step(waiting);
-        waiting.sent = true;
-        const error = {
-          code: 'OUTPUT_LOST',
-          message: 'its artifacts were lost on this node before they could be copied to another',
-        };
-        const { startedAt, durationMs, tail, values } = item.outcome;
-        this.#hooks.send({
-          ...item,
-          outcome: { ok: false, values, error, exitCode: null, tail, startedAt, durationMs },
-        });
+        this.#fail(waiting, LOST);
       },
     });
   }
@@ -243,6 +285,8 @@ export class AwaitingCopies {
   }
 
   #send(waiting: Waiting): void {
+    waiting.isCopied = true;
+    if (waiting.stopSync !== undefined) return;
     waiting.sent = true;
     const { item, unable } = waiting;
     this.#hooks.send({

@@ -1,6 +1,6 @@
 /** A file that is modified while it is read never yields an unverifiable CID or a partial blob. */
 import assert from 'node:assert/strict';
-import {
+import fs, {
   appendFileSync,
   existsSync,
   mkdtempSync,
@@ -32,6 +32,13 @@ async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
     appendFileSync(file, 'more');
     return stats;
   });
+  // Small outputs are read synchronously.
+  const { readSync } = fs;
+  t.mock.method(fs, 'readSync', (...given: Parameters<typeof readSync>) => {
+    const count = readSync(...given);
+    if (count === 0) appendFileSync(file, 'more');
+    return count;
+  });
   return file;
 }
 
@@ -60,8 +67,8 @@ test('writing to a stored blob marks it as modified', async (t) => {
   await writer.writeFile('half');
   const { store } = testBlobs(join(folder, 'blobs'));
   const [named] = await moveFilesIn(store, [file]);
-  assert.ok(!existsSync(file) && store.isDurable(named!.cid));
+  assert.ok(!existsSync(file) && store.has(named!.cid));
   await writer.writeFile('more');
   await writer.close();
-  assert.ok(!store.isDurable(named!.cid));
+  assert.ok(!store.has(named!.cid));
 });

@@ -402,7 +402,7 @@ test('a blob loses its intact mark during verification, and does not regain it i
   assert.equal(await state(), 'broken');
 });
 
-test('a small blob is readable immediately but is marked as intact only after syncing to disk', async (t) => {
+test('a small blob is readable immediately but is trusted after a restart only once it is synced', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -422,11 +422,11 @@ test('a small blob is readable immediately but is marked as intact only after sy
   await new Promise<void>((resolve, reject) =>
     store.sync(cid, (error) => (error === undefined ? resolve() : reject(error))),
   );
-  assert.equal(statSync(file).mtimeMs, SEAL.getTime());
+  assert.equal(await sealed(testBlobs(path).store), 'whole');
   assert.equal(statSync(file).mode & 0o777, 0o400);
 });
 
-test("a module's output replaces a small blob that has not been synced to disk", async (t) => {
+test("a module's output makes an unsynced small blob with the same content durable", async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -444,7 +444,7 @@ test("a module's output replaces a small blob that has not been synced to disk",
   const file = join(path, 'left');
   writeFileSync(file, bytes);
   await moveFilesIn(store, [file]);
-  assert.equal(store.isDurable(cid), true);
+  assert.equal(testBlobs(path).store.has(cid), true);
 });
 
 test('a thousand small blobs can be written and synced concurrently [full]', async (t) => {
@@ -461,6 +461,7 @@ test('a thousand small blobs can be written and synced concurrently [full]', asy
         ),
     ),
   );
-  assert.ok(cids.every((cid) => statSync(store.fileOf(wholeFile(cid))).mtimeMs === SEAL.getTime()));
   assert.deepEqual(readdirSync(join(store.path, 'new')), []);
+  const next = testBlobs(store.path).store;
+  assert.ok(cids.every((cid) => next.has(cid)));
 });

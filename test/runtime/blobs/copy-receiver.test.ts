@@ -107,10 +107,15 @@ test('replication of a file list is confirmed only after all its files arrive', 
   for (const { done } of bench.fetched.splice(0)) done(undefined, 1);
   assert.deepEqual(bench.answers(), [`${leader} whole`]);
   assert.deepEqual(
-    bench.fetched.map((one) => one.cid),
-    [file],
+    bench.fetched.map((one) => [one.cid, one.options.durable]),
+    [
+      [cid, true],
+      [file, true],
+    ],
   );
   bench.fetched[0]!.done(undefined, 1);
+  assert.deepEqual(bench.answers(), []);
+  bench.fetched[1]!.done(undefined, 1);
   assert.deepEqual(bench.answers(), [`${worker} whole, list`]);
 });
 
@@ -135,7 +140,7 @@ test('prioritising a long file list does not increase the number of concurrent d
       hurried++;
     }
   }
-  assert.equal(hurried, bench.list.length - 1);
+  assert.equal(hurried, bench.list.length);
   assert.deepEqual(bench.answers().slice(-2), [`${leader} whole, list`, `${worker} whole, list`]);
 });
 

@@ -14,7 +14,9 @@ import {
   COPY_REPORT_MS,
   COPY_WAIT_MS,
   EMPTY_COPY_TRUSTED_MS,
+  READER_COPIES_MAX,
 } from '../../../src/runtime/blobs/limits.ts';
+import { OutputReaders } from '../../../src/runtime/blobs/output-readers.ts';
 import { cellName, succeeded } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
@@ -40,6 +42,9 @@ class Bench {
   readonly sent: ResultItem[] = [];
   /** How often the `waits` hook was called. */
   waits = 0;
+  readonly readers = new OutputReaders();
+  /** Answers a request to sync the local files. */
+  sync = (done: CopyRequest['done']): void => done('whole');
   readonly awaitingCopies: AwaitingCopies;
 
   constructor(nodes: number, end: (request: CopyRequest) => CopyOutcome) {
@@ -47,9 +52,13 @@ class Bench {
     this.awaitingCopies = new AwaitingCopies(this.fake.context, {
       others: () => others,
       requests: {
+        readers: this.readers,
         ask: (request) => {
-          this.asked.push(request.node);
-          this.fake.context.defer(() => request.done(end(request)));
+          const isOwnSync = request.node === 'self' && !request.check;
+          if (!isOwnSync) this.asked.push(request.node);
+          this.fake.context.defer(() =>
+            isOwnSync ? this.sync(request.done) : request.done(end(request)),
+          );
           return () => undefined;
         },
       },
@@ -156,4 +165,47 @@ test('an empty directory artifact is not replicated again if a replica was recen
   assert.deepEqual([item, empty, empty, item].map(requestsFor), [1, 1, 0, 1]);
   bench.fake.pass(EMPTY_COPY_TRUSTED_MS);
   assert.deepEqual([empty, empty].map(requestsFor), [1, 0]);
+});
+
+test('a result is copied while its local files are synced, and is sent after both', () => {
+  const bench = new Bench(1, () => 'whole');
+  const syncs: CopyRequest['done'][] = [];
+  bench.sync = (done) => void syncs.push(done);
+  bench.awaitingCopies.add(item, 2, ORIGIN);
+  for (const end of ['silent', 'whole'] as const) {
+    bench.fake.pass(100);
+    assert.deepEqual([bench.asked, bench.sent], [['n0'], []]);
+    syncs.shift()!(end);
+  }
+  assert.deepEqual(bench.heard().holders, ['self', 'n0']);
+});
+
+test('a result fails if its local files cannot be synced or are gone', () => {
+  for (const [end, code] of [
+    ['full', 'NODE_EXHAUSTED'],
+    ['missing', 'OUTPUT_LOST'],
+  ] as const) {
+    const bench = new Bench(1, () => 'whole');
+    bench.sync = (done) => done(end);
+    bench.awaitingCopies.add(item, 2, ORIGIN);
+    bench.fake.pass(1000);
+    assert.deepEqual(
+      bench.sent.map(({ outcome }) => [outcome.ok, outcome.error?.code, outcome.files]),
+      [[false, code, undefined]],
+    );
+  }
+});
+
+test("for a while, copies go to the node that has requested a run's artifacts", () => {
+  const bench = new Bench(5, () => 'whole');
+  const copy = (fence: number, run = item.run): NodeId => {
+    bench.awaitingCopies.add({ ...item, fence, run }, 2, ORIGIN);
+    return bench.asked.at(-1)!;
+  };
+  const [ofOtherRun, ranked] = [copy(1, 2), copy(2)];
+  const reader = ['n0', 'n1', 'n2'].map(nodeId).find((n) => n !== ranked && n !== ofOtherRun)!;
+  for (const node of [reader, ranked]) bench.readers.requested(node, item.outcome.files!['o']!.cid);
+  assert.equal(copy(3, 2), ofOtherRun);
+  for (let i = 0; i < READER_COPIES_MAX; i++) assert.equal(copy(10 + i), reader);
+  assert.equal(copy(4), ranked);
 });

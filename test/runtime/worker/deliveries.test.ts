@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { Deliveries } from '../../../src/runtime/worker/deliveries.ts';
+import { OutputReaders } from '../../../src/runtime/blobs/output-readers.ts';
 import { FakeContext } from '../fake-context.ts';
 
 test("a worker resends each running module's latest checkpoint in case the leader has changed", () => {
   const told: unknown[] = [];
   const { context } = new FakeContext();
   const deliveries = new Deliveries(context, {
-    requests: { ask: () => () => undefined },
+    requests: { ask: () => () => undefined, readers: new OutputReaders() },
     others: () => [],
     waits: () => undefined,
     isCongested: () => false,

@@ -64,3 +64,23 @@ test("a function's code must be rechecked after a timeout, a removal or a missin
     assert.equal(recent.isCodeChecked(ref, 'run'), false);
   }
 });
+
+test('executions that start together share one reading of a file list', () => {
+  const context = { now: () => 0, after: () => ({ cancel: () => {} }) };
+  const recent = new RecentTrees(context, { removals: 0 });
+  const reads: ((error: Error | undefined, tree: FileTree) => void)[] = [];
+  const loaded: unknown[] = [];
+  const load = (): void =>
+    recent.load(
+      ref,
+      (done) => void reads.push(done),
+      (error, list) => void loaded.push(error?.message ?? list),
+    );
+  for (const error of [new Error('unreadable'), undefined]) {
+    load();
+    load();
+    reads.at(-1)!(error, tree);
+  }
+  load();
+  assert.deepEqual([reads.length, loaded], [2, ['unreadable', 'unreadable', tree, tree, tree]]);
+});

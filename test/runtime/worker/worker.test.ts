@@ -28,6 +28,7 @@ import { InputGate } from '../../../src/runtime/worker/input-gate.ts';
 import { Backoff } from '../../../src/runtime/worker/backoff.ts';
 import { Worker } from '../../../src/runtime/worker/worker.ts';
 import { cellName, failed, module, spec, succeeded } from '../../core/cell/support/cells.ts';
+import { OutputReaders } from '../../../src/runtime/blobs/output-readers.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const leader = nodeId('leader');
@@ -115,7 +116,10 @@ class Fixture {
         {} as Caches,
         {} as ClaimImages,
       ),
-      requests: { ask: (request) => (this.asked.push(request), () => undefined) },
+      requests: {
+        ask: (request) => (this.asked.push(request), () => undefined),
+        readers: new OutputReaders(),
+      },
       lostBlobs: () => 0,
       receiveBytesPerSecond: () => 0,
       others: () => this.others,

@@ -167,6 +167,8 @@ export const featureLevels = {
   standIns: 6,
   /** In a large cluster, nodes without the log connect to each other only on demand. */
   sparseMesh: 6,
+  /** The message `push`. */
+  blobPush: 6,
   /** Modules store codes beside their notes. */
   noteCodes: 6,
   /** The command `fire` has `fileTimes`. */

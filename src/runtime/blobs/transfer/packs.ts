@@ -12,7 +12,7 @@ import { readCid } from '../../../protocol/cid.ts';
 import { decodePack, packedBytes, type PackedFile } from '../../../protocol/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
-import { PACK_RESPONSE_BYTES_MAX, PACK_BACKOFF_MS } from '../limits.ts';
+import { PACK_RESPONSE_BYTES_MAX, PACK_BACKOFF_MS, PUSH_WAITING_BYTES_MAX } from '../limits.ts';
 import type { BlobSpace } from '../quota.ts';
 
 export interface PacksInit {
@@ -38,7 +38,7 @@ export interface PackRemainder {
   readonly failed: readonly Cid[];
 }
 
-interface Arrived {
+export interface BlobContent {
   readonly cid: Cid;
   readonly bytes: Uint8Array;
 }
@@ -54,6 +54,8 @@ export class Packs {
    */
   readonly #restUntil = new Map<NodeId, number>();
   #underWay = 0;
+  /** The size of the pushed blobs that are not stored yet. */
+  #pushedBytes = 0;
 
   constructor(init: PacksInit) {
     this.#init = init;
@@ -102,7 +104,7 @@ export class Packs {
     if (answer === 'stalled') this.#restUntil.set(node, this.#init.context.now() + PACK_BACKOFF_MS);
     // Treat an empty pack as a failure, or it would be requested again forever.
     if (files.length === 0) return this.#end(node, { left: [], absent: [], failed: cids });
-    const arrived: Arrived[] = [];
+    const arrived: BlobContent[] = [];
     const absent: Cid[] = [];
     const failed: Cid[] = [];
     for (const [at, file] of files.entries()) {
@@ -112,9 +114,30 @@ export class Packs {
       else failed.push(cid);
     }
     this.#store(
-      node,
       arrived.filter(({ cid }) => this.#init.isWanted(cid)),
-      { left: cids.slice(files.length), absent, failed },
+      (unstored) =>
+        this.#end(node, {
+          left: cids.slice(files.length),
+          absent,
+          failed: [...failed, ...unstored],
+        }),
+    );
+  }
+
+  /** Verifies and stores blobs that a node sent unasked. Any of them may be dropped. */
+  pushed(node: NodeId, blobs: readonly BlobContent[], done: () => void): void {
+    const size = sizeOf(blobs);
+    if (this.#pushedBytes + size > PUSH_WAITING_BYTES_MAX) return done();
+    this.#pushedBytes += size;
+    this.#store(
+      // The CID of a manifest names the chunks that it lists, not its own bytes.
+      blobs.filter(
+        ({ cid, bytes }) => readCid(cid)!.kind === 'raw' && this.#fits(node, cid, bytes),
+      ),
+      () => {
+        this.#pushedBytes -= size;
+        done();
+      },
     );
   }
 
@@ -141,36 +164,33 @@ export class Packs {
   }
 
   /**
-   * Stores the blobs of a pack. A blob that cannot be written is fetched individually, because
-   * `Fetch` can handle a full disk.
+   * Stores verified blobs.
+   * @param done Receives the blobs that could not be written. They are fetched individually,
+   * because `Fetch` can handle a full disk.
    */
-  #store(node: NodeId, arrived: readonly Arrived[], rest: PackRemainder): void {
+  #store(arrived: readonly BlobContent[], done: (failed: readonly Cid[]) => void): void {
     const { store, added, room } = this.#init;
-    const failed = [...rest.failed];
+    const failed: Cid[] = [];
     let unwritten = arrived.length;
-    if (unwritten === 0) return this.#end(node, rest);
-    room().make(
-      arrived.reduce((sum, { bytes }) => sum + bytes.byteLength, 0),
-      0,
-      (refused) => {
-        if (refused !== undefined)
-          return this.#end(node, {
-            ...rest,
-            failed: [...failed, ...arrived.map(({ cid }) => cid)],
-          });
-        for (const { cid, bytes } of arrived) {
-          store.write(cid, bytes, (error) => {
-            if (error === undefined) added(cid, bytes.byteLength);
-            else failed.push(cid);
-            if (--unwritten === 0) this.#end(node, { ...rest, failed });
-          });
-        }
-      },
-    );
+    if (unwritten === 0) return done(failed);
+    room().make(sizeOf(arrived), 0, (refused) => {
+      if (refused !== undefined) return done(arrived.map(({ cid }) => cid));
+      for (const { cid, bytes } of arrived) {
+        store.write(cid, bytes, (error) => {
+          if (error === undefined) added(cid, bytes.byteLength);
+          else failed.push(cid);
+          if (--unwritten === 0) done(failed);
+        });
+      }
+    });
   }
 
   #end(node: NodeId, rest: PackRemainder): void {
     this.#underWay--;
     this.#init.ended(node, rest);
   }
+}
+
+function sizeOf(blobs: readonly BlobContent[]): number {
+  return blobs.reduce((sum, { bytes }) => sum + bytes.byteLength, 0);
 }

@@ -222,3 +222,22 @@ test('cancelling downloads stops the transfer, and the blobs can be fetched agai
   assert.ok(stored < COUNT / 2, `${stored} of ${COUNT} are here`);
   lab.assertAll(lab.fetchAll(), 20_000);
 });
+
+test('a few small blobs are requested from their holder without a search, unless it is silent', () => {
+  for (const isSilent of [false, true]) {
+    const lab = new PackLab('direct', [0, 1], undefined, 3);
+    const holder = lab.cluster.nodes[0]!;
+    if (isSilent) holder.runtime!.blobs.receive = () => undefined;
+    const fetches = lab.files.map(() => ({ ended: false, error: undefined as Error | undefined }));
+    lab.wanter.incarnation!.process.run(() => {
+      for (const [i, { cid }] of lab.files.entries())
+        lab.wanter.runtime!.blobs.fetch(
+          cid,
+          (error) => Object.assign(fetches[i]!, { ended: true, error }),
+          { holders: [holder.id], isSmall: true },
+        );
+    });
+    lab.assertAll(fetches, RESPONSE_STALL_MS / 4);
+    assert.deepEqual([lab.said.get('wantPack'), lab.said.has('find')], [1, isSilent]);
+  }
+});
