@@ -12,6 +12,7 @@ import type { NodeContext } from '../context.ts';
 /** Shorter lists are cheap to read and check. */
 export const RECENT_TREE_FILES_MIN = 100;
 const TREES_MAX = 4;
+const CODE_CHECKS_MAX = 1024;
 /** The lists are dropped when none has been used for this long. */
 const IDLE_MS = 10_000;
 /** The blobs of a list are checked again after this long, which also records their use. */
@@ -34,8 +35,8 @@ export class RecentTrees {
   /** The callers that wait for each list that is being read. */
   readonly #reading = new Map<string, TreeDone[]>();
   #checks = new WeakMap<FileTree, Check>();
-  /** The function's code that was last found intact. */
-  #code: (Check & { readonly cid: string }) | undefined;
+  /** The checks of functions' code, by run and CID. The modules of several runs may take turns. */
+  readonly #codeChecks = new Map<string, Check>();
   #timer: Timer | undefined;
 
   constructor(context: Pick<NodeContext, 'now' | 'after'>, blobs: Pick<LocalBlobs, 'removals'>) {
@@ -84,12 +85,14 @@ export class RecentTrees {
 
   /** Like `isChecked`, for the blob with a function's code. */
   isCodeChecked({ cid }: FilesRef, run: string): boolean {
-    return this.#code?.cid === cid && this.#isRecent(this.#code, run);
+    return this.#isRecent(this.#codeChecks.get(`${run} ${cid}`), run);
   }
 
   /** Records that a function's code has just been fetched or found intact. */
   codeChecked({ cid }: FilesRef, run: string): void {
-    this.#code = { cid, run, at: this.#context.now(), removals: this.#blobs.removals };
+    if (this.#codeChecks.size >= CODE_CHECKS_MAX) this.#codeChecks.clear();
+    const check = { run, at: this.#context.now(), removals: this.#blobs.removals };
+    this.#codeChecks.set(`${run} ${cid}`, check);
   }
 
   #isRecent(check: Check | undefined, run: string): boolean {
@@ -112,7 +115,7 @@ export class RecentTrees {
   /** Forgets all checks, because the executor has found a blob missing or modified. */
   distrust(): void {
     this.#checks = new WeakMap();
-    this.#code = undefined;
+    this.#codeChecks.clear();
   }
 }
 

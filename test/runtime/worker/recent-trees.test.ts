@@ -57,6 +57,7 @@ test("a function's code must be rechecked after a timeout, a removal or a missin
   ];
   for (const doubt of doubts) {
     recent.codeChecked(ref, 'run');
+    recent.codeChecked(ref, 'later');
     assert.equal(recent.isCodeChecked(ref, 'run'), true);
     assert.equal(recent.isCodeChecked(ref, 'other'), false);
     assert.equal(recent.isCodeChecked({ ...ref, cid: 'other' as Cid }, 'run'), false);

@@ -362,7 +362,7 @@ class Failover(Case):
         self.open()
         self.assertEqual([future.result(120) for future in futures], list(range(500)))
         counts = [len((self.directory / f"started-{n}").read_text()) for n in range(500)]
-        # Only the calls that the killed node had taken may have run again.
+        # Only the calls that were unfinished when the node was killed may have run again.
         self.assertEqual({counts[number] for number in [*finished, *range(400, 500)]}, {1})
 
 
