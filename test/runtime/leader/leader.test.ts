@@ -393,8 +393,9 @@ test('a node loses its session if a function blocks its event loop indefinitely'
   );
 });
 
-test('a module whose inputs exceed the message size limit fails with LIMIT_EXCEEDED', () => {
+test("a module whose inputs exceed an older node's message limit fails with LIMIT_EXCEEDED", () => {
   const fixture = new Fixture();
+  fixture.fake.levels.set(one, 5);
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 0;
   const count = 1000;
   const run = fixture.submit(...Array.from({ length: count }, () => ({})), {

@@ -68,7 +68,9 @@ test('items depend on the whole file list if per-file digests do not fit in the 
     count,
   });
   const files = { p: left(9_000), q: left(2_000), r: left(1_000) };
-  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], files), ['p', 'r']);
+  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], files, 10_000), ['p', 'r']);
+  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], files), ['p', 'q', 'r']);
+  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], { ...files, q: left(95_000) }), ['p', 'r']);
   const digests = {
     p: new Uint8Array(144_000),
     q: new Uint8Array(32_000),
