@@ -627,12 +627,20 @@ export class NodeRuntime {
     by?: Actor,
     isAbandoned?: IsAbandoned,
   ): void {
-    const gathered = (error?: SkeinError): void => {
+    const awaited = this.uploads.awaitedLists(requestKey);
+    const gathered = (error?: SkeinError, awaitsFiles?: boolean): void => {
       if (error === undefined)
-        this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by, isAbandoned);
+        this.#gateway.submit(
+          spec,
+          requestKey,
+          WRITE_TIMEOUT_MS,
+          done,
+          by,
+          isAbandoned,
+          awaitsFiles,
+        );
       else done(error);
     };
-    const awaited = this.uploads.awaitedLists(requestKey);
     gatherSubmitted(this.context, this.blobs, spec, gathered, awaited);
   }
 

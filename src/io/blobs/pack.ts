@@ -17,8 +17,8 @@ export const PACKED_BYTES_MAX = 128 * 1024;
 export const PACK_FILES_MAX = 4096;
 export const PACK_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The maximum number of concurrent file writes. */
-const WRITERS_MAX = 16;
+/** The maximum number of concurrent file writes. The store hands them to its thread together. */
+const WRITERS_MAX = 128;
 
 /**
  * Stores the files of a pack. If the pack is truncated, the complete files are kept.

@@ -40,7 +40,7 @@ interface Cursor {
 
 interface Tracked {
   readonly cursors: Map<Cid, Cursor>;
-  /** The unfinished lists that the log is known to have. */
+  /** The lists that the log knows the client to be uploading. */
   recorded: ReadonlySet<Cid>;
   expiry: Timer | undefined;
 }

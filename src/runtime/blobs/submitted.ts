@@ -13,7 +13,8 @@ import type { Blobs } from './blobs.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
 import { readFiles } from './read-tree.ts';
 
-type Done = (error?: Error) => void;
+/** `awaitsFiles` is set if the client has yet to upload some files. */
+type Done = (error?: Error, awaitsFiles?: boolean) => void;
 
 interface Brought {
   readonly ref: FilesRef;
@@ -35,7 +36,7 @@ export function gatherSubmitted(
   context: NodeContext,
   blobs: Blobs,
   { params, bundles }: Pick<RunSpec, 'params' | 'bundles'>,
-  done: (error?: SkeinError) => void,
+  done: (error?: SkeinError, awaitsFiles?: boolean) => void,
   awaited?: ReadonlySet<Cid>,
 ): void {
   const brought: Brought[] = [
@@ -53,14 +54,14 @@ export function gatherSubmitted(
       code: 'PIPELINE_INVALID',
     })),
   ];
-  const next = (position: number): void => {
+  const next = (position: number, awaitsFiles: boolean): void => {
     const one = brought[position];
-    if (one === undefined) return done();
-    gather(context, blobs, one, (error) =>
-      error === undefined ? next(position + 1) : done(blamed(one, error)),
+    if (one === undefined) return done(undefined, awaitsFiles);
+    gather(context, blobs, one, (error, awaits = false) =>
+      error === undefined ? next(position + 1, awaitsFiles || awaits) : done(blamed(one, error)),
     );
   };
-  next(0);
+  next(0, false);
 }
 
 function gather(context: NodeContext, blobs: Blobs, brought: Brought, done: Done): void {
@@ -93,14 +94,11 @@ function gatherTree(
   fetchAll(blobs, ref.details === undefined ? [] : [ref.details.cid], {}, (missing) => {
     if (missing !== undefined) return done(missing);
     readFiles(context, blobs, ref, (error, { files }) => {
-      if (error === undefined && isAwaited !== true)
-        fetchAll(
-          blobs,
-          files.map((file) => file.cid),
-          {},
-          done,
-        );
-      else done(error);
+      if (error !== undefined) return done(error);
+      const cids = files.map(({ cid }) => cid);
+      if (isAwaited === true && cids.some((cid) => blobs.get(cid) === undefined))
+        return done(undefined, true);
+      fetchAll(blobs, cids, {}, (lack) => done(lack));
     });
   });
 }

@@ -121,6 +121,7 @@ export class Gateway {
     done: GatewayDone<Extract<Reply, { type: 'run' }>>,
     by?: Actor,
     isAbandoned?: IsAbandoned,
+    awaitsFiles = false,
   ): void {
     const write = (bytes: Uint8Array): void => {
       if (bytes.length > RUN_BYTES_MAX) {
@@ -132,7 +133,12 @@ export class Gateway {
         );
         return;
       }
-      const request: ClientRequest = { type: 'submit', requestKey, ...(by && { by }) };
+      const request: ClientRequest = {
+        type: 'submit',
+        requestKey,
+        ...(by && { by }),
+        ...(awaitsFiles && { awaitsFiles }),
+      };
       this.#write(request, bytes, timeoutMs, runOf(done), isAbandoned);
     };
     if ('bytes' in spec) return write(spec.bytes);

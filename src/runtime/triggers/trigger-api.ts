@@ -154,7 +154,9 @@ export class RuntimeTriggerApi implements TriggerApi {
   /** Stores the files of a run on this node, as a submit does. */
   #gather(spec: RunSpec): Promise<void> {
     const { context, blobs } = this.#runtime;
-    return promised(undefined, (done) => gatherSubmitted(context, blobs, spec, done));
+    return promised(undefined, (done) =>
+      gatherSubmitted(context, blobs, spec, (error) => done(error)),
+    );
   }
 
   #request(

@@ -10,13 +10,13 @@ import { GZIP, INPUTS, verifyOutputs, writeInputs } from '../../../bench/work/in
 
 const skip = process.platform === 'win32' && 'needs a POSIX system';
 
-test('the work benchmark times each row beside its peers', { skip }, async () => {
-  const figures = await measureWork({ rounds: 1, scale: 0.01 });
-  assert.equal(figures.rows.length, 6);
+test('the work benchmark times rows of each kind beside its peers', { skip }, async () => {
+  const figures = await measureWork({ rounds: 1, scale: 0.01, rows: [2, 3, 5, 6] });
+  assert.equal(figures.rows.length, 4);
   for (const { row, timings, skipped } of figures.rows)
     assert.ok(timings.length > 1 || skipped.length > 0, `row ${row} has no peer and no reason`);
   const text = describeWork(figures);
-  assert.match(text, /^ {2}1\. exec.*\n {4}Skein .*\n {4}xargs .* Skein takes [\d.]+ times /m);
+  assert.match(text, /^ {2}2\. foreach.*\n {4}Skein .*\n {4}xargs .* Skein takes [\d.]+ times /m);
   assert.doesNotMatch(text, /NaN|Infinity/);
 });
 

@@ -175,6 +175,16 @@ test('a client that stops says why, and its items fail at once', () => {
   assert.match(lab.modules().at(-1)!.outcome!.error!.message, /the disk is full/);
 });
 
+test('a request that is repeated with all its files ignores the upload of its first attempt', () => {
+  const lab = new Lab();
+  const node = lab.others(lab.leader)[0]!;
+  lab.put(node, [list]);
+  lab.report(node, 0, [], 'the command has ended');
+  lab.put(node, files);
+  lab.submitRun(specOf(), { key: KEY, node });
+  lab.demandFirstAttempts();
+});
+
 test('a late report does not replace a newer one', () => {
   const lab = new Lab();
   lab.begin(lab.leader, 2);

@@ -41,6 +41,7 @@ import { indexRun } from '../state/requests/duplicates.ts';
 import { earlierRunsOf, hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from './requests/duplicates.ts';
 import { recordRerun } from './requests/reruns.ts';
+import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
 
@@ -125,10 +126,11 @@ function* prepareSpec(
  */
 export function submit(
   state: CellState,
-  { type, requestKey, legacyKeys, by }: Submit | SubmitPart | Rerun,
+  command: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
   replaces = true,
 ): Applied {
+  const { type, requestKey, legacyKeys, by } = command;
   const stored = answerForKey(state, requestKey);
   if (stored !== undefined) return refused(stored);
   assert(prepared !== undefined, 'a submit with a new request key must have been prepared');
@@ -186,6 +188,7 @@ export function submit(
   state.established = true;
   rememberKey(state, requestKey, run.number);
   noteReusedKey(state, run);
+  if (command.type === 'rerun' || command.awaitsFiles !== true) supersedeUpload(state, requestKey);
   touchPipeline(state, run.spec.name);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },

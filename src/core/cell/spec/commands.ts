@@ -70,6 +70,9 @@ const legacyKeys = added(5, flag);
 /** Who started a run. It is not part of the run's specification or of any key. */
 const by = added(5, actor);
 
+/** Set if the run was accepted without some files, which the table `uploads` accounts for. */
+const awaitsFiles = added(6, flag);
+
 /** The time of day that most nodes agree on, in Unix milliseconds. It can differ from `now`. */
 const wall = whole(0, TRIGGER_TIME_MAX);
 
@@ -266,9 +269,16 @@ export const commands = {
   submit: {
     since: 0,
     ...newWork,
-    fields: ({ spec }: CommandParts) => ({ now, requestKey: name, spec, legacyKeys, by }),
+    fields: ({ spec }: CommandParts) => ({
+      now,
+      requestKey: name,
+      spec,
+      legacyKeys,
+      by,
+      awaitsFiles,
+    }),
     // The specification is in the `bytes` of the enclosing message.
-    request: { position: 0, fields: { requestKey: name, by } },
+    request: { position: 0, fields: { requestKey: name, by, awaitsFiles } },
   },
   /**
    * Carries one part of an encoded `submit` command that is too large for one log entry. The last
@@ -285,6 +295,7 @@ export const commands = {
       bytes,
       legacyKeys,
       by,
+      awaitsFiles,
     }),
   },
   /** Cancels a run and stops its executions. */

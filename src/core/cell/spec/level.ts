@@ -69,7 +69,7 @@
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
  *    - The modules of `skein exec` have an `invocation`.
  *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
- *      `upload` and `uploadFailed`.
+ *      `upload` and `uploadFailed`. A submission has `awaitsFiles`.
  *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and
  *      `recall`.
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.

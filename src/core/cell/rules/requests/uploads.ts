@@ -46,6 +46,14 @@ function upload(
   return { reply: ok, events: [] };
 }
 
+/** Ends an earlier attempt's upload, because its request key now has a run with all its files. */
+export function supersedeUpload(state: CellState, key: string): void {
+  const before = uploadOf(state, key);
+  if (before === undefined) return;
+  const sequence = Number.MAX_SAFE_INTEGER;
+  upload(state, { ...before, type: 'upload', now: state.now, key, sequence, lists: [] });
+}
+
 function dropUnused(state: CellState): void {
   const { rows } = state.tables.uploads;
   for (const [key, all] of rows)
