@@ -17,7 +17,7 @@ import {
   OutputProblem,
   type FoundOutput,
 } from '../workdir/find-outputs.ts';
-import { watchFiles, type IsUnchanged } from '../workdir/unchanged-files.ts';
+import { watchFiles, type OriginOf } from '../workdir/unchanged-files.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import type { StagedFile } from '../shared/messages.ts';
 import type { Hook, HookFactory } from './hook.ts';
@@ -31,7 +31,7 @@ const FEW_FILES_MAX = 8;
 export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
   const { outputs, outputsOnFailure, program } = head;
   if (outputs.length === 0) return undefined;
-  let isUnchanged: IsUnchanged | undefined;
+  let originOf: OriginOf | undefined;
   const hook: Hook = {
     async afterExit({ work }, succeeded) {
       if (!succeeded && outputsOnFailure !== true) return undefined;
@@ -39,20 +39,38 @@ export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
       return await collectOutputs(work, outputs, path.join(folder, `t${id}`), {
         isWhole: succeeded,
         skipsInvalid: !succeeded && program !== undefined,
-        isUnchanged,
+        originOf,
+        omitsUnchanged: program?.omitsUnchanged === true,
         report: (remark) => onRemark?.(id, { remark }),
       });
     },
   };
-  if (program?.omitsUnchanged !== true) return hook;
+  // A cache or a checkpoint may have replaced a file before it could be stamped.
+  if (head.caches !== undefined || head.checkpoint !== undefined) return hook;
+  const placed = [sourceFilesOf(head.inputs), itemFilesOf(head)];
+  if (placed.every((files) => files.length === 0)) return hook;
   return {
     ...hook,
     async beforeStart({ work }) {
-      isUnchanged = await watchFiles(work, [...sourceFilesOf(head.inputs), ...itemFilesOf(head)]);
+      const tests = outputs.map(mayMatch);
+      const watched = placed.flatMap((files) =>
+        files.filter((file) => tests.some((test) => test(file.path))),
+      );
+      originOf = await watchFiles(work, watched);
       return undefined;
     },
   };
 };
+
+/**
+ * Returns a quick test for the paths that an output may include, from the literal start and end of
+ * its pattern. A file that it misses is only hashed again.
+ */
+function mayMatch({ pattern }: ResolvedOutput): (where: string) => boolean {
+  const [start = '', ...rest] = pattern.replace(/^\.(?:\/|$)/, '').split(/[*?[\]{}()]/);
+  const end = rest.at(-1) ?? '';
+  return (where) => where.startsWith(start) && where.endsWith(end);
+}
 
 /** Returns false if the directory cannot be read, so that the search for outputs reports why. */
 function isEmptyDirectory(directory: string): boolean {
@@ -70,6 +88,7 @@ function isEmptyDirectory(directory: string): boolean {
 
 interface Source {
   readonly target: string;
+  readonly origin: StagedFile['origin'];
   readonly executable: boolean;
   readonly marks: FileMarks;
   /**
@@ -87,8 +106,9 @@ interface CollectOptions {
   readonly isWhole?: boolean;
   /** Whether only the invalid entries of an output are skipped, instead of all of it. */
   readonly skipsInvalid?: boolean;
-  /** Tells which files to leave out. */
-  readonly isUnchanged?: IsUnchanged | undefined;
+  readonly originOf?: OriginOf | undefined;
+  /** Whether files that have an origin are left out. */
+  readonly omitsUnchanged?: boolean;
   /** Receives a remark for each output whose wildcards passed over hidden files. */
   readonly report?: (remark: string) => void;
 }
@@ -105,7 +125,7 @@ export async function collectOutputs(
   work: string,
   outputs: readonly ResolvedOutput[],
   taken: string,
-  { isWhole = true, skipsInvalid = false, isUnchanged, report }: CollectOptions = {},
+  { isWhole = true, skipsInvalid = false, originOf, omitsUnchanged, report }: CollectOptions = {},
 ): Promise<StagedFile[]> {
   const finder = new OutputFinder(realDirectory(work), skipsInvalid);
   // Find all files before moving any, because one file may belong to several outputs.
@@ -115,10 +135,13 @@ export async function collectOutputs(
       if (isWhole || !(error instanceof OutputProblem)) throw error;
     });
     if (found !== undefined)
-      all.set(name, isUnchanged ? await changesOf(found, isUnchanged) : found);
+      all.set(name, omitsUnchanged && originOf ? await changesOf(found, originOf) : found);
   }
   const isFew = [...all.values()].reduce((sum, { files }) => sum + files.size, 0) <= FEW_FILES_MAX;
-  const sources = await sourcesOf(all, isFew ? `${taken}-` : taken + path.sep, skipsInvalid);
+  const sources = await sourcesOf(all, isFew ? `${taken}-` : taken + path.sep, {
+    skipsInvalid,
+    originOf,
+  });
   const list = new TakenList();
   for (const [name, found] of all) list.add(name, found, sources);
   const kept = new Set(list.files.map((file) => file.path));
@@ -154,13 +177,13 @@ function realDirectory(work: string): string {
 }
 
 /** Leaves out the unchanged files, except those that a symlink needs. */
-async function changesOf(found: FoundOutput, isUnchanged: IsUnchanged): Promise<FoundOutput> {
+async function changesOf(found: FoundOutput, originOf: OriginOf): Promise<FoundOutput> {
   if ([...found.folders.values()].some(({ link }) => link !== undefined)) return found;
   const linked = new Set(Array.from(found.files.values(), ({ link }) => link));
   const files = new Map(found.files);
   for (const [at, where] of [...files.keys()].entries()) {
     if ((at + 1) % STAMPS_PER_TURN === 0) await setImmediate();
-    if (!linked.has(where) && isUnchanged(where)) files.delete(where);
+    if (!linked.has(where) && originOf(where) !== undefined) files.delete(where);
   }
   return { files, folders: files.size === 0 ? new Map() : found.folders };
 }
@@ -172,7 +195,7 @@ async function changesOf(found: FoundOutput, isUnchanged: IsUnchanged): Promise<
 async function sourcesOf(
   all: ReadonlyMap<string, FoundOutput>,
   prefix: string,
-  skipsInvalid: boolean,
+  { skipsInvalid, originOf }: CollectOptions,
 ): Promise<Map<string, Source>> {
   const sources = new Map<string, Source>();
   let seen = 0;
@@ -181,15 +204,19 @@ async function sourcesOf(
       if (++seen % STAMPS_PER_TURN === 0) await setImmediate();
       if (sources.has(real)) continue;
       try {
-        sources.set(real, { ...sourceOf(name, where, real), target: prefix + sources.size });
+        sources.set(real, {
+          ...sourceOf(name, where, real),
+          target: prefix + sources.size,
+          origin: originOf?.(where),
+        });
       } catch (error) {
-        if (!skipsInvalid || !(error instanceof InvalidEntry)) throw error;
+        if (skipsInvalid !== true || !(error instanceof InvalidEntry)) throw error;
       }
     }
   return sources;
 }
 
-function sourceOf(output: string, where: string, real: string): Omit<Source, 'target'> {
+function sourceOf(output: string, where: string, real: string): Omit<Source, 'target' | 'origin'> {
   const problem = (why: string): InvalidEntry =>
     new InvalidEntry(`output "${output}": ${JSON.stringify(where.slice(0, 200))} ${why}`);
   const stats = lstatSync(real, { bigint: true, throwIfNoEntry: false });
@@ -223,8 +250,9 @@ class TakenList {
     for (const [where, { real, link }] of files) {
       const source = sources.get(real);
       if (source === undefined) continue;
-      const { target, executable, marks } = source;
-      this.#add({ output, path: where, taken: target, executable, marks }, link);
+      const { target, executable, marks, origin } = source;
+      const file = { output, path: where, taken: target, executable, marks };
+      this.#add(origin === undefined ? file : { ...file, origin }, link);
     }
     for (const [where, { marks, link }] of folders)
       this.#add({ output, path: where, taken: '', executable: false, marks }, link);

@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import type {
   BlobFile,
   BlobFolder,
@@ -27,6 +28,7 @@ import { ITEM_PATH_VARIABLE } from '../shared/messages.ts';
 import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../shared/messages.ts';
 import type { KeptLog } from '../process/output-log.ts';
 import { clipText } from '../shared/tail.ts';
+import { STAMPS_PER_TURN } from '../workdir/file-stamps.ts';
 import { namedPath } from '../workdir/find-outputs.ts';
 import { isSupervisorDirectoryName } from '../workdir/working-directory.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
@@ -37,6 +39,8 @@ const TAKEN = 'taken-';
 export interface BlobFileStore {
   /** Returns the absolute path of a local blob. */
   pathOf(cid: Cid): string;
+  /** Marks a blob as just stored, and returns true, if it is already synced to this node's disk. */
+  reuse?(blob: Named): boolean;
   /**
    * Moves files into the store, and returns their blobs in the same order.
    * @throws SkeinError BLOB_…
@@ -275,10 +279,13 @@ async function namedFiles(
 ): Promise<Record<string, FilesRef>> {
   for (const { path: where } of files)
     if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is not a valid output path`);
+  const blobOf = await reusedBlobs(files, shelf);
   // One file may belong to several outputs.
-  const taken = [...new Set(files.flatMap((file) => (isFolder(file) ? [] : [file.taken])))];
+  const taken = [...new Set(files.map((file) => file.taken))].filter(
+    (file) => file !== '' && !blobOf.has(file),
+  );
   const named = await shelf.takeFiles(taken).catch((error: unknown) => refuseWritten(error, files));
-  const blobOf = new Map(taken.map((file, at) => [file, named[at]!]));
+  for (const [at, file] of taken.entries()) blobOf.set(file, named[at]!);
   const refs: Record<string, FilesRef> = {};
   for (const declared of outputs) {
     const { name } = declared;
@@ -286,6 +293,23 @@ async function namedFiles(
     refs[name] = await refOf(own, namesOne(declared, own), blobOf, shelf);
   }
   return refs;
+}
+
+/** Returns the blobs of the unchanged files that need not be hashed or stored, by staged path. */
+async function reusedBlobs(
+  files: readonly StagedFile[],
+  shelf: BlobFileStore,
+): Promise<Map<string, Named>> {
+  const reused = new Map<string, Named>();
+  let seen = 0;
+  for (const { taken, origin } of files) {
+    if (origin === undefined) continue;
+    if (++seen % STAMPS_PER_TURN === 0) await setImmediate();
+    const blob = { cid: path.basename(origin.source) as Cid, size: origin.size };
+    if (shelf.pathOf(blob.cid) === origin.source && shelf.reuse?.(blob) === true)
+      reused.set(taken, blob);
+  }
+  return reused;
 }
 
 /**

@@ -171,6 +171,8 @@ export interface StagedFile {
   readonly marks: FileMarks;
   /** If the entry is a symlink, the path of its target within the same output. */
   readonly link?: string;
+  /** If the file is an unchanged copy of a blob, that blob's `PlacedFile.source` and size. */
+  readonly origin?: { readonly source: string; readonly size: number };
 }
 
 /**

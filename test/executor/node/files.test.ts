@@ -6,6 +6,7 @@ import {
   chownSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   truncateSync,
@@ -17,6 +18,7 @@ import { setImmediate } from 'node:timers/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
 import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
@@ -26,6 +28,7 @@ import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import type { ProcessExecutor } from '../../../src/executor/node/executor.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import { FILES_PER_LINE } from '../../../src/executor/shared/limits.ts';
+import { hasReliableStamps } from '../../../src/executor/workdir/file-stamps.ts';
 import { Placer } from '../../../src/executor/workdir/place-files.ts';
 import { placeInputs } from '../../../src/executor/hooks/inputs.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
@@ -711,3 +714,30 @@ test('late log output does not cause files to be collected twice [full]', async 
   assert.equal(outcome.error, null);
   assert.equal(outcome.files?.['f']?.count, 8000);
 });
+
+test(
+  'a source file that is an output is hashed again only if it may have changed [full]',
+  { skip: !hasReliableStamps(tmpdir()) && 'the temporary directory can miss a change' },
+  async (t) => {
+    const hashed: string[] = [];
+    const setup: Lab = lab(t, {
+      takeFiles(files) {
+        hashed.push(...files.map((file) => readFileSync(file, 'utf8')));
+        return moveFilesIn(setup.store, files);
+      },
+    });
+    const files = await Promise.all(['same', 'edited'].map((name) => put(setup.store, name, name)));
+    const outcome = await setup.execute(
+      'touch -r edited time; printf EDITED 1<> edited; touch -r time edited',
+      { outputs: files.map(({ path }) => ({ name: path, pattern: path })) },
+      [{ variable: SOURCE_VARIABLE, single: false, files }],
+    );
+    assert.deepEqual(hashed, ['EDITED']);
+    assert.equal(await text(setup, outcome, 'same'), 'same');
+    assert.equal(await text(setup, outcome, 'edited'), 'EDITED');
+    assert.deepEqual(
+      readdirSync(setup.folder).filter((name) => name.startsWith('taken-')),
+      [],
+    );
+  },
+);

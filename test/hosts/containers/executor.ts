@@ -4,6 +4,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { invocationSpecOf } from '../../../src/cli/commands/exec/script.ts';
+import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { findEngine, forgetEngine } from '../../../src/io/containers/engine.ts';
 import { traceparentOf } from '../../../src/io/tracing/ids.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
@@ -17,6 +19,7 @@ import {
   until,
   type ExecutionOptions,
 } from '../../executor/harness.ts';
+import { testBlobs } from '../../support/node-blobs.ts';
 import { boxEngine, TEST_IMAGE } from '../support/engine-box.ts';
 
 const client = boxEngine === 'docker' ? 'docker' : 'podman';
@@ -57,6 +60,35 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   const traced = await compile({ container, run: 'echo "$TRACEPARENT"' });
   const { tail } = await runOn(executor, traced);
   assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
+});
+
+test('the program of `skein exec` runs in its directory inside the container', async (t) => {
+  const { compile, container, shared } = lab(t);
+  const module = await compile({ container, run: 'exit 99' });
+  const script = 'echo {/.} > /dev/stdout; busybox echo "$A ${PWD#"$SKEIN_WORK_DIR"}"';
+  const invocation = invocationSpecOf(
+    {
+      words: [`${script}; echo error >&2; exit 3`],
+      isShell: true,
+      env: new Map([['A', "it's"]]),
+      directory: 'files/here',
+      directories: [],
+      hasStdin: false,
+      capturesStdout: true,
+    },
+    true,
+    true,
+  );
+  const files = executorFileStore(testBlobs(join(shared, 'blobs')).store);
+  const outputs = [{ name: 'stdout', pattern: 'stdout' }];
+  const outcome = await bench(t, { files }).run({
+    ...module,
+    spec: { ...module.spec, invocation, outputsOnFailure: true, files: { inputs: [], outputs } },
+    item: { index: 0, value: 'd/a b.c', file: null },
+  });
+  assert.deepEqual([outcome.exitCode, outcome.tail], [3, 'error\n']);
+  const stdout = readFileSync(files.pathOf(outcome.files!['stdout']!.cid), 'utf8');
+  assert.equal(stdout, "a b\nit's /files/here\n");
 });
 
 test('a container receives its environment variables, and secrets do not leak to the engine or disk', async (t) => {

@@ -47,10 +47,14 @@ test('a file name with spaces or quotes around it is refused, unless it is a val
 });
 
 test("GNU parallel's other placeholders draw a warning, but shell code does not", () => {
-  for (const word of '{1} {-1} {12.} {1/} {2//} {1/.} {%} {##} {..} {/..} {+/} {=s/a/b/=} {1=uq=}'.split(' '))
+  for (const word of '{1} {-1} {12.} {1/} {2//} {1/.} {%} {##} {..} {/..} {+/} {=s/a/b/=} {1=uq=}'.split(
+    ' ',
+  ))
     assert.ok(foreignPlaceholderWarning(['echo', `a${word}b`])?.includes(` ${word} is`), word);
   assert.match(foreignPlaceholderWarning(['echo', '{=', 's/a/b/', '=}'])!, /\{= s\/a\/b\/ =\}/);
-  for (const word of String.raw`{} {/.} {#} {a,b} {1..3} {1,2} [0-9]{3} \d{4} (a){2} {a=1}`.split(' '))
+  for (const word of String.raw`{} {/.} {#} {a,b} {1..3} {1,2} [0-9]{3} \d{4} (a){2} {a=1}`.split(
+    ' ',
+  ))
     assert.equal(foreignPlaceholderWarning(['echo', word, '${1}', '${##}']), undefined, word);
 });
 
@@ -62,5 +66,9 @@ test('a command with such a placeholder still runs, and --literal silences the w
 });
 
 test('the directory before any placeholder is found', () => {
-  assert.deepEqual(itemDirectories(['cp', 'a/{/}', 'b/c/{/.}.x', 'd/{#}', '{//}/e']), ['a', 'b/c', 'd']);
+  assert.deepEqual(itemDirectories(['cp', 'a/{/}', 'b/c/{/.}.x', 'd/{#}', '{//}/e']), [
+    'a',
+    'b/c',
+    'd',
+  ]);
 });

@@ -24,7 +24,15 @@ import { evaluateEnv } from '../../../../src/pipeline/expressions/expressions.ts
 import type { Execution } from '../../../../src/ports/executor.ts';
 import { decodeTree } from '../../../../src/protocol/tree-codec.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
-import { bench, command, hasLaunchers, lives, runOn, temporaryFolder, until } from '../../harness.ts';
+import {
+  bench,
+  command,
+  hasLaunchers,
+  lives,
+  runOn,
+  temporaryFolder,
+  until,
+} from '../../harness.ts';
 
 /** The reason to skip each way of starting a program. */
 const ways = {
@@ -70,7 +78,10 @@ function lab(t: TestContext, way: keyof typeof ways) {
       capturesStdout: true,
       ...options,
     };
-    const invocation = { ...invocationSpecOf(typed, argument !== undefined, true), ...options.spec };
+    const invocation = {
+      ...invocationSpecOf(typed, argument !== undefined, true),
+      ...options.spec,
+    };
     const kind = argument === undefined ? 'command' : content === undefined ? 'values' : 'files';
     const item = { argument: argument ?? '', number: NUMBER };
     const file = content === undefined ? null : await put(listedPath(item, marks.mode), content);
@@ -119,7 +130,8 @@ const ITEMS = [
   '12 34',
 ];
 const lacksParallel =
-  !/^GNU parallel/.test(String(spawnSync('parallel', ['--version']).stdout)) && 'needs GNU parallel';
+  !/^GNU parallel/.test(String(spawnSync('parallel', ['--version']).stdout)) &&
+  'needs GNU parallel';
 
 for (const [name, skip] of Object.entries(ways)) {
   const way = name as keyof typeof ways;
@@ -145,27 +157,31 @@ for (const [name, skip] of Object.entries(ways)) {
     },
   );
 
-  test(`a program gets its item, files and environment through ${way} [full]`, { skip }, async (t) => {
-    const { run } = lab(t, way);
-    const script = `printf '%s|' {#} \${#} {} {//} "$(cat {})" "$A" "\${EXEC_ITEM-}" "\${PWD#"$SKEIN_WORK_DIR"}" "$(ls -l {} | cut -c-10)" "$(date -r {} +%s)"; ls -d o`;
-    const { stdout, tail } = await run([script], {
-      item: '../d e/a.b',
-      content: 'text',
-      directory: `${MIRROR}/here`,
-      directories: [`${MIRROR}/here/o`],
-      env: new Map([['A', "it's = ${{ a }}\n."]]),
-    });
-    assert.equal(
-      stdout,
-      `${NUMBER}|0|../d e/a.b|../d e|text|it's = \${{ a }}\n.||/${MIRROR}/here|-rwxr-x---|1500000000|o\n`,
-      tail,
-    );
-    assert.equal((await run(['echo', '{#}:{}'], { item: '1  2' })).stdout, `${NUMBER}:1  2\n`);
-    const twice = { item: 'a', content: 'same', sent: { [`${MIRROR}/a`]: 'same' } };
-    assert.equal((await run(['cat', '{}'], twice)).stdout, 'same');
-    const limit = await runOn(bench(t).executor, command('ulimit -n'));
-    assert.equal((await run(['ulimit -n'])).stdout, limit.tail);
-  });
+  test(
+    `a program gets its item, files and environment through ${way} [full]`,
+    { skip },
+    async (t) => {
+      const { run } = lab(t, way);
+      const script = `printf '%s|' {#} \${#} {} {//} "$(cat {})" "$A" "\${EXEC_ITEM-}" "\${PWD#"$SKEIN_WORK_DIR"}" "$(ls -l {} | cut -c-10)" "$(date -r {} +%s)"; ls -d o`;
+      const { stdout, tail } = await run([script], {
+        item: '../d e/a.b',
+        content: 'text',
+        directory: `${MIRROR}/here`,
+        directories: [`${MIRROR}/here/o`],
+        env: new Map([['A', "it's = ${{ a }}\n."]]),
+      });
+      assert.equal(
+        stdout,
+        `${NUMBER}|0|../d e/a.b|../d e|text|it's = \${{ a }}\n.||/${MIRROR}/here|-rwxr-x---|1500000000|o\n`,
+        tail,
+      );
+      assert.equal((await run(['echo', '{#}:{}'], { item: '1  2' })).stdout, `${NUMBER}:1  2\n`);
+      const twice = { item: 'a', content: 'same', sent: { [`${MIRROR}/a`]: 'same' } };
+      assert.equal((await run(['cat', '{}'], twice)).stdout, 'same');
+      const limit = await runOn(bench(t).executor, command('ulimit -n'));
+      assert.equal((await run(['ulimit -n'])).stdout, limit.tail);
+    },
+  );
 
   test(`standard output is captured byte for byte through ${way} [full]`, { skip }, async (t) => {
     const { run } = lab(t, way);
@@ -181,22 +197,26 @@ for (const [name, skip] of Object.entries(ways)) {
     assert.deepEqual([logged.stdout, logged.tail], ['', 'a\n']);
   });
 
-  test(`a program is found, and fails, as in a shell through ${way} [full]`, { skip }, async (t) => {
-    const { run } = lab(t, way);
-    const sent = { [`${MIRROR}/bin/plain`]: 'echo "no #! $1"', [`${MIRROR}/lost`]: '#!/lost\n' };
-    const env = new Map([['PATH', 'absent:bin']]);
-    assert.equal((await run(['plain', 'a'], { sent, env })).stdout, 'no #! a\n');
-    for (const [codes, ...words] of [
-      [[127], 'absent', 'a'],
-      [[126], './bin', 'a'],
-      [[126, 127], './lost', 'a'],
-      [[137], 'kill -9 $$'],
-    ] as const) {
-      const { exitCode, error } = await run([...words], { sent });
-      assert.ok((codes as readonly unknown[]).includes(exitCode), `${words[0]}: ${exitCode}`);
-      assert.equal(error?.code, 'MODULE_EXIT');
-    }
-  });
+  test(
+    `a program is found, and fails, as in a shell through ${way} [full]`,
+    { skip },
+    async (t) => {
+      const { run } = lab(t, way);
+      const sent = { [`${MIRROR}/bin/plain`]: 'echo "no #! $1"', [`${MIRROR}/lost`]: '#!/lost\n' };
+      const env = new Map([['PATH', 'absent:bin']]);
+      assert.equal((await run(['plain', 'a'], { sent, env })).stdout, 'no #! a\n');
+      for (const [codes, ...words] of [
+        [[127], 'absent', 'a'],
+        [[126], './bin', 'a'],
+        [[126, 127], './lost', 'a'],
+        [[137], 'kill -9 $$'],
+      ] as const) {
+        const { exitCode, error } = await run([...words], { sent });
+        assert.ok((codes as readonly unknown[]).includes(exitCode), `${words[0]}: ${exitCode}`);
+        assert.equal(error?.code, 'MODULE_EXIT');
+      }
+    },
+  );
 
   test(`cancelling ends a program that was started through ${way} [full]`, { skip }, async (t) => {
     const { executor, executionOf } = lab(t, way);
