@@ -183,7 +183,7 @@ test('only src/terminal writes to the standard streams', () => {
   assert.deepEqual(linesWith(files, /from '(?:log-update|node:(?:tty|console|process))'/), []);
   assert.deepEqual(
     files.filter(({ text }) => text.includes('.copyUnsanitized(')).map(({ file }) => file),
-    ['src/cli/commands/blob.ts', 'src/cli/commands/exec/outcome.ts'],
+    ['src/cli/commands/blob.ts', 'src/cli/commands/exec/stdout.ts'],
   );
   // JSON that is written as text would lose the characters that JSON.stringify does not escape.
   assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');

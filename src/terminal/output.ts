@@ -18,6 +18,7 @@ import {
 export interface OutputStream extends Writable {
   readonly isTTY?: boolean;
   readonly columns?: number;
+  readonly fd?: number;
 }
 
 /** Lines at the bottom of a terminal that are repainted in place. */
@@ -54,6 +55,11 @@ export class TerminalOutput {
     return this.#stream.isTTY === true;
   }
 
+  /** The file descriptor, if the stream has one. */
+  get descriptor(): number | undefined {
+    return this.#stream.fd;
+  }
+
   /** The width of the terminal, or 80 if it is unknown. */
   get columns(): number {
     const { columns = 0 } = this.#stream;
@@ -82,8 +88,11 @@ export class TerminalOutput {
   }
 
   /** Copies bytes unchanged. On a terminal, the caller must have the user's explicit consent. */
-  copyUnsanitized(source: Readable): Promise<void> {
-    return pipeline(source, this.#stream, { end: false });
+  copyUnsanitized(source: Readable | Uint8Array): Promise<void> {
+    if (!(source instanceof Uint8Array)) return pipeline(source, this.#stream, { end: false });
+    return new Promise((resolve, reject) =>
+      this.#stream.write(source, (error) => (error ? reject(error) : resolve())),
+    );
   }
 
   /** Replaces the terminal's current line. The text is cut to fit, because a wrapped line cannot be replaced. */

@@ -29,7 +29,8 @@ export function pathExists(file: string): boolean {
   return tryOr(() => lstatSync(file, { throwIfNoEntry: false }) !== undefined, false);
 }
 
-async function isSame(from: string, to: string): Promise<boolean> {
+/** Whether two files have the same content, or two symlinks the same target. */
+export async function isSame(from: string, to: string): Promise<boolean> {
   // Compare symlinks by their target path, because the target may not have been downloaded yet.
   if ((await lstat(from)).isSymbolicLink())
     return (await readlink(to).catch(() => undefined)) === (await readlink(from));

@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
+import { isSkeinError } from '../../errors.ts';
 import {
   safeDirectoryName,
   moduleDirectories,
@@ -47,6 +48,7 @@ export const download = defineCommand({
   details: [
     "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
     'With `--final`, only the final artifacts are saved, in the same layout as with `skein run --out`.',
+    'The files of a `skein exec` run get the paths that `skein exec` gives them, and its standard output is saved as `skein-RUN/stdout`.',
   ],
   examples: [
     ['Download all artifacts of the most recent run', 'skein runs download latest --out artifacts'],
@@ -104,6 +106,20 @@ async function downloadAll(
 ): Promise<ExitCode> {
   const { found, modules } = await findModules(client, run, flags);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
+  if (found.name === 'exec') {
+    const { downloadExecRun, isExecSpec } = await import('../commands/exec/download-run.ts');
+    const spec = await client
+      .call('GET /api/v1/runs/{run}/spec', { run: found.runId })
+      .catch((error: unknown) => {
+        if (!isSkeinError(error, 'RUN_SPEC_GONE')) throw error;
+      });
+    if (spec !== undefined && isExecSpec(spec)) {
+      await ensureDirectory(folder);
+      await saveView(saver, found, path.join(folder, RUN_FILE));
+      const only = new Set(modules.map(({ name }) => name));
+      return downloadExecRun(io, client, { view: found, spec, folder, only });
+    }
+  }
   const wanted: DownloadFile[] = [];
   const inner: BlobFolder[] = [];
   const folders = moduleDirectories(found.moduleList);
@@ -116,10 +132,7 @@ async function downloadAll(
   }
   await ensureDirectory(folder);
   const distinct = await distinctNames(io, folder, [{ path: RUN_FILE }, ...wanted], inner);
-  await saver.saveStream(
-    Readable.from([`${JSON.stringify(found, null, 2)}\n`]),
-    path.join(folder, distinct({ path: RUN_FILE }).path),
-  );
+  await saveView(saver, found, path.join(folder, distinct({ path: RUN_FILE }).path));
   await saveAll({ io, client, saver, folder }, wanted.map(distinct), inner.map(distinct));
   if (wanted.length === 0)
     line(
@@ -134,6 +147,10 @@ async function downloadAll(
   return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`)
     ? exitCodes.runFailed
     : exitCodes.ok;
+}
+
+function saveView(saver: FileSaver, view: RunJson, file: string): Promise<void> {
+  return saver.saveStream(Readable.from([`${JSON.stringify(view, null, 2)}\n`]), file);
 }
 
 /** Whether `to` is an earlier run.json of the same run, which is overwritten without a backup. */

@@ -112,6 +112,10 @@ export async function downloadResults(
 ): Promise<ExitCode> {
   const view = await availableRun(client, run, { query: { consistency: 'strong' } });
   const spec = known.spec ?? (await specOf(client, view));
+  if (view.name === 'exec') {
+    const { downloadExecRun, isExecSpec } = await import('../commands/exec/download-run.ts');
+    if (isExecSpec(spec)) return downloadExecRun(io, client, { view, spec, folder, only });
+  }
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
     line(io.stderr, `Could not download the artifacts of ${oneLine(module.name)}:`);

@@ -83,9 +83,14 @@ export class Staging {
     return copies?.pop();
   }
 
+  /** Ends all downloads. */
+  abort(): void {
+    this.#closed.abort();
+  }
+
   /** Ends all downloads, and deletes the directory. */
   async remove(): Promise<void> {
-    this.#closed.abort();
+    this.abort();
     await Promise.allSettled(this.#downloads);
     await this.#saver.settled();
     await rm(this.directory, { recursive: true, force: true });

@@ -1,15 +1,19 @@
 /** Lists the files of many artifacts with few requests. */
 import { withoutLinked } from '../../core/cell/spec/files.ts';
-import { runToCompletion } from '../../core/lib/slice.ts';
+import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import { inParallel } from '../../io/in-parallel.ts';
-import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';
-import { decodeTree } from '../../protocol/tree-codec.ts';
+import { decodeFileTree } from '../../io/results/decode-tree.ts';
+import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../client/client.ts';
 import { readPack, treeOf } from './download.ts';
 
 type FilesRef = ModuleJson['files'][string];
-export type Tree = Awaited<ReturnType<typeof treeOf>>;
+
+export interface Tree {
+  readonly files: readonly DownloadFile[];
+  readonly folders?: readonly BlobFolder[];
+}
 
 /** A list of up to this many files almost always fits in a pack. */
 const PACKED_COUNT_MAX = 200;
@@ -41,12 +45,8 @@ export class Trees {
     const pack = await readPack(this.#client, cids, this.#signal);
     const blobs = new Map(cids.map((cid, at) => [cid, pack[at]!]));
     for (const ref of refs) {
-      const files = decodeTree(blobs.get(ref.cid)!);
-      const details = ref.details && blobs.get(ref.details.cid);
-      const tree =
-        details &&
-        withoutLinked(runToCompletion((slice) => decodeDetailsInSlices(details, files, slice)));
-      this.#loaded.set(keyOf(ref), (tree ?? { files }) as Tree);
+      const tree = decodeFileTree(blobs.get(ref.cid)!, ref.details && blobs.get(ref.details.cid));
+      this.#loaded.set(keyOf(ref), withoutLinked(tree));
     }
   }
 

@@ -14,3 +14,10 @@ export function shellQuote(text: string): string {
 export function shellQuoteFile(name: string): string {
   return shellQuote(name.startsWith('-') ? `./${name}` : name);
 }
+
+/** Returns the text from which `singleQuote` made the first word of `code`, if it did. */
+export function firstSingleQuoted(code: string): string | undefined {
+  return /^'((?:[^']|'\\'')*)'(?: |$)/
+    .exec(code)?.[1]
+    ?.replaceAll(singleQuote("'").slice(1, -1), "'");
+}

@@ -5,12 +5,13 @@ import { defineCommand } from '../../command.ts';
 import { execOptions } from './flags.ts';
 
 export const execCommand = defineCommand({
-  usage: 'exec <command...>',
+  usage: 'exec [command...]',
   summary: 'Run one command on the cluster, without a pipeline file',
   details: [
     'The arguments arrive exactly as typed. The command starts in a directory that contains only the files of `--in`, and the files that it creates or changes are downloaded to the current directory. Ctrl-C cancels it.',
     'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command.',
-    "On a terminal, output is shown as it is printed. Otherwise the command's standard output is written once, when it has ended. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.",
+    'On a terminal, output is shown as it is printed. Otherwise the standard output of each command is written once, in the order of the items. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.',
+    "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
   ],
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
@@ -20,10 +21,15 @@ export const execCommand = defineCommand({
       'skein exec --in train.py --in data --out model.pt -- python3 train.py',
     ],
     ['Convert each file that a list names', 'skein exec -- flac {} < files.txt'],
+    ['Continue after Ctrl-C', 'skein exec --resume'],
     ['Use a shell, without a cluster', 'skein exec --local --shell -- "uname -a; uptime"'],
   ],
   options: execOptions,
-  async run({ io, flags }, words) {
+  async run({ io, flags, command }, words) {
+    if (words.length === 0 && flags.resume !== true)
+      command.error("error: missing required argument 'command'", {
+        code: 'commander.missingArgument',
+      });
     const { execute } = await import('./execute.ts');
     return (await execute(io, words, flags)) as ExitCode;
   },

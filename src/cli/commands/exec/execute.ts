@@ -1,25 +1,40 @@
 /** Runs `skein exec`: reads the items, submits the run, follows it and delivers its results. */
 import { fstatSync } from 'node:fs';
-import { constants } from 'node:os';
 import { Readable } from 'node:stream';
-import { isSkeinError, usageError } from '../../../errors.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import { usageError } from '../../../errors.ts';
 import type { Client } from '../../client/client.ts';
 import { newRequestKey } from '../../client/request-key.ts';
-import { withAdvice, writer } from '../../client/write.ts';
+import { withAdvice } from '../../client/write.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
-import { line, type CliIo, type StopSignal } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
-import { warningLines } from '../../output/module-warnings.ts';
 import { postRun } from '../run.ts';
-import { compilePlan, planRun, type Compiled, type Plan } from './compile.ts';
+import { compilePlan, planRun, type Compiled } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
 import { readItems } from './items.ts';
-import { findLocalFiles, remotePath } from './local-files.ts';
-import { reportFailures, writeStdout } from './outcome.ts';
-import { downloadChanges, type Delivery } from './results.ts';
+import { findLocalFiles, remotePath, type LocalFiles } from './local-files.ts';
+import { Batch, type Command, type OutputFile } from './batch.ts';
+import { Journal, type StoredBatch } from './journal.ts';
+import {
+  checkItems,
+  checkPresent,
+  checkShared,
+  checkStdout,
+  collectEarlier,
+  findBatch,
+  keyOf,
+  latestCommand,
+  numbersOf,
+  say,
+  shown,
+  takeOver,
+  withoutResults,
+} from './resume.ts';
+import { Session, type Job } from './session.ts';
+import { continueStdout, outputFileOf } from './stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './script.ts';
-import { watchRun } from './watch.ts';
 import { namedBlob } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 
@@ -28,56 +43,153 @@ const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 const UNMASKED_STDOUT =
   'skein: warning: secrets are not masked in redirected standard output, which is stored as an artifact that viewers can read. Print anything that may contain a secret to standard error';
 
-interface Job {
-  readonly flags: ExecFlags;
-  readonly invocation: Invocation;
-  readonly plan: Plan;
-}
-
-/** Returns the exit code. */
+/**
+ * Returns the exit code.
+ * @param typed It is empty if `--resume` is to repeat the most recent command.
+ */
 export async function execute(
   io: CliIo,
   typed: readonly string[],
   flags: ExecFlags,
 ): Promise<number> {
+  const outputFile = outputFileOf(io);
+  if (typed.length === 0) {
+    const { stored, ...latest } = latestCommand(io, { ...flags, ...withValues(io, flags) });
+    say(io, `resuming ${shown(latest)}`);
+    return resume(io, latest, { stored, lines: undefined, outputFile });
+  }
   checkWords(typed, flags);
   const foreign = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
   if (foreign !== undefined) line(io.stderr, foreign);
-  const env = environmentOf(io, flags);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
   const hasItems = isPlaced || flags.null === true || flags.values === true;
-  checkStdin(io, flags, hasItems);
-  const lines = hasItems ? await readItems(io.stdin, flags.null === true) : undefined;
+  const command = {
+    words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
+    flags: { ...flags, ...withValues(io, flags) },
+  };
+  if (flags.resume === true && !hasItems)
+    throw usageError('--resume continues a list of items, but the command has no {}');
+  const hasList = hasItems && (flags.resume !== true || isPiped(io));
+  if (hasList || !hasItems) checkStdin(io, flags, hasItems);
+  const lines = hasList ? await readItems(io.stdin, flags.null === true) : undefined;
   if (lines?.length === 0) {
     const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
     line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
     return exitCodes.ok;
   }
-  const local = await findLocalFiles(io.cwd, typed, flags, lines);
+  const stored = flags.resume === true ? findBatch(io, command, lines) : undefined;
+  return stored === undefined
+    ? start(io, command, lines)
+    : resume(io, command, { stored, lines, outputFile });
+}
+
+async function start(
+  io: CliIo,
+  command: Command,
+  lines: readonly string[] | undefined,
+): Promise<number> {
+  const foundMs = Date.now();
+  const local = await findLocalFiles(io.cwd, command.words, command.flags, lines);
+  const job = await jobOf(io, command, local, foundMs);
+  return withClient(io, command.flags, (client) => {
+    const batch = new Batch();
+    if (lines !== undefined) {
+      const { requestKey: _, ...flags } = command.flags;
+      batch.journal = Journal.create(io, keyOf(command));
+      batch.add({ type: 'command', words: command.words, flags });
+      batch.add({ type: 'lines', lines });
+    }
+    const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1]);
+    return session.perform(() => run(session, job));
+  });
+}
+
+interface Resumed {
+  readonly stored: StoredBatch;
+  /** The items, or undefined for those of the earlier commands. */
+  readonly lines: readonly string[] | undefined;
+  /** The file for standard output, as the shell left it. */
+  readonly outputFile: OutputFile | undefined;
+}
+
+function resume(
+  io: CliIo,
+  command: Command,
+  { stored, lines, outputFile }: Resumed,
+): Promise<number> {
+  const { words, flags } = command;
+  return withClient(io, flags, (client) => {
+    const batch = takeOver(io, stored);
+    batch.add({ type: 'command', words, flags });
+    const numbers = numbersOf(io, batch, lines);
+    const session = new Session(io, client, batch, numbers);
+    const localFiles = async (own: readonly number[]): Promise<LocalFiles> => {
+      const texts = own.map((number) => batch.lines[number - 1]!);
+      const local = await findLocalFiles(io.cwd, words, flags, texts);
+      const items = local.items!.map((item, at) => ({ ...item, number: own[at]! }));
+      return withoutResults(io, batch, { ...local, items });
+    };
+    return session.perform(async () => {
+      const wanted = new Set(numbers);
+      const note = continueStdout(io, batch, outputFile);
+      await checkShared(io, batch, await localFiles([]));
+      await checkItems(io, batch, wanted);
+      await collectEarlier(io, client, batch, session.delivery, wanted);
+      await checkStdout(io, client, batch, wanted);
+      const rest = numbers.filter((number) => !batch.isDone(number));
+      checkPresent(batch, rest);
+      const finished = `${numbers.length - rest.length} of ${formatCount(numbers.length, 'item')}`;
+      say(
+        io,
+        `${finished} finished earlier${rest.length === 0 ? ', so nothing is left to run' : ''}`,
+      );
+      if (note !== undefined) say(io, note);
+      if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
+      const foundMs = Date.now();
+      return run(session, await jobOf(io, command, await localFiles(rest), foundMs));
+    });
+  });
+}
+
+async function jobOf(
+  io: CliIo,
+  { words, flags }: Command,
+  local: LocalFiles,
+  foundMs: number,
+): Promise<Job> {
   const invocation: Invocation = {
-    words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
+    words,
     isShell: flags.shell === true,
-    env,
+    env: environmentOf(io, flags),
     directory: remotePath(local.root, io.cwd),
     directories: local.directories.map((directory) => remotePath(local.root, directory)),
     hasStdin: flags.stdin === true,
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
     capturesStdout: !(io.stdout.isTTY && io.stderr.isTTY),
   };
-  const job = { flags, invocation, plan: await planRun(invocation, local, flags) };
+  const plan = await planRun(invocation, local, flags);
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
     line(io.stderr, UNMASKED_STDOUT);
-  return withClient(io, flags, async (client) => {
-    const upload = new RunUpload(io, client, flags.requestKey === undefined);
-    const compiled = await compile(io, client, job, upload);
-    if (flags.local === true) await prepareLocalRun(io, client, compiled.spec);
-    const requestKey = flags.requestKey ?? newRequestKey(io.now());
-    await upload.begin(compiled.spec, requestKey);
-    const post = () => upload.submit(() => postRun(client, compiled.spec, requestKey));
-    return untilSignal(io, (signal) =>
-      run(io, client, job, compiled, post, signal).finally(() => upload.stop()),
-    );
-  });
+  return { flags, invocation, plan, foundMs };
+}
+
+async function run(session: Session, job: Job): Promise<number> {
+  const { io, client } = session;
+  const { flags } = job;
+  const upload = new RunUpload(io, client, flags.requestKey === undefined);
+  const { spec, sent } = await compile(io, client, job, upload);
+  if (flags.local === true) await prepareLocalRun(io, client, spec);
+  const requestKey = flags.requestKey ?? newRequestKey(io.now());
+  await upload.begin(spec, requestKey);
+  const submit = async (): Promise<string> => {
+    const { runId } = await upload
+      .submit(() => postRun(client, spec, requestKey))
+      .catch((error: unknown) => {
+        throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
+      });
+    return runId;
+  };
+  return session.run(job, sent, submit).finally(() => upload.stop());
 }
 
 function checkWords(words: readonly string[], { shell }: ExecFlags): void {
@@ -111,6 +223,18 @@ function environmentOf(io: CliIo, { env = [], secret = [] }: ExecFlags): Map<str
   return variables;
 }
 
+/** Returns `--env` with the value of each variable, so that `--resume` can notice a change. */
+function withValues(io: CliIo, flags: ExecFlags): Pick<ExecFlags, 'env'> {
+  const env = Array.from(environmentOf(io, flags), ([name, value]) => `${name}=${value}`);
+  return env.length === 0 ? {} : { env };
+}
+
+/** Whether standard input is neither a terminal nor /dev/null. */
+function isPiped(io: CliIo): boolean {
+  const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
+  return isTTY !== true && (fd === undefined || !fstatSync(fd).isCharacterDevice());
+}
+
 function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
   const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
   const literal = 'To pass {} to the command as it is, add --literal.';
@@ -140,84 +264,4 @@ async function compile(
       ? namedBlob(await client.upload('/api/v1/blobs', Readable.from(io.stdin)))
       : undefined;
   return compilePlan(plan, flags, place, stdin).finally(() => meter.end());
-}
-
-/**
- * Aborts the signal of `work` when the process gets a stop signal, and then returns 128 plus the
- * signal's number. A second signal ends the wait for `work`.
- */
-async function untilSignal(
-  io: CliIo,
-  work: (signal: AbortSignal) => Promise<number>,
-): Promise<number> {
-  const stop = new AbortController();
-  const again = Promise.withResolvers<number>();
-  let code: number | undefined;
-  const names: StopSignal[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-  const offs = names.map((name) =>
-    io.onSignal(name, () => {
-      // Closing a terminal can send SIGHUP several times.
-      if (name === 'SIGHUP' && (io.ignoresHangup || code !== undefined)) return;
-      if (code !== undefined) again.resolve(code);
-      code = 128 + constants.signals[name];
-      stop.abort();
-    }),
-  );
-  try {
-    const own = await Promise.race([work(stop.signal), again.promise]);
-    return code ?? own;
-  } catch (error) {
-    if (code === undefined || isSkeinError(error)) throw error;
-    return code;
-  } finally {
-    for (const off of offs) off();
-  }
-}
-
-async function run(
-  io: CliIo,
-  client: Client,
-  { flags, invocation, plan }: Job,
-  { sent }: Compiled,
-  post: () => Promise<{ readonly runId: string }>,
-  signal: AbortSignal,
-): Promise<number> {
-  const { runId } = await post().catch((error: unknown) => {
-    throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
-  });
-  const shortId = runId.split('-')[0]!;
-  const isLocal = flags.local === true;
-  const { tasks } = plan;
-  try {
-    const final = await watchRun(io, client, { ...invocation, runId, tasks, isLocal, signal });
-    if (final === undefined) {
-      await writer(io, client)('POST /api/v1/runs/{run}:cancel', {
-        run: runId,
-        body: { reason: '`skein exec` was interrupted' },
-        command: `\`skein cancel ${shortId}\``,
-      }).catch((error: unknown) => {
-        if (!isSkeinError(error, 'RUN_FINAL')) throw error;
-      });
-      line(io.stderr, 'skein: cancelled; no results were downloaded');
-      return exitCodes.interrupted;
-    }
-    const results = new Map(final.moduleList.map((module) => [module.name, module]));
-    // The items of a module that was cancelled before it expanded have no results of their own.
-    const ended = tasks.map((task) => ({
-      ...task,
-      result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
-    }));
-    const delivery: Delivery = { io, client, plan, sent, ended, signal, aside: `skein-${shortId}` };
-    // Files come first, so that they exist when a reader of standard output learns their names.
-    const isComplete = await downloadChanges(delivery);
-    await writeStdout(delivery);
-    for (const warning of warningLines(final, (_colour, text) => text))
-      line(io.stderr, `skein: ${warning}`);
-    const code = reportFailures(delivery, invocation);
-    return isComplete ? code : EXEC_FAILED;
-  } catch (error) {
-    if (!isLocal)
-      line(io.stderr, `skein: run ${shortId} is still in the cluster: skein runs view ${shortId}`);
-    throw error;
-  }
 }

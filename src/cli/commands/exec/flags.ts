@@ -19,6 +19,10 @@ export const execOptions = {
     help: 'Keep `{}` and other placeholders as they are, and read no items',
     conflicts: ['null', 'values'],
   },
+  '--resume': {
+    help: 'Run only the items that have not finished; without a command, those of the last one in this directory',
+    conflicts: ['stdin', 'literal', 'requestKey'],
+  },
   '-j, --max-parallel <n>': {
     help: 'Run at most this many items at once',
     parse: wholeNumber(0, PARALLEL_MAX),

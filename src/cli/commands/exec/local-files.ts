@@ -91,11 +91,6 @@ export function remotePath(root: string, local: string): string {
   return path.posix.join(MIRROR, withSlashes(path.relative(root, local)));
 }
 
-/** The inverse of `remotePath`. */
-export function localPath(root: string, remote: string): string {
-  return path.join(root, path.posix.relative(MIRROR, remote));
-}
-
 function resolveOption(cwd: string, option: string, given: string): string {
   const resolved = path.resolve(cwd, given);
   // The command would look for such a path on its node, where the file is somewhere else.

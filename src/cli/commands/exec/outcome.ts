@@ -1,55 +1,38 @@
-/** Reports how the commands of `skein exec` ended: their standard output and the exit code. */
+/** Reports how the commands of `skein exec` ended: their failures and the exit code. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { Readable } from 'node:stream';
-import { isSkeinError, usageError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
-import { waitForBlobQuietly } from '../../download/download.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
-import { hasColour, line } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { mentionedPaths } from './mentioned-paths.ts';
 import { expandPlaceholders } from './placeholders.ts';
-import { nameOf, type Delivery, type EndedTask } from './results.ts';
-import { STDOUT, type Invocation } from './script.ts';
+import type { Plan, Task } from './compile.ts';
+import { nameOf } from './layout.ts';
+import type { Invocation } from './script.ts';
 import { formatCount } from '../../../core/text/count.ts';
 
 const FAILURES_SHOWN_MAX = 10;
 /** The exit code of a shell that did not find the program. */
 const NOT_FOUND = 127;
 
-/** Writes the recorded standard output of each command, in the order of the items. */
-export async function writeStdout({ io, client, ended, signal }: Delivery): Promise<void> {
-  async function* content(): AsyncGenerator<Buffer> {
-    for (const { result } of ended) {
-      const ref = result.files[STDOUT];
-      if (ref === undefined || ref.size === 0) continue;
-      await waitForBlobQuietly(client, ref.cid);
-      yield* await client.download(`/api/v1/blobs/${ref.cid}/content`, { signal });
-    }
-  }
-  if (io.stdout.isTTY) {
-    const writer = io.stdout.logWriter({ colours: hasColour(io, io.stdout), redraw: true });
-    for await (const bytes of content()) writer.write(bytes);
-    return writer.end();
-  }
-  await io.stdout
-    .copyUnsanitized(Readable.from(content()))
-    .catch((error: NodeJS.ErrnoException) => {
-      if (isSkeinError(error) || signal.aborted) throw error;
-      // A closed pipe is not an error, as in `skein exec … | head`.
-      if (error.code !== 'EPIPE')
-        throw usageError(`Cannot write standard output: ${error.message}`);
-    });
+interface EndedTask extends Task {
+  readonly result: ModuleJson;
+}
+
+interface Outcome {
+  readonly io: CliIo;
+  readonly plan: Plan;
+  readonly ended: readonly EndedTask[];
 }
 
 /**
  * Describes the failures, and returns the exit code of the first. A failure of Skein takes
  * precedence.
  */
-export function reportFailures(delivery: Delivery, { words, isShell }: Invocation): number {
-  const { io, ended, plan } = delivery;
+export function reportFailures(outcome: Outcome, { words, isShell }: Invocation): number {
+  const { io, ended, plan } = outcome;
   const failed = ended.filter(({ result }) => result.phase !== 'succeeded');
   if (failed.length === 0) return exitCodes.ok;
   const say = (text: string): void => line(io.stderr, `skein: ${oneLine(text)}`);
@@ -60,7 +43,7 @@ export function reportFailures(delivery: Delivery, { words, isShell }: Invocatio
     const message = error === null ? undefined : withoutItemName(error.message, task.result);
     const where = node === '' ? '' : ` on ${node}`;
     say(
-      `${nameOf(task)} ${phase === 'failed' ? 'failed' : `was ${phase}`}${where}: ${message ?? note}`,
+      `${nameOf(task.item ?? {})} ${phase === 'failed' ? 'failed' : `was ${phase}`}${where}: ${message ?? note}`,
     );
   }
   if (plan.local.items !== undefined)
@@ -71,7 +54,7 @@ export function reportFailures(delivery: Delivery, { words, isShell }: Invocatio
   const advice =
     codes[0] === NOT_FOUND && !isShell && /[\s=|;]/.test(words[0]!)
       ? 'the first argument was taken as the name of a program; to run it as a script, add --shell'
-      : missingPathAdvice(delivery, words, failed[0]!);
+      : missingPathAdvice(outcome, words, failed[0]!);
   if (advice !== undefined) say(advice);
   return codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!;
 }
@@ -91,7 +74,7 @@ function exitCodeOf({ error, exitCode }: ModuleJson): number {
 
 /** Explains a failure by a local file or directory that the command mentions but did not have. */
 function missingPathAdvice(
-  { io, plan }: Delivery,
+  { io, plan }: Outcome,
   words: readonly string[],
   { item }: EndedTask,
 ): string | undefined {

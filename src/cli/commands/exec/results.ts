@@ -1,248 +1,335 @@
-/**
- * Downloads the files that the commands of `skein exec` created or changed. A file that cannot
- * safely take its place is saved in a separate directory instead, so nothing is lost.
- */
-import { randomBytes } from 'node:crypto';
-import { cp, lstat, realpath, rename, rm } from 'node:fs/promises';
+/** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
 import path from 'node:path';
 import { formatCount } from '../../../core/text/count.ts';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { firstLines } from '../../../core/text/list.ts';
+import { errorMessage, isSkeinError, usageError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import type { DownloadFile } from '../../../io/results/result-tree.ts';
-import { checkUnchanged, type FoundFile } from '../../../pipeline/files/find-files.ts';
-import { clashText, findOverwrites } from '../../../pipeline/files/name-clashes.ts';
 import type { Client } from '../../client/client.ts';
-import { backUpExisting } from '../../download/backup-file.ts';
-import { distinctNames } from '../../download/distinct-names.ts';
-import { saveAll, targetOf, treeOf } from '../../download/download.ts';
-import { checkDestination, ensureDirectory, FileSaver } from '../../download/save-file.ts';
-import { line, type CliIo } from '../../io.ts';
+import { GroupQueue } from '../../download/group-queue.ts';
+import { ensureDirectory, FileSaver } from '../../download/save-file.ts';
+import { Staging } from '../../download/staging.ts';
+import { Trees } from '../../download/trees.ts';
+import { line } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import type { Compiled, Plan, Task } from './compile.ts';
-import { localPath } from './local-files.ts';
-import { firstLines } from '../../../core/text/list.ts';
+import { mirroredPath, nameOf, type Layout, type RunTask } from './layout.ts';
+import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
+import { FILES, MIRROR, STDOUT } from './script.ts';
+import { spoolStdout } from './stdout.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;
+/** The number of items that are downloaded together when the run has ended. */
+const GROUP_MAX = 500;
 
-export interface EndedTask extends Task {
-  readonly result: ModuleJson;
+/** A command that has ended. */
+export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'>;
+/** An older node sends no `files` with its events. */
+export type Announced = Omit<Finished, 'files'> & { readonly files: Finished['files'] | undefined };
+
+/** A result that has not been downloaded yet. `file` is undefined for a symlink to a directory. */
+type Change = Omit<Result, 'staged'> & { readonly file: Omit<DownloadFile, 'link'> | undefined };
+
+interface Listed {
+  readonly task: RunTask;
+  readonly finished: Finished;
+  readonly changes: readonly Change[];
+  readonly problems: readonly string[];
 }
 
-export interface Delivery {
-  readonly io: CliIo;
+interface DeliveryInit extends PlacerInit {
   readonly client: Client;
-  readonly plan: Plan;
-  readonly sent: Compiled['sent'];
-  readonly ended: readonly EndedTask[];
-  /** The name of the directory for files that cannot take their place. */
-  readonly aside: string;
-  readonly signal: AbortSignal;
+  /** Called when the files of more items are in place. */
+  readonly onProgress?: () => void;
 }
 
-interface Change {
-  readonly task: EndedTask;
-  /** The position of the task. */
-  readonly position: number;
-  /** It is undefined for a symlink to a directory. */
-  readonly file: Omit<DownloadFile, 'link'> | undefined;
-  /** For a symlink, the absolute local path of its target. */
-  readonly link: string | undefined;
-  /** The absolute local path that the file mirrors. */
-  readonly target: string;
-  /** The local file that was sent to this path, if any. */
-  readonly original: FoundFile | undefined;
-}
+export class Delivery {
+  readonly staging: Staging;
+  readonly #init: DeliveryInit;
+  readonly #placer: Placer;
+  /** An item that cannot be delivered during the run is left to `complete`, which reports why. */
+  readonly #queue = new GroupQueue<Announced>((group) =>
+    this.#deliverEarly(group).catch(() => undefined),
+  );
+  readonly #offered = new Set<string>();
+  readonly #lost: string[] = [];
+  /** Results are placed by one item at a time. */
+  #placing: Promise<unknown> = Promise.resolve();
+  #run!: ReturnType<typeof indexOf>;
 
-/** Returns whether every file of the successful commands is in its place. */
-export async function downloadChanges(delivery: Delivery): Promise<boolean> {
-  const { io, client, plan, signal, aside } = delivery;
-  const problems: string[] = [];
-  const changes = await listChanges(delivery, problems);
-  const placed = placeable(delivery, changes, problems);
-  const staging = path.join(io.cwd, `.skein-${randomBytes(6).toString('hex')}`);
-  const saver = new FileSaver(signal);
-  const setAside: string[] = [];
-  try {
-    await ensureDirectory(changes.length === 0 ? io.cwd : staging);
-    for (const change of await clashing(io, [...placed], problems)) placed.delete(change);
-    const files: DownloadFile[] = [];
-    const unplaced: { readonly from: string; readonly path: string }[] = [];
-    for (const [at, { file, link, target }] of changes.entries()) {
-      const text = link && (path.relative(path.dirname(target), link) || '.');
-      const isLinked = text && (await saver.link(text, path.join(staging, String(at)), !file));
-      if (!isLinked && file !== undefined) files.push({ ...file, path: String(at) });
-    }
-    await saveAll({ io, client, saver, folder: staging }, files);
-    for (const [at, change] of changes.entries()) {
-      signal.throwIfAborted();
-      const from = path.join(staging, String(at));
-      if (placed.has(change))
-        try {
-          await putInPlace(io, from, change);
-          continue;
-        } catch (error) {
-          problems.push((error as Error).message);
-        }
-      const own = change.task.item === undefined ? '' : String(change.position + 1);
-      const parts = path.relative(plan.local.root, change.target).split(path.sep);
-      unplaced.push({ from, path: path.posix.join(aside, own, ...parts.map(withoutParent)) });
-      setAside.push(path.join(aside, own));
-    }
-    const distinct = await distinctNames(io, io.cwd, unplaced);
-    for (const entry of unplaced) await move(entry.from, targetOf(io.cwd, distinct(entry)));
-  } catch (error) {
-    if (isSkeinError(error) || signal.aborted) throw error;
-    throw new SkeinError('OPTION_INVALID', `A result cannot be saved: ${(error as Error).message}`);
-  } finally {
-    await saver.settled();
-    await rm(staging, { recursive: true, force: true });
+  constructor(init: DeliveryInit) {
+    this.#init = init;
+    this.staging = new Staging(init.io, init.client, init.home);
+    this.#placer = new Placer(init, this.staging);
+    for (const { layout } of init.batch.runs.values()) this.#allow(layout);
   }
-  for (const problem of firstLines(problems, PROBLEMS_SHOWN_MAX, { noun: 'problems' }))
-    line(io.stderr, `skein: ${oneLine(problem)}`);
-  if (setAside.length > 0) {
-    const count = formatCount(setAside.length, 'file');
-    const where = new Set(setAside).size === 1 ? `${setAside[0]}/` : `${aside}/, by item number`;
-    line(io.stderr, `skein: ${count} that may be incomplete or misplaced went to ${where}`);
+
+  /** Whether the result of a finished command could not be downloaded. */
+  get hasLostResults(): boolean {
+    return this.#lost.length > 0;
   }
-  return problems.length === 0;
-}
 
-/** Keeps a file that was written above the mirrored directory inside the directory `aside`. */
-function withoutParent(part: string): string {
-  return part === '..' ? 'parent' : part;
-}
+  /** Forgets the results that could not be downloaded, because their items will run again. */
+  forgetLost(): void {
+    this.#lost.length = 0;
+  }
 
-/** Lists the files of all tasks, except those that came back as they were sent. */
-async function listChanges(delivery: Delivery, problems: string[]): Promise<Change[]> {
-  const { io, client, plan, sent, ended, signal } = delivery;
-  const { root, files, folders, outputs } = plan.local;
-  const shared = new Map(files.map((file) => [file.path, file]));
-  const links = new Map([...files, ...folders].map((entry) => [entry.path, entry.link]));
-  const lists: Change[][] = [];
-  await inParallel([...ended.entries()], async ([position, task]) => {
-    signal.throwIfAborted();
-    const own = new Map<string, Change>();
-    for (const [output, pattern] of plan.outputs) {
-      const ref = task.result.files[output];
+  /** Selects the run whose commands `offer` and `complete` receive. */
+  begin(layout: Layout): void {
+    this.#run = indexOf(layout);
+    this.#placer.aside = `skein-${layout.runId.split('-')[0]}`;
+    this.#offered.clear();
+    this.#allow(layout);
+  }
+
+  #allow({ allowed }: Layout): void {
+    for (const directory of allowed) this.#placer.allowed.add(directory);
+  }
+
+  /** Delivers the results of a command in the background. */
+  offer(finished: Announced): void {
+    if (!this.#run.tasks.has(finished.name) || this.#offered.has(finished.name)) return;
+    this.#offered.add(finished.name);
+    this.#queue.add(finished);
+  }
+
+  /**
+   * Delivers the results of those commands that have not been delivered yet.
+   * @param isFinal Whether the other items will not run again, so that their inputs may be replaced.
+   */
+  async complete(modules: readonly Finished[], isFinal = true): Promise<void> {
+    const { batch } = this.#init;
+    const { tasks } = this.#run;
+    this.#queue.clear();
+    await this.#queue.drain();
+    const rest = modules
+      .filter(({ name }) => tasks.has(name) && !batch.ended.has(tasks.get(name)!.number))
+      .toSorted((a, b) => tasks.get(a.name)!.number - tasks.get(b.name)!.number);
+    try {
+      for (let at = 0; at < rest.length; at += GROUP_MAX) {
+        const group = rest.slice(at, at + GROUP_MAX);
+        const listed = await this.#download(group, isFinal, false).catch((error: unknown) => {
+          if (!isLost(error)) throw error;
+          return this.#downloadEach(group, isFinal);
+        });
+        await this.#place(listed);
+      }
+    } catch (error) {
+      if (isSkeinError(error) || this.staging.signal.aborted) throw error;
+      throw usageError(`A result cannot be saved: ${errorMessage(error)}`);
+    }
+  }
+
+  /** Prints what is not in its place, and returns whether all results of successful commands are. */
+  report(): boolean {
+    const { io, batch } = this.#init;
+    const { setAside } = this.#placer;
+    const { problems: misplaced, merged } = this.#placer.findings();
+    const ended = [...batch.ended.values()].toSorted((a, b) => a.number - b.number);
+    const problems = [...this.#lost, ...ended.flatMap((each) => each.problems ?? []), ...misplaced];
+    for (const text of [
+      ...firstLines(merged, PROBLEMS_SHOWN_MAX, { noun: 'files' }),
+      ...firstLines(problems, PROBLEMS_SHOWN_MAX, { noun: 'problems' }),
+    ])
+      line(io.stderr, `skein: ${oneLine(text)}`);
+    for (const [top, own] of Map.groupBy(setAside, ([where]) => where.split(path.sep)[0])) {
+      const count = formatCount(
+        own.reduce((sum, [, files]) => sum + files, 0),
+        'file',
+      );
+      const where = own.length === 1 ? `${own[0]![0]}/` : `${top}/, by item number`;
+      line(io.stderr, `skein: ${count} that may be incomplete or misplaced went to ${where}`);
+    }
+    return problems.length === 0;
+  }
+
+  /** Ends the downloads, and deletes the temporary files. */
+  async close(): Promise<void> {
+    this.#queue.clear();
+    this.staging.abort();
+    await this.#queue.drain();
+    await this.#placing;
+    await this.staging.remove();
+  }
+
+  async #deliverEarly(group: readonly Announced[]): Promise<void> {
+    const known: Finished[] = [];
+    await inParallel(group, async ({ name, phase, files }) => {
+      const module =
+        files === undefined
+          ? await this.#init.client.call('GET /api/v1/runs/{run}/modules/{module}', {
+              run: this.#run.layout.runId,
+              module: name,
+              signal: this.staging.signal,
+            })
+          : { name, phase, files };
+      if (module.phase === phase) known.push(module);
+    });
+    await this.#place(await this.#download(known, false, true));
+  }
+
+  /** Downloads one item at a time, so that a lost file does not hold back the other items. */
+  async #downloadEach(group: readonly Finished[], isFinal: boolean): Promise<Listed[]> {
+    const listed: Listed[] = [];
+    for (const finished of group)
+      try {
+        listed.push(...(await this.#download([finished], isFinal, false)));
+      } catch (error) {
+        if (!isLost(error)) throw error;
+        const name = nameOf(this.#run.tasks.get(finished.name)!);
+        this.#lost.push(`the results of ${name} cannot be downloaded: ${errorMessage(error)}`);
+      }
+    return listed;
+  }
+
+  async #download(
+    group: readonly Finished[],
+    isFinal: boolean,
+    isEarly: boolean,
+  ): Promise<Listed[]> {
+    const { client, batch } = this.#init;
+    const { signal } = this.staging;
+    const trees = new Trees(client, signal);
+    await trees.load(
+      group.flatMap(({ files }) => Object.values(files).filter(({ count }) => count > 0)),
+    );
+    const listed: Listed[] = [];
+    for (const finished of group) listed.push(await this.#list(finished, trees));
+    const ready = listed.filter((each) => isFinal || !this.#replacesOtherInput(each));
+    const files = ready.flatMap(({ changes }) => changes.flatMap(({ file }) => file ?? []));
+    const stdouts = ready.flatMap(({ finished }) => stdoutOf(finished) ?? []);
+    await Promise.all([
+      isEarly ? this.staging.add(files, true) : this.staging.addMissing(files),
+      spoolStdout(client, batch, stdouts, signal),
+    ]);
+    return ready;
+  }
+
+  /** Such a result must wait, because the other item may still need to send its file. */
+  #replacesOtherInput({ task, changes }: Listed): boolean {
+    return changes.some(({ target }) =>
+      this.#run.readers
+        .get(target)
+        ?.some(({ number }) => number !== task.number && !this.#init.batch.ended.has(number)),
+    );
+  }
+
+  /** Lists the files of a command, except those that came back as they were sent. */
+  async #list(finished: Finished, trees: Trees): Promise<Listed> {
+    const { home } = this.#init;
+    const { layout, tasks, shared, links } = this.#run;
+    const task = tasks.get(finished.name)!;
+    const local = (remote: string): string => mirroredPath(home, layout.directory, remote);
+    const changes = new Map<string, Change>();
+    const problems: string[] = [];
+    for (const [output, pattern] of Object.entries(layout.outputs)) {
+      const ref = finished.files[output];
       if (ref === undefined || ref.count === 0) {
-        const missing = path.relative(io.cwd, localPath(root, pattern));
-        if (outputs.length > 0 && task.result.phase === 'succeeded')
+        const missing = path.relative(home, local(pattern));
+        if (pattern !== FILES && finished.phase === 'succeeded')
           problems.push(`${nameOf(task)} made no file that matches --out ${missing}`);
         continue;
       }
-      const tree = await treeOf(client, ref);
-      for (const { link: remote, ...entry } of [...tree.files, ...(tree.folders ?? [])]) {
-        const file = 'cid' in entry ? entry : undefined;
-        const target = localPath(root, ref.kind === 'tree' ? entry.path : pattern);
-        const link = remote === undefined ? undefined : localPath(root, remote);
-        const original = task.item?.file?.path === target ? task.item.file : shared.get(target);
+      const tree = await trees.of(ref);
+      for (const { link: remoteLink, ...entry } of [...tree.files, ...(tree.folders ?? [])]) {
+        const remote = ref.kind === 'tree' ? entry.path : pattern;
+        const target = local(remote);
+        const file = 'cid' in entry ? { ...entry, path: path.relative(home, target) } : undefined;
+        const link = remoteLink === undefined ? undefined : local(remoteLink);
+        const original = task.file?.path === target ? task.file : shared.get(target);
         const isUnchanged =
           link !== undefined || file === undefined
             ? link === links.get(target)
-            : original?.executable === file.executable && sent.get(original.file)?.cid === file.cid;
-        if (!isUnchanged) own.set(target, { task, position, file, link, target, original });
+            : original?.executable === file.executable && original.cid === file.cid;
+        if (isUnchanged) continue;
+        const writer = {
+          number: task.number,
+          argument: task.argument,
+          content: link ?? file!.cid,
+          isChange: original !== undefined,
+          aside: asidePath(remote),
+        };
+        changes.set(target, { target, file, link, original, writer });
       }
     }
-    lists[position] = [...own.values()];
-  });
-  return lists.flat();
-}
-
-/** Returns the changes that may go to their paths. The files of a failed command may be partial. */
-function placeable(
-  { io, plan }: Delivery,
-  changes: readonly Change[],
-  problems: string[],
-): Set<Change> {
-  const { root, files, outputs, directories, items = [] } = plan.local;
-  const sent = [...files, ...items.flatMap(({ file }) => file ?? [])];
-  const allowed = new Set(
-    outputs.length > 0
-      ? [root]
-      : [io.cwd, ...directories, ...sent.map((file) => path.dirname(file.path))],
-  );
-  const placed = new Set<Change>();
-  const whole = changes.filter(({ task }) => task.result.phase === 'succeeded');
-  for (const [target, alike] of Map.groupBy(whole, (change) => change.target)) {
-    const shown = path.relative(io.cwd, target);
-    const first = alike[0]!;
-    // Equal new files are harmless, but of two equal changes to a file only one would be kept.
-    const other = alike.find(
-      ({ file, link, original }, at) =>
-        at > 0 && (original !== undefined || file?.cid !== first.file?.cid || link !== first.link),
-    );
-    if (other !== undefined)
-      problems.push(
-        `${nameOf(first.task)} and ${nameOf(other.task)} both wrote ${shown}; give each item its own file with {} or {.}`,
-      );
-    else if (!isBelowAny(allowed, target))
-      problems.push(
-        `${nameOf(first.task)} wrote ${shown}, which is neither in this directory nor beside a file that was sent; name it with --out`,
-      );
-    else for (const change of alike) placed.add(change);
+    return { task, finished, changes: [...changes.values()], problems };
   }
-  return placed;
-}
 
-/** Returns the changes that would overwrite each other on this disk, although their paths differ. */
-async function clashing(
-  io: CliIo,
-  changes: readonly Change[],
-  problems: string[],
-): Promise<Change[]> {
-  const byPath = Map.groupBy(changes, ({ target }) =>
-    path.relative(io.cwd, target).replaceAll(path.sep, '/'),
-  );
-  const clashes = await findOverwrites(io.cwd, [...byPath.keys()]);
-  for (const clash of clashes)
-    problems.push(`this disk cannot tell ${clashText(clash)} apart; give them different names`);
-  return clashes.flat().flatMap((where) => byPath.get(where) ?? []);
-}
+  #place(listed: readonly Listed[]): Promise<void> {
+    const placing = this.#placing.then(async () => {
+      for (const each of listed) {
+        this.staging.signal.throwIfAborted();
+        await this.#placeItem(each);
+      }
+      this.#init.onProgress?.();
+    });
+    this.#placing = placing.catch(() => undefined);
+    return placing;
+  }
 
-function isBelowAny(directories: ReadonlySet<string>, file: string): boolean {
-  const parent = path.dirname(file);
-  return parent !== file && (directories.has(parent) || isBelowAny(directories, parent));
-}
-
-/** A local file is replaced without a backup only if it is still the one that the command got. */
-async function putInPlace(
-  io: CliIo,
-  from: string,
-  { target, original, link }: Change,
-): Promise<void> {
-  await ensureDirectory(path.dirname(target));
-  if (link === undefined || (await lstat(target).catch(() => undefined))?.isSymbolicLink() !== true)
-    await checkDestination(target);
-  const isAsSent =
-    original !== undefined &&
-    (await checkUnchanged({ ...original, file: target }, original.size).then(
-      () => true,
-      () => false,
-    ));
-  // A command that changes a file through a symlink changes the link's target.
-  const isPlain = link === undefined && original?.link === undefined;
-  if (isAsSent) await move(from, isPlain ? await realpath(target) : target);
-  else if ((await backUpExisting(io, from, target)) !== 'same') await move(from, target);
-}
-
-/** Moves a file so that `to` is never partial, even on another file system. */
-async function move(from: string, to: string): Promise<void> {
-  await ensureDirectory(path.dirname(to));
-  try {
-    await rename(from, to);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
-    const copy = path.join(path.dirname(to), `.skein-${randomBytes(6).toString('hex')}.part`);
-    try {
-      await cp(from, copy, { preserveTimestamps: true, verbatimSymlinks: true });
-      await rename(copy, to);
-    } finally {
-      await rm(copy, { force: true });
+  /**
+   * An item's own input is replaced last, and only after the item has been recorded as ended. Its
+   * content then tells `--resume` whether a killed process got that far.
+   */
+  async #placeItem({ task, finished, changes, problems }: Listed): Promise<void> {
+    const { batch } = this.#init;
+    const { number } = task;
+    const hasSucceeded = finished.phase === 'succeeded';
+    const stdout = stdoutOf(finished);
+    const end = (): void => {
+      if (batch.ended.has(number)) return;
+      const more = { ...(stdout && { stdout }), ...(problems.length > 0 && { problems }) };
+      batch.add({ type: 'ended', number, runId: this.#run.layout.runId, hasSucceeded, ...more });
+    };
+    const isInput = ({ target }: Change): boolean => target === task.file?.path;
+    for (const change of changes.toSorted((a, b) => Number(isInput(a)) - Number(isInput(b)))) {
+      const staged = await this.#stagedFile(change);
+      if (hasSucceeded)
+        await this.#placer.place({ ...change, staged }, isInput(change) ? end : undefined);
+      // The files of a failed command may be partial.
+      else if (!isBytecode(change.target)) await this.#placer.putAside(staged, change.writer);
     }
+    end();
+  }
+
+  /** Where the system does not allow symlinks, a symlink to a file becomes a copy. */
+  async #stagedFile({ file, link, target }: Change): Promise<string> {
+    const { staging } = this;
+    const copy = file && staging.take(file);
+    if (link === undefined) return copy!;
+    await ensureDirectory(staging.directory);
+    const staged = staging.newPath();
+    const text = path.relative(path.dirname(target), link) || '.';
+    const isLinked = await new FileSaver(staging.signal).link(text, staged, file === undefined);
+    return isLinked ? staged : (copy ?? staged);
   }
 }
 
-export function nameOf({ item }: Task): string {
-  return item === undefined ? 'the command' : `item ${JSON.stringify(item.argument)}`;
+function indexOf(layout: Layout) {
+  const { tasks, shared, links } = layout;
+  return {
+    layout,
+    tasks: new Map(tasks.map((task) => [task.module, task])),
+    /** The tasks that were sent each file. */
+    readers: Map.groupBy(tasks, ({ file }) => file?.path),
+    shared: new Map(shared.map((file) => [file.path, file])),
+    links: new Map([...shared, ...links].map((entry) => [entry.path, entry.link])),
+  };
+}
+
+function stdoutOf({
+  files,
+}: Finished): { readonly cid: string; readonly size: number } | undefined {
+  const ref = files[STDOUT];
+  return ref === undefined || ref.size === 0 ? undefined : { cid: ref.cid, size: ref.size };
+}
+
+/** Keeps a file that was written above the mirrored directory inside the separate directory. */
+function asidePath(remote: string): string {
+  const parts = path.posix.relative(`/${MIRROR}`, `/${remote}`).split('/');
+  return parts.map((part) => (part === '..' ? 'parent' : part)).join('/');
+}
+
+function isLost(error: unknown): boolean {
+  return isSkeinError(error, 'BLOB_NOT_FOUND') || isSkeinError(error, 'BLOB_INVALID');
 }

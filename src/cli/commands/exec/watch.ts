@@ -1,16 +1,22 @@
 /** Follows the run of `skein exec` and shows its output. It prints nothing else while all is well. */
-import { usageError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
+import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../client/client.ts';
 import { OutageWatch } from '../../client/outage-watch.ts';
 import { LogFollower, LogReader, namedLines, type Print } from '../../client/run-logs.ts';
 import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/stall-reason.ts';
 import { RunTracker } from '../../client/tracker.ts';
+import { writer } from '../../client/write.ts';
 import { printError } from '../../errors.ts';
 import { line, type CliIo } from '../../io.ts';
 import { LogLines } from '../../output/log-lines.ts';
 import type { Task } from './compile.ts';
+import type { Announced } from './results.ts';
+
+/** The log of an item is followed once it has run for this long. Shorter items need no request. */
+const ITEM_LOG_DELAY_MS = 500;
 
 export interface Watched {
   readonly runId: string;
@@ -19,6 +25,8 @@ export interface Watched {
   readonly capturesStdout: boolean;
   readonly isLocal: boolean;
   readonly signal: AbortSignal;
+  /** Called for each module that succeeds or fails, possibly more than once. */
+  readonly onEnded: (module: Announced) => void;
 }
 
 /**
@@ -38,6 +46,7 @@ export async function watchRun(
   const logs = new LogFollower(
     new LogReader(client, runId, { follow: true, signal }),
     logPrinter(io, view, watched),
+    watched.tasks[0]?.item === undefined ? 0 : ITEM_LOG_DELAY_MS,
   );
   const outages = new OutageWatch(client, (notice, isNews) => {
     if (isNews && notice !== '') line(io.stderr, `skein: ${notice}`);
@@ -57,7 +66,7 @@ export async function watchRun(
   const timer = setInterval(() => void checkStall().catch(() => undefined), PLACEMENT_CHECK_MS);
   outages.start();
   try {
-    for await (const { event, data } of client.runEvents(runId, signal)) {
+    for await (const { event, data } of client.runEvents(runId, signal, true)) {
       outages.heard();
       if (event === 'final') {
         const final = JSON.parse(data) as RunJson;
@@ -69,14 +78,30 @@ export async function watchRun(
       const change = JSON.parse(data) as RunEventJson;
       if (change.type === 'module') logs.onModuleEvent(change);
       tracker.apply(change);
+      const { type, module: name, phase, result } = change;
+      if (type === 'module' && (phase === 'succeeded' || phase === 'failed'))
+        watched.onEnded({ name, phase, files: result?.files });
     }
     over.signal.throwIfAborted();
     return undefined;
   } finally {
     clearInterval(timer);
     outages.stop();
+    logs.stop();
     over.abort();
   }
+}
+
+/** Cancels a run unless it has ended, and returns its last state. */
+export async function cancelRun(io: CliIo, client: Client, runId: string): Promise<RunJson> {
+  await writer(io, client)('POST /api/v1/runs/{run}:cancel', {
+    run: runId,
+    body: { reason: '`skein exec` was interrupted' },
+    command: `\`skein cancel ${runId.split('-')[0]}\``,
+  }).catch((error: unknown) => {
+    if (!isSkeinError(error, 'RUN_FINAL')) throw error;
+  });
+  return availableRun(client, runId, { query: { consistency: 'strong' } });
 }
 
 function logPrinter(io: CliIo, view: RunJson, { tasks, capturesStdout }: Watched): Print {

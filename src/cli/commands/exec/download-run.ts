@@ -1,0 +1,65 @@
+/** Downloads the results of an `exec` run into a directory, as `skein exec` would have there. */
+import { createWriteStream } from 'node:fs';
+import path from 'node:path';
+import { finished } from 'node:stream/promises';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import type { RunJson } from '../../../http/views/runs.ts';
+import { TerminalOutput } from '../../../terminal/output.ts';
+import type { Client } from '../../client/client.ts';
+import { backUpExisting } from '../../download/backup-file.ts';
+import { ensureDirectory, savingFiles } from '../../download/save-file.ts';
+import { Trees } from '../../download/trees.ts';
+import { exitCodes, type ExitCode } from '../../exit-codes.ts';
+import { line, type CliIo } from '../../io.ts';
+import { Batch } from './batch.ts';
+import { moveFile } from './placer.ts';
+import { Delivery } from './results.ts';
+import { STDOUT } from './script.ts';
+import { OrderedStdout } from './stdout.ts';
+import { storedLayout } from './stored-layout.ts';
+
+export { isExecSpec } from './stored-layout.ts';
+
+interface ExecRun {
+  readonly view: RunJson;
+  readonly spec: RunSpec;
+  readonly folder: string;
+  /** The modules and items to download, by default all. */
+  readonly only?: ReadonlySet<string> | undefined;
+}
+
+export async function downloadExecRun(
+  io: CliIo,
+  client: Client,
+  { view, spec, folder, only }: ExecRun,
+): Promise<ExitCode> {
+  const batch = new Batch();
+  const delivery = new Delivery({ io, client, batch, home: folder, isConfined: true });
+  const saveStdout = async (numbers: readonly number[]): Promise<void> => {
+    const { staging } = delivery;
+    await ensureDirectory(staging.directory);
+    const staged = staging.newPath();
+    const file = createWriteStream(staged).on('error', () => undefined);
+    const target = { ...io, stdout: new TerminalOutput(file) };
+    await new OrderedStdout(target, client, batch, numbers, staging.signal)
+      .finish()
+      .finally(() => file.end());
+    await finished(file);
+    const saved = path.join(folder, `skein-${view.shortId}`, STDOUT);
+    if ((await backUpExisting(io, staged, saved)) !== 'same') await moveFile(staged, saved);
+    line(io.stderr, `Standard output is in ${saved}`);
+  };
+  return savingFiles(io, async ({ signal }) => {
+    const layout = await storedLayout(view.runId, spec, folder, new Trees(client, signal));
+    delivery.begin(layout);
+    const modules = view.moduleList.filter(({ name }) => only?.has(name) !== false);
+    await delivery.complete(modules.filter(({ status }) => /completed|failed/.test(status)));
+    const numbers = layout.tasks.map(({ number }) => number).filter((at) => batch.ended.has(at));
+    if (numbers.some((number) => batch.ended.get(number)!.stdout !== undefined))
+      await saveStdout(numbers);
+    delivery.report();
+    line(io.stderr, `Downloaded ${formatCount(batch.results.size, 'file')} to ${folder}`);
+    return delivery.hasLostResults ? exitCodes.runFailed : exitCodes.ok;
+  }).finally(() => delivery.close());
+}

@@ -1,0 +1,187 @@
+/** One process's work on a batch of `skein exec`: its run, the delivery, and the exit code. */
+import { constants } from 'node:os';
+import { formatCount } from '../../../core/text/count.ts';
+import { isSkeinError } from '../../../errors.ts';
+import type { RunJson } from '../../../http/views/runs.ts';
+import type { Client } from '../../client/client.ts';
+import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
+import { line, type CliIo, type StopSignal } from '../../io.ts';
+import { warningLines } from '../../output/module-warnings.ts';
+import type { Batch } from './batch.ts';
+import type { Compiled, Plan } from './compile.ts';
+import type { ExecFlags } from './flags.ts';
+import { layoutOfPlan } from './layout.ts';
+import { reportFailures } from './outcome.ts';
+import { Delivery } from './results.ts';
+import { resumeCommand } from './resume.ts';
+import type { Invocation } from './script.ts';
+import { OrderedStdout } from './stdout.ts';
+import { cancelRun, watchRun } from './watch.ts';
+
+/** The commands that are to run. */
+export interface Job {
+  readonly flags: ExecFlags;
+  readonly invocation: Invocation;
+  readonly plan: Plan;
+  /** A time before the local files were read. */
+  readonly foundMs: number;
+}
+
+export class Session {
+  readonly io: CliIo;
+  readonly client: Client;
+  readonly batch: Batch;
+  readonly delivery: Delivery;
+  /** The items of the batch that the user has listed, in order. */
+  readonly #numbers: readonly number[];
+  readonly #stdout: OrderedStdout;
+  /** Aborted by the first stop signal. What has finished is still delivered. */
+  readonly #interrupt = new AbortController();
+  readonly #abandoned = Promise.withResolvers<undefined>();
+  /** The run that this process has submitted. */
+  #shortId: string | undefined;
+  #isFollowing = false;
+
+  constructor(io: CliIo, client: Client, batch: Batch, numbers: readonly number[]) {
+    this.io = io;
+    this.client = client;
+    this.batch = batch;
+    this.#numbers = numbers;
+    const onProgress = (): void => {
+      // Standard output may be a file that `--in` is about to send.
+      if (this.#shortId !== undefined) this.#stdout.advance();
+    };
+    this.delivery = new Delivery({ io, client, batch, home: io.cwd, onProgress });
+    this.#stdout = new OrderedStdout(io, client, batch, numbers, this.delivery.staging.signal);
+  }
+
+  /** Aborts when the user interrupts the command. */
+  get signal(): AbortSignal {
+    return this.#interrupt.signal;
+  }
+
+  /**
+   * Returns the exit code of `work`, or 128 plus the number of a stop signal. A second signal ends
+   * the wait for `work`.
+   */
+  async perform(work: () => Promise<number>): Promise<number> {
+    const { io, batch } = this;
+    let signalled: number | undefined;
+    const names: StopSignal[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+    const offs = names.map((name) =>
+      io.onSignal(name, () => {
+        // Closing a terminal can send SIGHUP several times.
+        if (name === 'SIGHUP' && (io.ignoresHangup || signalled !== undefined)) return;
+        if (signalled !== undefined || !this.#isFollowing) this.#abandoned.resolve(undefined);
+        signalled ??= 128 + constants.signals[name];
+        this.#interrupt.abort();
+      }),
+    );
+    batch.add({ type: 'start', pid: process.pid, staging: this.delivery.staging.directory });
+    let code: number | undefined;
+    try {
+      code = await Promise.race([work(), this.#abandoned.promise]);
+      return signalled ?? code!;
+    } catch (error) {
+      if (signalled === undefined || isSkeinError(error)) throw error;
+      return signalled;
+    } finally {
+      await this.#close(signalled !== undefined, code === undefined);
+      for (const off of offs) off();
+    }
+  }
+
+  async #close(isSignalled: boolean, isCutShort: boolean): Promise<void> {
+    const { io, batch } = this;
+    await this.delivery.close();
+    const isDelivered = (number: number): boolean =>
+      batch.isDone(number) &&
+      (batch.ended.get(number)!.stdout === undefined || batch.written.has(number));
+    const left = this.#numbers.filter((number) => !batch.isDone(number)).length;
+    batch.add({ type: 'stop', isInterrupted: isSignalled || isCutShort });
+    const canResume = batch.journal?.isOpen === true;
+    batch.journal?.close(batch.lines.every((_, at) => isDelivered(at + 1)));
+    if (!canResume || (!isSignalled && this.#shortId === undefined)) return;
+    const finished = `${this.#numbers.length - left} of ${formatCount(this.#numbers.length, 'item')}`;
+    if (isSignalled) line(io.stderr, `skein: interrupted; ${finished} finished`);
+    if (left > 0 || (isSignalled && !this.#numbers.every(isDelivered)))
+      line(io.stderr, `skein: to run the rest: ${resumeCommand(io)}`);
+  }
+
+  /**
+   * Submits the run, follows it, delivers its results and returns the exit code.
+   * @param submit Returns the ID of the run.
+   */
+  async run(job: Job, sent: Compiled['sent'], submit: () => Promise<string>): Promise<number> {
+    const { io, batch } = this;
+    this.signal.throwIfAborted();
+    this.#isFollowing = true;
+    const runId = await submit();
+    const shortId = runId.split('-')[0]!;
+    this.#shortId = shortId;
+    const layout = layoutOfPlan(io.cwd, runId, job.invocation, job.plan, sent);
+    batch.add({ type: 'run', layout, foundMs: job.foundMs });
+    this.delivery.begin(layout);
+    this.#stdout.advance();
+    try {
+      const final = await watchRun(io, this.client, {
+        ...job.invocation,
+        runId,
+        tasks: job.plan.tasks,
+        isLocal: job.flags.local === true,
+        signal: this.signal,
+        onEnded: (module) => this.delivery.offer(module),
+      });
+      return await (final === undefined ? this.#cancel(job, runId) : this.#conclude(job, final));
+    } catch (error) {
+      if (job.flags.local !== true && !this.delivery.staging.signal.aborted)
+        line(
+          io.stderr,
+          `skein: run ${shortId} is still in the cluster: skein runs view ${shortId}`,
+        );
+      throw error;
+    }
+  }
+
+  /** Writes the remaining standard output and the problems. Returns whether there were none. */
+  async finish(): Promise<boolean> {
+    const isComplete = this.delivery.report();
+    await this.#stdout.finish();
+    return isComplete;
+  }
+
+  async #cancel({ plan, flags }: Job, runId: string): Promise<number> {
+    const { io, batch } = this;
+    const { moduleList } = await cancelRun(io, this.client, runId);
+    if (plan.local.items === undefined) {
+      if (batch.ended.size === 0) line(io.stderr, 'skein: cancelled; no results were downloaded');
+      return exitCodes.interrupted;
+    }
+    line(io.stderr, 'skein: cancelled; saving the finished items (Ctrl-C again to stop)');
+    await this.delivery.complete(
+      moduleList.filter(({ phase }) => phase === 'succeeded'),
+      false,
+    );
+    await this.finish();
+    if (flags.local === true) await this.#stdout.keepWaiting();
+    return exitCodes.interrupted;
+  }
+
+  async #conclude({ plan, invocation }: Job, final: RunJson): Promise<number> {
+    const { io } = this;
+    // With the only command, there is nothing that a signal should wait for.
+    this.#isFollowing = plan.local.items !== undefined;
+    const results = new Map(final.moduleList.map((module) => [module.name, module]));
+    // The items of a module that was cancelled before it expanded have no results of their own.
+    const ended = plan.tasks.map((task) => ({
+      ...task,
+      result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
+    }));
+    await this.delivery.complete(ended.map(({ module, result }) => ({ ...result, name: module })));
+    const isComplete = await this.finish();
+    for (const warning of warningLines(final, (_colour, text) => text))
+      line(io.stderr, `skein: ${warning}`);
+    const code = reportFailures({ io, plan, ended }, invocation);
+    return isComplete ? code : EXEC_FAILED;
+  }
+}
