@@ -41,14 +41,23 @@ const NO_CLOCKS = { wall: 0, agreeing: 0, asked: 0 };
 class FakeExecutor implements Executor {
   readonly started = new Map<
     Fence,
-    { readonly execution: Execution; readonly done: (outcome: Outcome) => void }
+    {
+      readonly execution: Execution;
+      readonly done: (outcome: Outcome) => void;
+      readonly exited?: () => void;
+    }
   >();
   readonly cancelled: string[] = [];
   deadline = -Infinity;
 
-  start(execution: Execution, done: (outcome: Outcome) => void): void {
+  start(
+    execution: Execution,
+    done: (outcome: Outcome) => void,
+    _kept?: unknown,
+    exited = () => {},
+  ): void {
     assert.ok(!this.started.has(execution.fence), 'a fence is executed once');
-    this.started.set(execution.fence, { execution, done });
+    this.started.set(execution.fence, { execution, done, exited });
   }
 
   cancel(fence: Fence, mode: string, code: string): void {
@@ -163,7 +172,13 @@ class Fixture {
     assert.equal(this.worker.sessionId, session);
   }
 
-  assign(fence: Fence, index: number, session = 7, inputs: AssignItem['inputs'] = []): void {
+  assign(
+    fence: Fence,
+    index: number,
+    session = 7,
+    inputs: AssignItem['inputs'] = [],
+    isAhead = false,
+  ): void {
     const item: AssignItem = {
       run: RUN,
       module: index,
@@ -177,7 +192,8 @@ class Fixture {
       checkpoint: null,
       item: null,
     };
-    this.receive({ type: 'assign', cell: cellName, session, items: [item] });
+    const ahead = isAhead ? [fence] : [];
+    this.receive({ type: 'assign', cell: cellName, session, items: [item], ahead });
   }
 
   /** Replies to the newest keepalive as the leader. */
@@ -761,4 +777,76 @@ test('a module is requeued rather than failed if its inputs cannot be stored', (
       code,
     );
   }
+});
+
+/** Returns a worker whose only module fills all slots. Claim 1 runs, and 2 to 4 are queued. */
+function withQueue(requires: { cpu?: number; memory?: number } = {}): Fixture {
+  const fixture = new Fixture();
+  const { slots } = fixture.fake.context.capabilities;
+  fixture.spec = spec([module('wide', [], { requires: { cpu: slots, ...requires } })]);
+  fixture.open();
+  for (const fence of [1, 2, 3, 4]) fixture.assign(fence, 0, 7, [], fence > 1);
+  assert.deepEqual(fixture.started, [1]);
+  return fixture;
+}
+
+function declinedBy(fixture: Fixture): Fence[] {
+  return fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence));
+}
+
+function end(fixture: Fixture, fence: Fence, outcome = succeeded()): void {
+  fixture.fake.process.run(() => fixture.executor.started.get(fence)!.done(outcome));
+}
+
+test('a worker starts the next queued claim as soon as a process exits, and reports the start', () => {
+  const fixture = withQueue();
+  fixture.assign(2, 0, 7, [], true);
+  fixture.fake.process.run(() => fixture.executor.started.get(1)!.exited!());
+  assert.deepEqual(fixture.started, [1, 2]);
+  end(fixture, 1);
+  assert.deepEqual(fixture.started, [1, 2], 'the slot is freed only once');
+  const starts = fixture.take('started').flatMap((message) => message.starts);
+  assert.deepEqual(starts, [{ run: RUN, module: 0, fence: 2, agoMs: 0 }]);
+  fixture.fake.pass(fixture.fake.context.timing.keepaliveMs);
+  assert.deepEqual(fixture.take('keepalive').at(-1)!.queued, [3, 4]);
+});
+
+test('a queued claim waits for memory as well as for a slot', () => {
+  const { memory } = new Fixture().fake.context.capabilities;
+  const fixture = withQueue({ cpu: 1, memory });
+  end(fixture, 1);
+  assert.deepEqual(fixture.started, [1, 2]);
+});
+
+test('a recall returns the claims that have not started, even one that is still in transit', () => {
+  const fixture = withQueue();
+  end(fixture, 1);
+  const claims = [2, 3, 9].map((fence) => ({ run: RUN, module: 0, fence }));
+  fixture.receive({ type: 'recall', cell: cellName, claims });
+  assert.deepEqual(declinedBy(fixture), [3, 9]);
+  for (const fence of [3, 9]) fixture.assign(fence, 0, 7, [], true);
+  end(fixture, 2);
+  end(fixture, 4);
+  assert.deepEqual([fixture.started, fixture.executor.cancelled], [[1, 2, 4], []]);
+});
+
+test('a worker returns its queue after a failure, without disk space, or without a lease', () => {
+  const causes: ((fixture: Fixture) => Outcome)[] = [
+    () => failed(),
+    (fixture) => ((fixture.hasRoom = false), succeeded()),
+    ({ fake }) => (fake.pass(fake.context.timing.selfFenceMs + 1), succeeded()),
+  ];
+  for (const cause of causes) {
+    const fixture = withQueue();
+    end(fixture, 1, cause(fixture));
+    assert.deepEqual([fixture.started, declinedBy(fixture)], [[1], [2, 3, 4]]);
+  }
+});
+
+test('a worker drops its queue when it opens a session, and lists only what has started', () => {
+  const fixture = withQueue();
+  fixture.ack({ known: false });
+  const listed = fixture.take('sessionOpen').flatMap(({ running }) => running);
+  end(fixture, 1);
+  assert.deepEqual([listed.map(({ fence }) => fence), fixture.started], [[1], [1]]);
 });
