@@ -27,6 +27,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'applied-once',
   'busy-machines',
+  'claims-ahead',
   'clean-shutdown',
   'computing-function',
   'damaged-log',

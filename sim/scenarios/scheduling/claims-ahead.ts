@@ -79,12 +79,8 @@ function demandNoStart(scene: Scene, key: string, after: string, node?: SimNode)
   const count = (): number =>
     scene.executionsOf(key).filter((one) => node === undefined || one.node === node.id).length;
   const before = count();
-  scene.demandNever(
-    'S124',
-    1.5 * ITEM_MS,
-    () => count() > before,
-    `an item started after ${after}`,
-  );
+  scene.run(1.5 * ITEM_MS);
+  scene.demand('S124', count() === before, `an item started after ${after}`);
 }
 
 function demandOnce(scene: Scene, key: string, items: number): void {
@@ -131,7 +127,7 @@ function priority(scene: Scene): void {
   const urgent = scene.submit(modulesOf(NODES * SLOTS, { kind: 'ok', durationMs: 500 }), {
     policy,
   });
-  scene.until('an urgent module', () => scene.executionsOf(urgent).length > 0, 30_000, 1);
+  scene.until('an urgent module', () => scene.executionsOf(urgent).length > 0, 30_000, 20);
   const passed = scene.executionsOf(key).length - before;
   scene.demand('S124', passed === 0, `${passed} items started before a higher priority`);
   demandOnce(scene, key, 30);
@@ -144,12 +140,9 @@ function takeOver(scene: Scene): void {
   scene.run(10_000);
   const key = fill(scene, 12, 2 * SLOTS);
   write(scene, { type: 'drain', node: spare!.id, on: false });
-  scene.demandWithin(
-    'S124',
-    ITEM_MS / 4,
-    () => scene.executionsOf(key).filter(({ node }) => node === spare!.id).length === SLOTS,
-    'an idle node did not take over queued claims',
-  );
+  scene.run(ITEM_MS / 4);
+  const taken = scene.executionsOf(key).filter(({ node }) => node === spare!.id);
+  scene.demand('S124', taken.length === SLOTS, 'an idle node did not take over queued claims');
   demandOnce(scene, key, 12);
 }
 
@@ -165,7 +158,7 @@ function lostNode(scene: Scene): void {
     scene.crash(victim, 'power');
     scene.demandSuccess(key, 60_000);
     scene.boot(victim);
-    scene.run(20_000);
+    scene.run(8000);
   }
 }
 

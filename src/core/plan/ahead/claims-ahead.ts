@@ -201,7 +201,7 @@ export class ClaimsAhead {
     );
     const idle = [...copies.values()].filter((room) => room.milliCpu > 0 && !room.isAvoided);
     const recalls: ModuleRecord[] = [];
-    for (const module of [...this.queued].reverse()) {
+    for (const module of [...this.queued].toReversed()) {
       const room = copies.get(module.session);
       const isRecalled =
         room === undefined ||
