@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** How long the first entry of a group waits for others. */
-const GATHER_MS = 50;
+const GATHER_MS = 100;
 const GROUP_MAX = 500;
 /** The number of groups in progress, so that one large file does not delay all later ones. */
 const LANES = 4;

@@ -18,6 +18,7 @@ import {
 } from '../../../src/io/results/result-names.ts';
 import type { FilesRef, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
+import { until } from '../../e2e/support/until.ts';
 import type { FakeNode } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 import { TestBed, type CliResult } from '../harness.ts';
@@ -163,6 +164,30 @@ test('downloads the final artifacts of a partly failed run, and keeps existing f
   assert.deepEqual([got('film.mkv'), got('film.mkv.~1~')], ['new', 'old']);
   const third = await ended(t, there('new'), 'new');
   assert.deepEqual(readdirSync(join(third.bed.home, 'got')), ['film.mkv'], 'the same is no other');
+});
+
+test('--out downloads during the run, and keeps only the last result of a module [full]', async (t) => {
+  const bed = new TestBed(t);
+  const { api }: { api: FakeNode } = await bed.serve();
+  writeFileSync(join(bed.home, 'film.yaml'), pipeline);
+  const got = join(bed.home, 'got');
+  const running = bed.start(['run', 'film.yaml', '--out', 'got']);
+  await running.saw(/^run 7f01 /m);
+  api.module('7f01', 'cut', 'succeeded', { files: { part: await left('part') } });
+  api.module('7f01', 'encode', 'succeeded', { files: { film: await left('first') } });
+  const staged = await until('a file is staged', () => {
+    const [directory] = readdirSync(got);
+    const name = directory && readdirSync(join(got, directory)).find((each) => /^\d+$/.test(each));
+    return name ? readFileSync(join(got, directory, name), 'utf8') : false;
+  });
+  assert.equal(staged, 'first');
+  api.module('7f01', 'encode', 'ready');
+  api.module('7f01', 'encode', 'succeeded', { files: { film: await left('second') } });
+  api.module('7f01', 'check', 'succeeded');
+  api.finish('7f01', 'succeeded');
+  assert.equal((await running.done).code, 0);
+  assert.deepEqual(readdirSync(got), ['film.mkv']);
+  assert.equal(readFileSync(join(got, 'film.mkv'), 'utf8'), 'second');
 });
 
 test('--out preserves symlinks, empty directories, permissions and timestamps', async (t) => {
