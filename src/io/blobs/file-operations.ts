@@ -65,3 +65,10 @@ export async function syncDirectory(folder: string): Promise<void> {
 export function codeOf(error: Error): unknown {
   return (error as NodeJS.ErrnoException).code;
 }
+
+/** Adapts a call of the store to a promise. `promisify` would cost more than most such calls. */
+export function promised<T = void>(begin: (done: BlobDone<T>) => void): Promise<T> {
+  return new Promise((resolve, reject) =>
+    begin((error, value) => (error === undefined ? resolve(value as T) : reject(error))),
+  );
+}

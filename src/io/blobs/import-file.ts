@@ -7,7 +7,6 @@ import fs from 'node:fs';
 import { chmod, open, rm, stat, utimes, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError, tryOr } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
@@ -19,6 +18,7 @@ import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
 import { chunksOf } from './upload/chunks.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
+import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
@@ -83,7 +83,7 @@ async function putSmall(
   try {
     if (!store.has(cid)) {
       await store.makeRoom(size, 0);
-      await promisify(store.write.bind(store))(cid, bytes);
+      await promised((done) => store.write(cid, bytes, done));
     }
   } catch {
     return undefined;
@@ -93,8 +93,7 @@ async function putSmall(
 }
 
 async function syncAll(store: DirectoryBlobStore, blobs: readonly NamedBlob[]): Promise<void> {
-  const sync = promisify(store.sync.bind(store));
-  await stored(Promise.all(blobs.map(({ cid }) => sync(cid))));
+  await stored(Promise.all(blobs.map(({ cid }) => promised((done) => store.sync(cid, done)))));
 }
 
 /**

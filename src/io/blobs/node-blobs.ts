@@ -8,7 +8,6 @@ import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
@@ -26,6 +25,7 @@ import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
 import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
+import { promised } from './file-operations.ts';
 import { importFile } from './import-file.ts';
 import { wholeFile } from './layout.ts';
 import { FileHashCache } from './file-hash-cache.ts';
@@ -211,9 +211,11 @@ export class NodeBlobs implements BlobPlace {
         'REQUEST_TOO_LARGE',
         `the requested blobs exceed ${PACK_BYTES_MAX} bytes in total: request fewer at a time`,
       );
-    const read = promisify(this.#store.read.bind(this.#store));
-    const files = await Promise.all(names.map((cid) => read(cid, 0, sizes.get(cid)!)));
-    return encodePack(files.map((bytes) => bytes!));
+    const read = (cid: Cid): Promise<Uint8Array> =>
+      promised((done) => this.#store.read(cid, 0, sizes.get(cid)!, done));
+    const files: Uint8Array[] = [];
+    await inParallel([...names.entries()], async ([at, cid]) => void (files[at] = await read(cid)));
+    return encodePack(files);
   }
 
   /** Fetches blobs to this node and returns their sizes. */

@@ -9,6 +9,7 @@ import { isDiskFull } from '../../ports/disk.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
+import { promised } from './file-operations.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */
@@ -105,7 +106,7 @@ export class SmallFiles {
   async #write({ cid, size }: NamedBlob, bytes: Uint8Array): Promise<void> {
     if (!this.#store.has(cid)) {
       await this.#store.makeRoom(size, 0);
-      await done((end) => this.#store.write(cid, bytes, end));
+      await promised((end) => this.#store.write(cid, bytes, end));
     }
     this.#store.onAdded(cid, size);
   }
@@ -118,7 +119,7 @@ export class SmallFiles {
     await Promise.all(this.#writing);
     this.#check();
     await Promise.all(
-      [...this.#added].map((cid) => done((end) => this.#store.sync(cid, end))),
+      [...this.#added].map((cid) => promised((end) => this.#store.sync(cid, end))),
     ).catch((error: unknown) => {
       throw storeError(error);
     });
@@ -127,12 +128,6 @@ export class SmallFiles {
   #check(): void {
     if (this.#failure !== undefined) throw this.#failure;
   }
-}
-
-function done(begin: (end: (error?: Error) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) =>
-    begin((error) => (error === undefined ? resolve() : reject(error))),
-  );
 }
 
 function storeError(cause: unknown): SkeinError {

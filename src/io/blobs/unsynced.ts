@@ -48,6 +48,9 @@ const TICK_MS = 20;
 /** The number of concurrent syncs. One of libuv's four threads stays free for the Raft log. */
 const LANES = 3;
 
+const fdatasync = promisify(fs.fdatasync);
+const futimes = promisify(fs.futimes);
+
 interface Unsynced {
   readonly since: number;
   readonly waiting: BlobDone[];
@@ -258,11 +261,11 @@ export class UnsyncedBlobs {
       throw error;
     }
     try {
-      if (fs.fstatSync(fd).ctimeMs >= syncedUntil) await promisify(fs.fdatasync)(fd);
+      if (fs.fstatSync(fd).ctimeMs >= syncedUntil) await fdatasync(fd);
       // Mark the file as durable with the time `SEAL`, unless it was modified or replaced by a
       // synced copy in the meantime.
       const stats = fs.fstatSync(fd);
-      if (isUnsynced(stats)) await promisify(fs.futimes)(fd, stats.atime, SEAL);
+      if (isUnsynced(stats)) await futimes(fd, stats.atime, SEAL);
     } finally {
       fs.closeSync(fd);
     }

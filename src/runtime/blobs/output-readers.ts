@@ -3,6 +3,7 @@
  * Sending the second copies to that node saves a third transfer of each file.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { READER_COPIES_MAX, READER_OUTPUTS_MAX, READER_RUNS_MAX } from './limits.ts';
 
@@ -37,5 +38,5 @@ export class OutputReaders {
 function setNewest<K, V>(map: Map<K, V>, key: K, value: V, sizeMax: number): void {
   map.delete(key);
   map.set(key, value);
-  if (map.size > sizeMax) map.delete(map.keys().next().value!);
+  trimOldest(map, sizeMax);
 }
