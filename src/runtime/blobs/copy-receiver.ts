@@ -6,6 +6,7 @@
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
+import { isTransientError } from '../../ports/blobs.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { LocalBlobs } from './local-blobs.ts';
@@ -185,6 +186,7 @@ export class CopyReceiver {
       { cid },
     );
     const full =
+      (error !== undefined && isTransientError(error)) ||
       isSkeinError(error, 'BLOB_DISK_FULL') ||
       isSkeinError(error, 'BLOB_STORE_FAILED') ||
       isSkeinError(error, 'LIMIT_EXCEEDED') ||

@@ -160,3 +160,10 @@ test('a new replica is protected from eviction until it can be recorded in the l
   bench.fetched.shift()!.done(new Error('nobody has it'), 0);
   assert.deepEqual(unrecorded(), []);
 });
+
+test('a shortage of file descriptors is not reported as a missing file', () => {
+  const bench = new Bench();
+  bench.keeper.receive(worker, keep);
+  bench.fetched[0]!.done(Object.assign(new Error('too many open files'), { code: 'EMFILE' }), 0);
+  assert.deepEqual(bench.answers(), [`${worker} full`]);
+});
