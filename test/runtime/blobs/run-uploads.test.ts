@@ -226,25 +226,27 @@ test('another node tells the client to resend the files that were lost with the 
   lab.demandFirstAttempts();
 });
 
-test('an upload survives a partition and the merge after it [full]', () => {
-  const lab = new Lab({ nodes: 3, takeover: 'always' });
-  const [node, apart] = lab.others(lab.leader) as [SimNode, SimNode];
-  lab.begin(node, 2);
-  lab.split([apart]);
-  lab.demandCell(apart);
-  lab.put(node, files.slice(0, 4));
-  // The other side hears nothing of the client for longer than its limit.
-  for (let beat = 0; beat < 2; beat++) {
+for (const side of ['majority', 'minority'])
+  test(`an upload to the ${side} survives a merge with a side that gave up on it [full]`, () => {
+    const lab = new Lab({ nodes: 3, takeover: 'always' });
+    const [joined, apart] = lab.others(lab.leader) as [SimNode, SimNode];
+    const [node, other] = side === 'majority' ? [joined, apart] : [apart, joined];
+    lab.begin(node, 2);
+    lab.split([apart]);
+    lab.demandCell(apart);
+    lab.put(node, files.slice(0, 4));
+    for (let beat = 0; beat < 2; beat++) {
+      lab.report(node, 4);
+      lab.run(UPLOAD_SILENCE_MS * 0.55);
+    }
     lab.report(node, 4);
-    lab.run(UPLOAD_SILENCE_MS * 0.6);
-  }
-  lab.report(node, 4);
-  lab.healAll();
-  lab.run(20_000);
-  assert.equal(lab.phases(apart), 'r ssssrr');
-  lab.finish(node);
-  lab.demandSuccess(KEY, 60_000);
-});
+    assert.equal(lab.phases(other), 'f ssffff');
+    lab.healAll();
+    lab.run(15_000);
+    assert.equal(lab.phases(other), 'r ssssrr');
+    lab.finish(node);
+    lab.demandSuccess(KEY, 60_000);
+  });
 
 test('the node that received the files counts as one of their two copies [full]', () => {
   for (const isOverlapped of [false, true])

@@ -138,7 +138,8 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
       const isSealed = isRejected(module) || isActedOn || mutant(hooks, 'one-failure-ends-run');
       const isRepeatable = !effectful || (foreach !== undefined && !run.expansions.has(position));
       const isMoot =
-        isRepeatable && (isBehind || spared.has(position) || theirs?.phase === 'expanded');
+        (isRepeatable && (isBehind || spared.has(position) || theirs?.phase === 'expanded')) ||
+        (isUnsent(module) && theirs !== undefined && !isFinal(theirs.phase));
       if (!isSealed && (isMoot || (theirs !== undefined && outlives(theirs, module))))
         overruled.add(module.index).add(position);
       else if (isFault(module)) standing.push(module);
@@ -158,6 +159,11 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
     fails: abortStands || standing.length > 0,
     prevails: abortStands || standing.some((module) => hasNoPlace(module, other)),
   };
+}
+
+/** Whether a module failed without running, because its side did not hear of its files' upload. */
+function isUnsent({ outcome, acceptedFence }: ModuleRecord): boolean {
+  return outcome?.error?.code === 'MODULE_INPUT' && acceptedFence === 0;
 }
 
 function isUnevaluable({ run, index, outcome }: ModuleRecord): boolean {
