@@ -6,6 +6,7 @@
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import type { RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId } from '../../core/lib/ids.ts';
+import { SHORT_MODULE_MS_MAX } from '../../core/plan/limits.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
@@ -13,11 +14,15 @@ import { claimOf } from './execution.ts';
 
 /** The longest time for which a start remains unreported. */
 const START_REPORT_MS = 100;
+/** The longest time for which a claim waits in the queue. */
+const QUEUED_MS_MAX = 2 * SHORT_MODULE_MS_MAX;
 
 export interface QueuedClaim {
   readonly item: AssignItem;
   readonly runId: RunId;
   readonly spec: RunSpec;
+  /** When the claim was queued, in monotonic ms. */
+  readonly at: number;
   /** Stops fetching the claim's inputs early. */
   readonly withdraw: () => void;
 }
@@ -89,6 +94,15 @@ export class ClaimQueue {
   /** Declines all claims, so that the leader can place them again. */
   returnAll(): void {
     if (!this.isEmpty) this.#hooks.decline(this.clear().map(claimOf));
+  }
+
+  /**
+   * Declines all claims if the oldest has waited too long. The leader cannot see every cause: an
+   * execution that has lost its claim continues, and holds slots that the leader counts as free.
+   */
+  returnIfStalled(): void {
+    const [oldest] = this.#claims.values();
+    if (oldest !== undefined && this.#context.now() - oldest.at > QUEUED_MS_MAX) this.returnAll();
   }
 
   /** Drops a claim that will not start here, and returns it if it was queued. */

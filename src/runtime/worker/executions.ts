@@ -406,7 +406,7 @@ export class Executions {
       return this.#start(item, runId, spec);
     const files = filesOfClaim(item, spec);
     const withdraw = this.#init.hooks.inputs.prefetch(executionOf(item, runId, spec), files);
-    this.queue.add({ item, runId, spec, withdraw });
+    this.queue.add({ item, runId, spec, at: this.#init.context.now(), withdraw });
   }
 
   /** Whether a queued claim could start beside the running executions. */

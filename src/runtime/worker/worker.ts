@@ -347,6 +347,7 @@ export class Worker {
     this.#sent.set(this.#sequence, { at: now, to: this.#leader });
     if (this.#sent.size > KEEPALIVES_REMEMBERED_MAX)
       this.#sent.delete(this.#sequence - KEEPALIVES_REMEMBERED_MAX);
+    this.#executions.queue.returnIfStalled();
     this.#executions.queue.report([]);
     const running = this.#executions.claims();
     const queued = this.#executions.queued();

@@ -850,3 +850,15 @@ test('a worker drops its queue when it opens a session, and lists only what has 
   end(fixture, 1);
   assert.deepEqual([listed.map(({ fence }) => fence), fixture.started], [[1], [1]]);
 });
+
+test('a worker returns its queue when a claim has waited for 10 s', () => {
+  const fixture = withQueue();
+  const { keepaliveMs } = fixture.fake.context.timing;
+  const declinedWithin = (ms: number): Fence[] =>
+    Array.from({ length: ms / keepaliveMs }).flatMap(() => {
+      fixture.fake.pass(keepaliveMs);
+      return declinedBy(fixture);
+    });
+  assert.deepEqual(declinedWithin(8000), []);
+  assert.deepEqual(declinedWithin(4000), [2, 3, 4]);
+});
