@@ -37,7 +37,7 @@ const TROUBLE_SHOWN_MS_MIN = 30_000;
 
 interface Running {
   /** The claim, with the run and module numbers of the current cell. */
-  item: AssignItem;
+  item: Assigned;
   /** The slots and the bytes of memory that the execution holds until its processes have ended. */
   cpu: number;
   memory: number;
@@ -409,8 +409,8 @@ export class Executions {
     this.queue.add({ item, runId, spec, at: this.#init.context.now(), withdraw });
   }
 
-  /** Whether a queued claim could start beside the running executions. */
-  #fits({ item, spec }: QueuedClaim): boolean {
+  /** Whether a claim could start beside the running executions. */
+  #fits({ item, spec }: Pick<QueuedClaim, 'item' | 'spec'>): boolean {
     const { slots, memory } = this.#init.context.capabilities;
     const wanted = requiresOfClaim(spec.modules[templateOf(item)]!, item);
     return (
@@ -433,6 +433,9 @@ export class Executions {
       this.#cpuUsed + cpu <= this.#init.context.capabilities.slots + CPU_ROUNDING &&
       !this.#foreign.has(item.fence);
     if (module === undefined || !hasRoom) return this.#decline([claimOf(item)], false);
+    // The leader reserves memory for an ordinary claim, but a queued one may have overtaken it.
+    if (!this.#fits({ item, spec }) && this.#running.values().some((one) => one.item.isAhead))
+      return this.#decline([claimOf(item)], false);
     const exclusive = isExclusive(module);
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();

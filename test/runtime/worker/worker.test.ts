@@ -862,3 +862,13 @@ test('a worker returns its queue when a claim has waited for 10 s', () => {
   assert.deepEqual(declinedWithin(8000), []);
   assert.deepEqual(declinedWithin(4000), [2, 3, 4]);
 });
+
+test('a worker declines a late claim whose memory a queued claim has taken', () => {
+  const fixture = new Fixture();
+  const { memory } = fixture.fake.context.capabilities;
+  fixture.spec = spec([module('large', [], { requires: { cpu: 0.5, memory } })]);
+  fixture.open();
+  fixture.assign(2, 0, 7, [], true);
+  fixture.assign(1, 0);
+  assert.deepEqual([fixture.started, declinedBy(fixture)], [[2], [1]]);
+});
