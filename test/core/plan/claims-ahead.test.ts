@@ -251,3 +251,7 @@ test('a queue is recalled when the running modules turn out to be long', () => {
   cell.now += 5001;
   assert.equal(cell.ahead().length, 4);
 });
+
+test('a cached module is not queued, because its start time decides whether it is stored', () => {
+  assert.equal(filled(100, { cache: true }).fenceAhead(50), 0);
+});
