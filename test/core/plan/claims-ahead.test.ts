@@ -7,8 +7,11 @@ import { isQueued } from '../../../src/core/cell/state/ahead/queued.ts';
 import { executionsOf } from '../../../src/core/cell/state/history/execution-history.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
+import { Slice } from '../../../src/core/lib/slice.ts';
 import { isVisibleEvent } from '../../../src/runtime/client/events/run-event.ts';
+import { jobOf } from '../../../src/runtime/client/views/job-view.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
+import { runTable } from '../../../src/runtime/client/views/run-table.ts';
 import { runView } from '../../../src/runtime/client/views/views.ts';
 import { ClaimDeadlines } from '../../../src/runtime/leader/claim-deadlines.ts';
 import { failed, hooks, module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
@@ -254,4 +257,14 @@ test('a queue is recalled when the running modules turn out to be long', () => {
 
 test('a cached module is not queued, because its start time decides whether it is stored', () => {
   assert.equal(filled(100, { cache: true }).fenceAhead(50), 0);
+});
+
+test('the run table and the job view name no node for a queued claim', () => {
+  const cell = filled();
+  const queued = cell.queued[0]!;
+  const { run, index } = queued;
+  const table = runTable(cell.state, run, new Slice(Infinity)).next().value!;
+  assert.equal(table.modules.node[index], table.modules.node.at(-1));
+  const spec = { ...run.spec, job: {} as NonNullable<typeof run.spec.job> };
+  assert.equal(jobOf(cell.state, { ...run, spec, modules: [queued] }).job?.worker, '');
 });

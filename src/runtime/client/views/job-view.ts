@@ -1,5 +1,6 @@
 /** Builds the part of a run's summary that the job queue API shows. */
 import { shownError } from '../../../core/cell/spec/sentences.ts';
+import { isQueued } from '../../../core/cell/state/ahead/queued.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { workerIdOf } from '../../../core/lib/worker-ids.ts';
 import type { RunSummary } from '../../api.ts';
@@ -7,7 +8,8 @@ import type { RunSummary } from '../../api.ts';
 export function jobOf(state: CellState, { spec, modules }: RunRecord): Pick<RunSummary, 'job'> {
   if (spec.job === undefined) return {};
   const [only] = modules.length === 1 ? modules : [];
-  const isAssigned = only !== undefined && only.nodeId !== '' && only.phase !== 'ready';
+  const isAssigned =
+    only !== undefined && only.nodeId !== '' && only.phase !== 'ready' && !isQueued(only);
   const failed = modules.find(({ phase }) => phase === 'failed');
   // A failure or loss is followed by a retry, unless it has ended the module.
   const retries = modules.reduce(

@@ -17,7 +17,7 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
-import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
+import { copyOfRun, nodeName, runSummary, shownNode, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
@@ -81,7 +81,7 @@ export function* runTable(
     const name = moduleName(module);
     columns.name.push(name);
     columns.phase.push(shownPhase(module.phase, module));
-    columns.node.push(nodeOf(module.nodeId));
+    columns.node.push(nodeOf(shownNode(module)));
     columns.attempt.push(module.attempt);
     // A `wait` module has a start time, but no execution to draw.
     const claimedAt = waitOf(module) === undefined ? countingTimes(module).claimedAt : 0;

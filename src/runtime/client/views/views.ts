@@ -91,6 +91,11 @@ export function shownPhase(phase: ModulePhase, record?: ModuleRecord): ModulePha
   return phase === 'claimed' || phase === 'expanded' ? 'running' : phase;
 }
 
+/** Returns the node of a module's last execution, or '' if the module was only queued there. */
+export function shownNode(module: ModuleRecord): ModuleRecord['nodeId'] {
+  return isUnstarted(module) && module.reusedFrom === 0 ? '' : module.nodeId;
+}
+
 /** Counts the modules in a phase. A `foreach` module is not counted in addition to its items. */
 export function shownCount(run: RunRecord, phase: ModulePhase): number {
   const count = countOf(run, phase) - hiddenIn(run, phase);
@@ -267,7 +272,7 @@ export function moduleView(
   const phase = shownPhase(module.phase, module);
   const { outcome } = module;
   const open = phase === 'waiting' || phase === 'ready' || module.phase === 'expanded';
-  const nodeId = isUnstarted(module) && module.reusedFrom === 0 ? '' : module.nodeId;
+  const nodeId = shownNode(module);
   return {
     name: moduleName(module),
     item: module.item === -1 ? null : { of: spec.name, index: module.item, name: itemName(module) },
