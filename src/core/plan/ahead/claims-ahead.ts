@@ -42,6 +42,13 @@ export interface AheadCall {
   readonly mayAdd: boolean;
 }
 
+/** The nodes that can take over queued claims during one check. */
+interface Takers {
+  readonly idle: readonly NodeCapacity[];
+  /** The pairs of pipeline name and requirement for which no idle node is left. */
+  readonly exhausted: Set<string>;
+}
+
 export class ClaimsAhead {
   private readonly init: ClaimsAheadInit;
   private readonly short = new ShortModules();
@@ -200,6 +207,7 @@ export class ClaimsAhead {
       rooms.map((room) => [room.record.id, { ...room }]),
     );
     const idle = [...copies.values()].filter((room) => room.milliCpu > 0 && !room.isAvoided);
+    const takers: Takers = { idle, exhausted: new Set() };
     const recalls: ModuleRecord[] = [];
     for (const module of [...this.queued].toReversed()) {
       const room = copies.get(module.session);
@@ -207,7 +215,7 @@ export class ClaimsAhead {
         room === undefined ||
         isPaused ||
         this.mustYield(seen, queues, room, module) ||
-        this.isTakenOver(seen, idle, room, module);
+        this.isTakenOver(seen, takers, room, module);
       if (isRecalled) recalls.push(module);
     }
     return recalls;
@@ -235,20 +243,25 @@ export class ClaimsAhead {
   /** Reserves an idle node for a claim that its own node cannot start yet, if there is one. */
   private isTakenOver(
     seen: PlanContext,
-    idle: readonly NodeCapacity[],
+    { idle, exhausted }: Takers,
     room: NodeCapacity,
     module: ModuleRecord,
   ): boolean {
     const { requirement } = module;
     const waits = room.milliCpu < 0 || (requirement.memory > 0 && room.memory < 0);
     if (!waits || mutant(seen.state.hooks, 'queue-not-taken-over')) return false;
+    const key = `${module.run.spec.name}\n${requirement.key}`;
+    if (exhausted.has(key)) return false;
     const taker = idle.find(
       (other) =>
         hasCapacity(other, requirement) &&
         sessionFits(other.record, requirement) &&
         !avoids(seen, other, module),
     );
-    if (taker === undefined) return false;
+    if (taker === undefined) {
+      exhausted.add(key);
+      return false;
+    }
     reserve(taker, module);
     reserve(room, module, -1);
     return true;
