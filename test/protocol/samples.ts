@@ -592,6 +592,7 @@ export const workMessages: WorkMessage[] = [
     fetching: [8, 9],
     wall: 1_800_000_000_000,
     lostBlobs: 12,
+    queued: [9],
   },
   {
     type: 'keepalive',
@@ -654,6 +655,7 @@ export const workMessages: WorkMessage[] = [
     type: 'assign',
     cell,
     session: 3,
+    ahead: [4096],
     items: [
       {
         run: 5,

@@ -50,7 +50,7 @@ import { SUBMITTED } from '../../core/cell/state/blob-refs.ts';
 import { ReuseGate } from '../packs/reuse-gate.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import { supports } from '../../core/cell/spec/level.ts';
-import { PauseReplies } from './pause-replies.ts';
+import { PauseReplies } from './ahead/pause-replies.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;

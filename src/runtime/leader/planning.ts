@@ -21,7 +21,7 @@ import { RestartDelay } from './restart-delay.ts';
 import { plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { supports } from '../../core/cell/spec/level.ts';
-import { Recalls } from './recalls.ts';
+import { Recalls } from './ahead/recalls.ts';
 
 /**
  * The maximum number of claims in one log entry. At about 12 bytes each, this is far below the

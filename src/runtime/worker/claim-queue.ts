@@ -78,11 +78,9 @@ export class ClaimQueue {
 
   /** Starts claims in order while they fit. */
   advance(): void {
-    while (!this.isEmpty) {
+    for (const next of this.#claims.values()) {
+      if (!this.#hooks.fits(next)) return;
       if (!this.#hooks.isOpen()) return this.returnAll();
-      // Checking the lease can reveal a suspension, which empties the queue.
-      const [next] = this.#claims.values();
-      if (next === undefined || !this.#hooks.fits(next)) return;
       const claim = claimOf(next.item);
       this.#claims.delete(claim.fence);
       if (!this.#hooks.start(next)) next.withdraw();

@@ -110,6 +110,8 @@ export class Executions {
    * the current cell may issue the same fence numbers.
    */
   readonly #foreign = new Map<Fence, Running>();
+  /** The executions that were asked to stop and have not ended. */
+  readonly #beingStopped = new Set<Running>();
   readonly #carried = new CarriedExecutions<Running>();
   readonly #done = new FenceMemory();
   /** Claims that this node has declined. The leader may miss the message and send them again. */
@@ -138,7 +140,7 @@ export class Executions {
     const { context, lease } = init;
     this.queue = new ClaimQueue(context, {
       isOpen: () =>
-        lease.mayBegin() && this.slotsOffered(context.now()) >= context.capabilities.slots,
+        lease.isValid && this.slotsOffered(context.now()) >= context.capabilities.slots,
       fits: (claim) => this.#fits(claim),
       start: ({ item, runId, spec, withdraw }) => {
         this.#start(item, runId, spec, withdraw);
@@ -187,7 +189,10 @@ export class Executions {
 
   #slotsOfStopping(now: number): number {
     let cpu = 0;
-    for (const running of this.#running.values()) if (stopsLong(running, now)) cpu += running.cpu;
+    for (const running of this.#beingStopped) {
+      const isHere = this.#running.get(running.item.fence) === running;
+      if (isHere && stopsLong(running, now)) cpu += running.cpu;
+    }
     return cpu;
   }
 
@@ -520,6 +525,7 @@ export class Executions {
   }
 
   #finished(running: Running, outcome: Outcome): void {
+    this.#beingStopped.delete(running);
     this.#freeGpus(running);
     const {
       item,
@@ -605,6 +611,7 @@ export class Executions {
       if (running !== undefined) {
         if (mutant(this.#init.context.init, 'gpus-freed-at-stop')) this.#freeGpus(running);
         running.stoppedAt = Math.min(running.stoppedAt, this.#init.context.now());
+        this.#beingStopped.add(running);
         this.#init.hooks.inputs.cancel(
           fence,
           'grace',

@@ -49,6 +49,11 @@ export class WorkerLease {
     return !this.#hasRunOut || mutant(this.#context.init, 'late-start') === true;
   }
 
+  /** Whether the leader has replied recently. Unlike `mayBegin`, it does not detect a suspension. */
+  get isValid(): boolean {
+    return !this.#hasRunOut;
+  }
+
   get #hasRunOut(): boolean {
     return this.#context.now() > this.#sentAt + this.#context.timing.selfFenceMs;
   }

@@ -2,10 +2,10 @@
  * Delays the reply to a pause or a drain until the nodes have returned the queued claims that it
  * covers. Whoever gets the reply can then rely on it: a module that is not running will not start.
  */
-import type { Command } from '../../core/cell/spec/types.ts';
-import { isQueued } from '../../core/cell/state/ahead/queued.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
-import type { NodeContext } from '../context.ts';
+import type { Command } from '../../../core/cell/spec/types.ts';
+import { isQueued } from '../../../core/cell/state/ahead/queued.ts';
+import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
+import type { NodeContext } from '../../context.ts';
 
 /** The longest delay. A node that has not answered by then is probably unreachable. */
 const RETURN_WAIT_MS_MAX = 500;
