@@ -34,7 +34,7 @@ import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
 import { DivergedCells } from './diverged-cells.ts';
 import { omitsGpus, SessionOpenings } from './session-openings.ts';
-import { UploadWatch } from './upload-watch.ts';
+import { UploadWatch } from '../blobs/upload-watch.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';

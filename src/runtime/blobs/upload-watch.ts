@@ -8,7 +8,7 @@ import { countOf, isRunFinal, type RunRecord } from '../../core/cell/state/state
 import { arrivalOf, isWhole, uploadOf } from '../../core/cell/state/requests/uploads.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import type { Upload } from '../../records/upload.ts';
-import { UPLOAD_SILENCE_MS } from '../blobs/upload-limits.ts';
+import { UPLOAD_SILENCE_MS } from './upload-limits.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
