@@ -255,10 +255,6 @@ test('a queue is recalled when the running modules turn out to be long', () => {
   assert.equal(cell.ahead().length, 4);
 });
 
-test('a cached module is not queued, because its start time decides whether it is stored', () => {
-  assert.equal(filled(100, { cache: true }).fenceAhead(50), 0);
-});
-
 test('the run table and the job view name no node for a queued claim', () => {
   const cell = filled();
   const queued = cell.queued[0]!;

@@ -4,6 +4,7 @@ import { silentNeeds } from '../cache/run-parts.ts';
 import { epochMarker, keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import { epochOf, workOf } from './keys.ts';
+import { readyAt } from '../state/history/execution-history.ts';
 
 /**
  * Whether a ready module must execute: the user has asked for that, or for a dependency that has no
@@ -42,7 +43,8 @@ export function keyToStore(state: CellState, module: ModuleRecord, current: stri
   const work = current === '' ? workOf(state, module).work : splitKey(current).work;
   const epoch = epochOf(state, module, work);
   // An execution that began before a request may have read what the user wanted to replace.
-  const key = module.startedAt < epoch && epoch <= state.now ? '' : current;
+  // The start of a queued claim may be recorded late, so this goes by when the module became ready.
+  const key = readyAt(module) < epoch && epoch <= state.now ? '' : current;
   if (!mustExecute(module)) return key;
   // An epoch is the time of the request, so that a merge keeps the later of two replacements.
   const { submittedAt } = module.run;

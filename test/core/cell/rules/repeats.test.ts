@@ -201,6 +201,19 @@ test('an older execution does not overwrite a refreshed cache entry', () => {
   assert.equal(answer(cell, 'fresh'), 'new');
 });
 
+test('an older execution whose start is recorded late does not overwrite a refreshed cache entry', () => {
+  const cell = newCell();
+  const run = submit(cell, work);
+  const claims = [{ run, module: 0, session: lastSession(cell) }];
+  cell.apply({ type: 'claimBatch', claims, ahead: true });
+  const { fence, phase } = cell.module(run, 0);
+  assert.equal(phase, 'claimed');
+  answer(cell, 'new', { noCache: true });
+  cell.apply({ type: 'start', starts: [{ run, module: 0, fence, agoMs: 0 }] });
+  cell.result(run, 0, fence, succeeded({ value: 'old' }));
+  assert.equal(answer(cell, 'fresh'), 'new');
+});
+
 test('an earlier no-cache run that finishes last does not restore an outdated result', () => {
   const cell = newCell();
   const slow = submit(cell, work, { noCache: true });

@@ -58,9 +58,6 @@ export function startedUse({ claims, milliCpuUsed, memoryUsed }: SessionRecord):
  *
  * Only a first execution qualifies. A queued claim that is lost counts as no node loss, although it
  * may have started and crashed its node, so the next claim must be an ordinary one.
- *
- * A cached module does not qualify. `keyToStore` needs a time before which the execution cannot have
- * begun, and the recorded start of a queued claim is late by as long as its report was delayed.
  */
 export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
   const spec = specOf(module);
@@ -73,7 +70,6 @@ export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
     !requirement.usesGpus &&
     !isForWorkers(module) &&
     !isExclusive(spec) &&
-    spec.cache !== true &&
     modulePolicy(spec).hedgeFactor === 0
   );
 }
