@@ -722,19 +722,20 @@ test(
     const hashed: string[] = [];
     const setup: Lab = lab(t, {
       takeFiles(files) {
-        hashed.push(...files.map((file) => readFileSync(file, 'utf8')));
+        hashed.push(...files.map((file) => readFileSync(file, 'utf8').trim()));
         return moveFilesIn(setup.store, files);
       },
     });
-    const files = await Promise.all(['same', 'edited'].map((name) => put(setup.store, name, name)));
+    // A small blob does not count as synced while it is only in the store's journal.
+    const files = await Promise.all(['same', 'edited'].map((name) => put(setup.store, name, name.padEnd(200_000))));
     const outcome = await setup.execute(
       'touch -r edited time; printf EDITED 1<> edited; touch -r time edited',
       { outputs: files.map(({ path }) => ({ name: path, pattern: path })) },
       [{ variable: SOURCE_VARIABLE, single: false, files }],
     );
     assert.deepEqual(hashed, ['EDITED']);
-    assert.equal(await text(setup, outcome, 'same'), 'same');
-    assert.equal(await text(setup, outcome, 'edited'), 'EDITED');
+    assert.equal((await text(setup, outcome, 'same')).trim(), 'same');
+    assert.equal((await text(setup, outcome, 'edited')).trim(), 'EDITED');
     assert.deepEqual(
       readdirSync(setup.folder).filter((name) => name.startsWith('taken-')),
       [],
