@@ -727,7 +727,9 @@ test(
       },
     });
     // A small blob does not count as synced while it is only in the store's journal.
-    const files = await Promise.all(['same', 'edited'].map((name) => put(setup.store, name, name.padEnd(200_000))));
+    const files = await Promise.all(
+      ['same', 'edited'].map((name) => put(setup.store, name, name.padEnd(200_000))),
+    );
     const outcome = await setup.execute(
       'touch -r edited time; printf EDITED 1<> edited; touch -r time edited',
       { outputs: files.map(({ path }) => ({ name: path, pattern: path })) },

@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { invocationSpecOf } from '../../../src/cli/commands/exec/script.ts';
+import { invocationSpecOf } from '../../../src/cli/commands/exec/invocation.ts';
 import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { findEngine, forgetEngine } from '../../../src/io/containers/engine.ts';
 import { traceparentOf } from '../../../src/io/tracing/ids.ts';

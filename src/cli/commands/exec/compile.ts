@@ -33,7 +33,7 @@ import {
   STDOUT,
   type Invocation,
   type ModuleKind,
-} from './script.ts';
+} from './invocation.ts';
 
 /** One run of the command: the only one, or that of an item. */
 export interface Task {

@@ -15,7 +15,7 @@ import { line, type CliIo } from '../../io.ts';
 import { Batch } from './batch.ts';
 import { moveFile } from './placer.ts';
 import { Delivery } from './results.ts';
-import { STDOUT } from './script.ts';
+import { STDOUT } from './invocation.ts';
 import { OrderedStdout } from './stdout.ts';
 import { storedLayout } from './stored-layout.ts';
 

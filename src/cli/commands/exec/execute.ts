@@ -34,7 +34,7 @@ import {
 import { Session, type Job } from './session.ts';
 import { continueStdout, outputFileOf } from './stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
-import type { Invocation } from './script.ts';
+import type { Invocation } from './invocation.ts';
 import { namedBlob } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 

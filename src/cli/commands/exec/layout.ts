@@ -2,7 +2,7 @@
 import path from 'node:path';
 import type { FoundFile } from '../../../pipeline/files/find-files.ts';
 import type { Compiled, Plan } from './compile.ts';
-import type { Invocation } from './script.ts';
+import type { Invocation } from './invocation.ts';
 
 /** A file that was sent to a command. Paths are absolute. */
 export interface SentFile {

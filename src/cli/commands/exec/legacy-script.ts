@@ -6,7 +6,7 @@
 import type { InvocationSpec } from '../../../core/cell/spec/types.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { EXEC_FAILED } from '../../exit-codes.ts';
-import type { ModuleKind } from './script.ts';
+import type { ModuleKind } from './invocation.ts';
 
 /** The environment variables of the module from which the script takes its item. */
 export const itemVariables = {

@@ -13,7 +13,7 @@ import { isWithin } from '../../../pipeline/files/links.ts';
 import type { ExecFlags } from './flags.ts';
 import { itemDirectories } from './mentioned-paths.ts';
 import { hasPlaceholder } from './placeholders.ts';
-import { MIRROR } from './script.ts';
+import { MIRROR } from './invocation.ts';
 
 export interface Item extends ExecItem {
   /** The item's file, whose `path` is absolute. It is undefined for a value. */

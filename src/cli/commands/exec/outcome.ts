@@ -10,7 +10,7 @@ import { mentionedPaths } from './mentioned-paths.ts';
 import { expandPlaceholders } from './placeholders.ts';
 import type { Plan, Task } from './compile.ts';
 import { nameOf } from './layout.ts';
-import type { Invocation } from './script.ts';
+import type { Invocation } from './invocation.ts';
 import { formatCount } from '../../../core/text/count.ts';
 
 const FAILURES_SHOWN_MAX = 10;

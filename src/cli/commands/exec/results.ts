@@ -15,7 +15,7 @@ import { line } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { mirroredPath, nameOf, type Layout, type RunTask } from './layout.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
-import { FILES, MIRROR, STDOUT } from './script.ts';
+import { FILES, MIRROR, STDOUT } from './invocation.ts';
 import { spoolStdout } from './stdout.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;

@@ -14,7 +14,7 @@ import { layoutOfPlan } from './layout.ts';
 import { reportFailures } from './outcome.ts';
 import { Delivery } from './results.ts';
 import { resumeCommand } from './resume.ts';
-import type { Invocation } from './script.ts';
+import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './stdout.ts';
 import { cancelRun, watchRun } from './watch.ts';
 

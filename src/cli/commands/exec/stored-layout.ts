@@ -8,7 +8,7 @@ import type { ModuleJson } from '../../../http/views/runs.ts';
 import type { DownloadFile } from '../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../download/trees.ts';
 import { mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
-import { STDOUT } from './script.ts';
+import { STDOUT } from './invocation.ts';
 
 /** The start of the script of level 5. The command's directory follows. */
 const SCRIPT_START = 'set +e; skein_work=$PWD\nmkdir -p ';

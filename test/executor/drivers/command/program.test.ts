@@ -12,7 +12,7 @@ import {
   invocationSpecOf,
   MIRROR,
   type Invocation,
-} from '../../../../src/cli/commands/exec/script.ts';
+} from '../../../../src/cli/commands/exec/invocation.ts';
 import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
 import type { BlobFile, InvocationSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { listedPath, numberedValue } from '../../../../src/core/lib/paths/exec-item.ts';
