@@ -210,6 +210,7 @@ export async function recordAll(
 function syncingLater(shelf: BlobFileStore): BlobFileStore {
   return {
     pathOf: (cid) => shelf.pathOf(cid),
+    reuse: (blob) => shelf.reuse?.(blob) === true,
     takeFiles: (files) => shelf.takeFiles(files, 'later'),
     takeBytes: (bytes) => shelf.takeBytes(bytes, 'later'),
   };
