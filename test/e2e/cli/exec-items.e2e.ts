@@ -8,7 +8,7 @@ import { script } from '../support/test-node.ts';
 import { Workspace } from '../support/workspace.ts';
 
 const level5 = released('e8a103da');
-const hasParallel = /^GNU parallel/.test(String(spawnSync('parallel', ['--version']).stdout));
+const hasParallel = String(spawnSync('parallel', ['--version']).stdout).startsWith('GNU parallel');
 
 const FILES = ['a.txt', 'v1.2/b', 'd/.rc', 'd e/f g.tar.gz', `it's/"h".i`, './j.k', '../l.m'];
 const LIST = [FILES[0], 'no/such.file', ...FILES.slice(1), 'nor/this/'].join('\n');

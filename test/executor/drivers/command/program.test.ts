@@ -130,7 +130,7 @@ const ITEMS = [
   '12 34',
 ];
 const lacksParallel =
-  !/^GNU parallel/.test(String(spawnSync('parallel', ['--version']).stdout)) &&
+  !String(spawnSync('parallel', ['--version']).stdout).startsWith('GNU parallel') &&
   'needs GNU parallel';
 
 for (const [name, skip] of Object.entries(ways)) {
