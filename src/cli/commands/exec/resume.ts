@@ -38,7 +38,8 @@ const CLOCK_SLACK_MS = 2000;
 const START_OVER = 'To run all items, omit --resume.';
 
 export function keyOf({ words, flags }: Command): string {
-  const sorted = (value: unknown): unknown => (Array.isArray(value) ? value.toSorted() : value);
+  const sorted = (value: ExecFlags[(typeof DEFINING)[number]]): unknown =>
+    typeof value === 'object' ? value.toSorted() : value;
   return digestOf(JSON.stringify([words, DEFINING.map((name) => sorted(flags[name]))]));
 }
 

@@ -144,7 +144,8 @@ export async function spoolStdout(
   const { journal } = batch;
   const wanted = refs.filter((ref) => isSmall(ref) && !isSpooled(batch, ref));
   const all = [...new Set(wanted.map(({ cid }) => cid))];
-  while (all.length > 0 && journal?.isOpen === true && journal.spoolBytes < SPOOL_BYTES_MAX) {
+  while (all.length > 0) {
+    if (journal?.isOpen !== true || journal.spoolBytes >= SPOOL_BYTES_MAX) return;
     const cids = all.splice(0, PACKED_MAX);
     const pack = await readPack(client, cids, signal);
     const offsets: Record<string, number> = {};
