@@ -139,8 +139,7 @@ export class Executions {
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
     const { context, lease } = init;
     this.queue = new ClaimQueue(context, {
-      isOpen: () =>
-        lease.isValid && this.slotsOffered(context.now()) >= context.capabilities.slots,
+      isOpen: () => lease.isValid && this.slotsOffered(context.now()) >= context.capabilities.slots,
       fits: (claim) => this.#fits(claim),
       start: ({ item, runId, spec, withdraw }) => {
         this.#start(item, runId, spec, withdraw);
@@ -439,7 +438,7 @@ export class Executions {
       !this.#foreign.has(item.fence);
     if (module === undefined || !hasRoom) return this.#decline([claimOf(item)], false);
     // The leader reserves memory for an ordinary claim, but a queued one may have overtaken it.
-    if (!this.#fits({ item, spec }) && this.#running.values().some((one) => one.item.isAhead))
+    if (!this.#fits({ item, spec }) && [...this.#running.values()].some((one) => one.item.isAhead))
       return this.#decline([claimOf(item)], false);
     const exclusive = isExclusive(module);
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);

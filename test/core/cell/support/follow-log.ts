@@ -130,6 +130,7 @@ function compare(
     case 'checkpoint':
     case 'reuse':
     case 'rerun':
+    case 'start':
     case 'genesis':
     case 'submitPart':
     case 'close':
