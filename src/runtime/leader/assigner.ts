@@ -30,7 +30,7 @@ import { own } from '../../core/lib/own.ts';
 import { absentSources } from '../../core/plan/absent-inputs.ts';
 import { specForWorker } from '../../protocol/downgrade.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
-import type { AssignItem } from '../../protocol/messages.ts';
+import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { LEVEL, supports } from '../../core/cell/spec/level.ts';
 import type { NodeContext } from '../context.ts';
@@ -177,7 +177,7 @@ export class Assigner {
     if (node === this.#context.self || !supports(level, 'longLists'))
       return this.#sendClaims(state, session, [item]);
     assigned.set(item.fence, Infinity);
-    const message = { type: 'assign', cell: this.#cell, session: id, items: [item] } as const;
+    const message = this.#messageOf(state, session, [item]);
     this.#context.largeMessages.send(node, encodeWork(message, level), {
       isWanted: () => state.sessions.get(id)?.claims.has(item.fence) === true,
       ended: () => void assigned.set(item.fence, this.#context.now()),
@@ -194,18 +194,22 @@ export class Assigner {
         const claims = state.sessions.get(session.id)?.claims;
         const isEarly = mutant(this.#context.init, 'assign-before-commit') === true;
         const items = all.filter(({ fence }) => isEarly || claims?.has(fence));
-        if (items.length === 0) return undefined;
-        const ahead = items.flatMap(({ fence }) => {
-          const module = claims?.get(fence);
-          return module !== undefined && isQueued(module) ? fence : [];
-        });
-        const assign = { type: 'assign', cell: this.#cell, session: session.id, items } as const;
-        return ahead.length === 0 ? assign : { ...assign, ahead };
+        return items.length === 0 ? undefined : this.#messageOf(state, session, items);
       },
       ended: () => {
         for (const { fence } of all) session.assigned.set(fence, this.#context.now());
       },
     });
+  }
+
+  #messageOf(state: CellState, { id }: SoftSession, items: readonly AssignItem[]): WorkMessage {
+    const claims = state.sessions.get(id)?.claims;
+    const ahead = items.flatMap(({ fence }) => {
+      const module = claims?.get(fence);
+      return module !== undefined && isQueued(module) ? fence : [];
+    });
+    const assign = { type: 'assign', cell: this.#cell, session: id, items } as const;
+    return ahead.length === 0 ? assign : { ...assign, ahead };
   }
 }
 

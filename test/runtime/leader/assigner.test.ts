@@ -1,0 +1,40 @@
+/** Tests what the leader sends to a node with a claim. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { nodeId } from '../../../src/core/lib/ids.ts';
+import { decodeWork } from '../../../src/protocol/work-codec.ts';
+import { Assigner } from '../../../src/runtime/leader/assigner.ts';
+import { INPUT_BYTES_PER_MESSAGE } from '../../../src/runtime/leader/claim-size.ts';
+import type { SoftSession } from '../../../src/runtime/leader/leader-sessions.ts';
+import { cellName, module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
+import { end } from '../../core/cell/support/foreach-cells.ts';
+import { FakeContext } from '../fake-context.ts';
+
+test('a claim that was granted ahead is marked as such, also if it is sent in parts', () => {
+  for (const length of [1, INPUT_BYTES_PER_MESSAGE + 1]) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: LEVEL });
+    const session = cell.open('a');
+    const run = cell.submit([module('first'), module('second', [0])]);
+    end(cell, run, 0, session, succeeded({ text: 'x'.repeat(length) }));
+    cell.apply({ type: 'claimBatch', claims: [{ run, module: 1, session }], ahead: true });
+    const claimed = cell.module(run, 1);
+
+    const leader = new FakeContext();
+    const { context } = leader;
+    const node = nodeId('a');
+    leader.connected.add(node);
+    const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
+    const assigner = new Assigner({ context, cell: cellName, refused: () => assert.fail() });
+    assigner.assign(cell.state, soft, claimed, claimed.fence);
+    leader.pass(1000);
+
+    const marks = leader.takeWork().flatMap(({ message }) => {
+      const bytes = message.type === 'messagePart' && context.largeMessages.receive(node, message);
+      const whole = bytes instanceof Uint8Array ? decodeWork(bytes) : message;
+      return whole.type === 'assign' ? [whole.ahead] : [];
+    });
+    assert.deepEqual(marks, [[claimed.fence]], `${length} bytes`);
+  }
+});
