@@ -15,8 +15,11 @@ type Values = Outcome['values'];
  */
 export const UNNAMED_VALUES_ITEMS_MAX = 1_000;
 
-/** Memoises the selection, which is the same for all items of a module. */
-const selections = new WeakMap<Values, WeakMap<ModuleSpec, Values>>();
+/**
+ * Memoises the selection, which is the same for all items of a module. The position is part of the
+ * key, because two dependencies that took the same cached result share their values.
+ */
+const selections = new WeakMap<Values, WeakMap<ModuleSpec, Map<number, Values>>>();
 
 /**
  * Returns the output values that a `foreach` item receives from a dependency. The list that the
@@ -34,11 +37,9 @@ export function valuesForItem(item: ModuleRecord, position: number): Values {
     );
   };
   if (Object.keys(values).length === 0) return values;
-  return getOrCreate(
-    getOrCreate(selections, values, () => new WeakMap()),
-    spec,
-    select,
-  );
+  const byReader = getOrCreate(selections, values, () => new WeakMap());
+  const byPosition = getOrCreate(byReader, spec, () => new Map<number, Values>());
+  return getOrCreate(byPosition, position, select);
 }
 
 /** Returns a test for the outputs that a module may read. A command reads them only in expressions. */

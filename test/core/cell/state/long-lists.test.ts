@@ -206,6 +206,15 @@ test('a command over a long list gets only the gathered values that it names', (
   assert.deepEqual(given, ['', 'y', 'y,z', 'y,z', 'y,z']);
 });
 
+test("an item gets a dependency's list that equals its own, as after a cache hit", () => {
+  const [cell, session] = cellAt(6);
+  const each = module('each', [0, 1], over(valueOf(0, 'list')));
+  const run = cell.submit([module('a'), module('b'), each]);
+  const shared = succeeded({ list: [1, 2] });
+  for (const position of [0, 1]) end(cell, run, position, session, shared);
+  assert.deepEqual(assignItemOf(cell.state, cell.module(run, 3), 1).needs, [{}, { list: [1, 2] }]);
+});
+
 test('a claim may gather the files of 100,000 items, unless its node is older', () => {
   const [cell] = cellAt(6);
   const claim = assignItemOf(cell.state, cell.module(cell.submit([module('a')]), 0), 1);
