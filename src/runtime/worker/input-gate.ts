@@ -421,7 +421,9 @@ export class InputGate {
         // The time between this call and the start of the module. It is capped at the elapsed
         // monotonic time, because the wall clock may have been changed.
         const idleMs = Math.min(outcome.startedAt - wall, clock.now() - now);
-        if (outcome.error?.code === 'INPUT_MISSING') this.#recent.distrust();
+        // The executor reports a code blob that it cannot copy as NODE_EXHAUSTED.
+        const code = outcome.error?.code;
+        if (code === 'INPUT_MISSING' || code === 'NODE_EXHAUSTED') this.#recent.distrust();
         const named = namingItem(outcome, execution);
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
       },

@@ -1,8 +1,8 @@
 /**
  * Remembers the file lists that executions have just used. The modules of a run usually share one
  * source, and decoding its list and checking each of its blobs would cost more than running a short
- * module. The executor still checks every listed blob that it copies. The check of a function's code
- * is remembered in the same way.
+ * module. The check of a function's code is remembered in the same way. The executor still checks
+ * every blob that it copies.
  */
 import type { FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { Timer } from '../../ports/clock.ts';

@@ -2,6 +2,7 @@
 import { constants, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { copyFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { intact } from '../../workdir/place-files.ts';
 
 export class BundleDirectory {
   readonly #folder: string;
@@ -23,8 +24,8 @@ export class BundleDirectory {
   }
 
   /**
-   * Copies a bundle atomically from an immutable file, cloning it if the file system can. Rejects
-   * with file-system errors.
+   * Copies a bundle atomically from a blob, cloning it if the file system can. Rejects with
+   * file-system errors, or if the blob was deleted or modified.
    */
   async copy(hash: string, source: string): Promise<void> {
     const copying = this.#copy(hash, source);
@@ -38,6 +39,7 @@ export class BundleDirectory {
   async #copy(hash: string, source: string): Promise<void> {
     const temporary = `${this.fileOf(hash)}.${++this.#copies}.tmp`;
     try {
+      await intact(source);
       await copyFile(source, temporary, constants.COPYFILE_FICLONE);
       await rename(temporary, this.fileOf(hash));
     } catch (error) {

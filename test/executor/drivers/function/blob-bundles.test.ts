@@ -3,7 +3,7 @@
  * too many.
  */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { FilesRef } from '../../../../src/core/cell/spec/types.ts';
@@ -92,6 +92,16 @@ test('a module is requeued if its code bundle is missing, and runs once the bund
   );
   await put(source('c'));
   assert.equal((await run(calls(blob, 'length'))).error, null);
+});
+
+test('a code bundle that was modified on disk is not run', async (t) => {
+  const { run, put, calls, store } = lab(t);
+  const blob = await put('export const one = () => ({ n: 1 });');
+  const file = store.fileOf(wholeFile(blob.cid));
+  chmodSync(file, 0o600);
+  writeFileSync(file, 'export const one = () => ({ n: 2 });');
+  const { error, values } = await run(calls(blob, 'one'));
+  assert.deepEqual([error?.code, values], ['NODE_EXHAUSTED', {}]);
 });
 
 test('reports an error if a run lacks its code bundle or the node has no blob store [full]', async (t) => {
