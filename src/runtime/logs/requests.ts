@@ -37,12 +37,15 @@ export class LogRequests extends PendingRequests<LogPiece> {
     indexFrom?: number,
     service?: string,
   ): () => void {
-    const index = indexFrom !== undefined && this.#hasIndexes(node) ? { indexFrom } : {};
     const which = service === undefined ? {} : { service };
-    const request = { type: 'readLog', fence, offset, wait, ...index, ...which } as const;
+    const request = { type: 'readLog', fence, offset, wait, ...which } as const;
     return this.start({
       to: [node],
-      send: (id) => this.context.sendBlob(node, { ...request, id }),
+      send: (id) => {
+        // In a sparse mesh, the node's level is unknown until it has been dialled.
+        const index = indexFrom !== undefined && this.#hasIndexes(node) ? { indexFrom } : {};
+        return this.context.sendBlob(node, { ...request, ...index, id });
+      },
       done,
     });
   }
