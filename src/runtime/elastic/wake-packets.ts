@@ -11,6 +11,10 @@ export interface Peer {
   readonly addresses: readonly string[];
 }
 
+export function isInSubnet({ addresses }: Peer, network: string): boolean {
+  return addresses.some((address) => isInNetwork(address, network));
+}
+
 /**
  * Returns the nodes that can send a packet into a subnet. If no address is in it, this node is
  * returned, because it may have an interface on which it does not listen.
@@ -24,7 +28,7 @@ export function sendersFor(
   const found = peers
     .filter(({ nodeId }) => context.isThere(nodeId))
     .filter(({ nodeId }) => nodeId === self || supports(ports.transport.levelOf(nodeId), 'elastic'))
-    .filter(({ addresses }) => addresses.some((address) => isInNetwork(address, network)))
+    .filter((peer) => isInSubnet(peer, network))
     .map(({ nodeId }) => nodeId);
   return found.length > 0 ? found : [self];
 }

@@ -3,7 +3,10 @@ import { SkeinError } from '../../errors.ts';
 import type { WakeAddress } from '../../records/automation/elastic.ts';
 import type { NodeView } from '../api.ts';
 import type { NodeContext } from '../context.ts';
-import { sendersFor, sendWakePacket } from './wake-packets.ts';
+import { isInSubnet, sendersFor, sendWakePacket } from './wake-packets.ts';
+
+/** The most nodes of the subnet that a sparse mesh dials to find a sender. */
+const SENDERS_DIALLED_MAX = 3;
 
 /**
  * Wakes a node, even outside its hours.
@@ -23,6 +26,9 @@ export async function requestWake(
   if (state === 'alive')
     throw new SkeinError('NODE_ONLINE', `${name} is online`, { hint: 'It need not be woken.' });
   const online = nodes.filter((node) => node.state === 'alive' || node.state === 'draining');
+  const near = online.filter((node) => isInSubnet(node, address.network));
+  const dialled = near.slice(0, SENDERS_DIALLED_MAX).map(({ nodeId }) => nodeId);
+  await new Promise<void>((done) => context.mesh.connect(dialled, done));
   const senders = sendersFor(context, address.network, online);
   if (!senders.includes(context.self))
     for (const sender of senders)

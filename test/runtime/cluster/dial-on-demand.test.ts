@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
+import type { NodeView } from '../../../src/runtime/api.ts';
 import { FULL_MESH } from '../../../src/runtime/cluster/connections.ts';
+import { requestWake } from '../../../src/runtime/elastic/wake-request.ts';
 import { LogRequests } from '../../../src/runtime/logs/requests.ts';
 import { FakeContext } from '../fake-context.ts';
 
@@ -28,4 +30,16 @@ test("the first request for a running module's log also asks for its timestamps 
   new LogRequests(node.context).ask(stranger, 1, 0, false, () => undefined, 0);
   const request = decodeBlob(node.sent[0]!.bytes);
   assert.equal(request.type === 'readLog' && request.indexFrom, 0);
+});
+
+test('a Wake-on-LAN packet is sent by a node in the subnet that was not connected', async () => {
+  const node = sparseNode();
+  const addresses: readonly string[] = ['/ip4/10.1.2.3/tcp/1'];
+  const sender = { nodeId: stranger, state: 'alive', addresses } as NodeView;
+  const asleep = { name: 'asleep', state: 'dead' } as NodeView;
+  const address = { mac: '02:00:00:00:00:01', network: '10.1.2.0/24' };
+  await requestWake(node.context, asleep, address, [sender, asleep]);
+  assert.deepEqual(node.takeWork(), [
+    { to: stranger, message: { type: 'wake', name: 'asleep', address } },
+  ]);
 });
