@@ -44,12 +44,15 @@ export class UploadWatch {
     if (state.tables.uploads.rows.size > 0) for (const run of state.runs.keys()) this.add(run);
   }
 
-  /** Watches a run if its upload is unfinished. */
+  /**
+   * Watches a run that has an upload, until the run ends. Even a complete upload can be set back, if
+   * its node fails before it has answered the last report.
+   */
   add(number: RunNumber): void {
     const { state } = this.#init.replica;
     const run = state.runs.get(number);
     const upload = run && !isRunFinal(run.phase) ? uploadOf(state, run.requestKey) : undefined;
-    if (upload === undefined || upload.lists.every(isWhole) || this.#runs.has(number)) return;
+    if (upload === undefined || upload.lists.length === 0 || this.#runs.has(number)) return;
     const heardAt = this.#init.context.now();
     this.#runs.set(number, { sequence: upload.sequence, heardAt, searchAt: 0 });
   }
@@ -64,9 +67,7 @@ export class UploadWatch {
       if (upload === undefined || upload.sequence === watched.sequence) continue;
       Object.assign(watched, { sequence: upload.sequence, heardAt: context.now() });
       progressed();
-      if (!upload.lists.every(isWhole)) continue;
-      this.#runs.delete(number);
-      finished(number, upload);
+      if (upload.lists.every(isWhole)) finished(number, upload);
     }
   }
 
@@ -93,6 +94,7 @@ export class UploadWatch {
     const { replica } = this.#init;
     const { state } = replica;
     const { sequence, lists, problem } = uploadOf(state, run.requestKey)!;
+    if (lists.every(isWhole)) return;
     const stopped = problem === '' && isSilent ? SILENT : problem;
     if (stopped === '' && lists.every(({ failed }) => failed.length === 0)) return;
     if (countOf(run, 'ready') === 0) return;

@@ -226,6 +226,24 @@ test('another node tells the client to resend the files that were lost with the 
   lab.demandFirstAttempts();
 });
 
+test('a silent client fails its items even if its upload was complete for a moment [full]', () => {
+  const lab = new Lab();
+  const node = lab.others(lab.leader)[0]!;
+  const pause = (on: boolean): void =>
+    lab.leader.incarnation!.process.run(() =>
+      lab.leader.runtime!.write({ type: 'pauseQueue', on, reason: '' }, () => undefined),
+    );
+  pause(true);
+  lab.begin(node, 0);
+  lab.finish(node);
+  // The node fails before the client has its answer, so the client repeats the report elsewhere.
+  lab.crash(node);
+  assert.equal(lab.report(lab.leader, COUNT), 0);
+  pause(false);
+  lab.run(UPLOAD_SILENCE_MS + 2000);
+  assert.equal(lab.phases(), 'f ffffff');
+});
+
 for (const side of ['majority', 'minority'])
   test(`an upload to the ${side} survives a merge with a side that gave up on it [full]`, () => {
     const lab = new Lab({ nodes: 3, takeover: 'always' });
