@@ -7,6 +7,7 @@ import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { NODE_TOOL, nodeToolVersion, ON_BACKLOG_TOOL } from '../core/cell/spec/builtin-tools.ts';
+import { supports } from '../core/cell/spec/level.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
 import { evaluateCondition } from '../pipeline/expressions/condition.ts';
@@ -172,6 +173,7 @@ async function assemble(
   const { transport, blobStore } = ports;
   const runtime = createRuntime(basis, ports, exit.resolve);
   opened.push(() => runtime.stop());
+  blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
   const api = createNodeApi(runtime);
   const { self, keys: channel } = transport;
   const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));

@@ -589,6 +589,12 @@ export class NodeRuntime {
     return this.#finder.cell;
   }
 
+  /** The feature level of this node's cell; 0 while it is unknown. */
+  get cellLevel(): number {
+    const advertised = this.cell === '' ? undefined : this.discovery.leaderOf(this.cell)?.level;
+    return this.current?.state.level ?? advertised ?? 0;
+  }
+
   get phase(): CellPhase {
     return this.#finder.phase;
   }

@@ -137,6 +137,8 @@ export class DirectoryBlobStore implements BlobStore {
    * untouched.
    */
   onStray: (file: string) => void = () => undefined;
+  /** Returns whether no rollback can bring a version that would ignore the journal. */
+  mayJournal: () => boolean = () => false;
 
   /**
    * Opens the store, deletes any temporary files that a killed process left in `new/`, and restores
@@ -152,7 +154,7 @@ export class DirectoryBlobStore implements BlobStore {
     this.#whole = new FileHandles(this.path, 'read');
     const places = { folder: this.fileOf(WHOLE), through: this.fileOf(NEW) };
     this.#small = new SmallBatches(places.folder, places.through);
-    const journal = new BlobJournal(this.fileOf(JOURNAL));
+    const journal = new BlobJournal(this.fileOf(JOURNAL), () => this.mayJournal());
     this.#unsynced = new UnsyncedBlobs(
       (name) => this.fileOf(name),
       () => syncDirectory(places.folder),

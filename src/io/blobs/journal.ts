@@ -42,6 +42,7 @@ interface OpenSegment {
 }
 
 export class BlobJournal {
+  readonly isEnabled: () => boolean;
   readonly #folder: string;
   readonly #segments = new Set<Segment>();
   #current: OpenSegment | undefined;
@@ -49,8 +50,10 @@ export class BlobJournal {
   /** The last of the journal's disk operations, which run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(folder: string) {
+  /** @param isEnabled Returns whether new records may be appended. Old ones are always replayed. */
+  constructor(folder: string, isEnabled: () => boolean = () => true) {
     this.#folder = folder;
+    this.isEnabled = isEnabled;
   }
 
   get isFull(): boolean {

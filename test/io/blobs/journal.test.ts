@@ -24,7 +24,7 @@ function blobOf(text: string): { readonly cid: Cid; readonly bytes: Buffer } {
 /** A store on a disk that remembers how much of the journal was synced. */
 class Disk {
   readonly folder = fs.mkdtempSync(join(tmpdir(), 'skein-journal-'));
-  store = new DirectoryBlobStore(this.folder);
+  store = this.#open();
   /** The number of journal syncs. */
   syncs = 0;
   /** If it is set, journal syncs fail with it. */
@@ -79,7 +79,11 @@ class Disk {
 
   restart(): void {
     this.store.close();
-    this.store = new DirectoryBlobStore(this.folder);
+    this.store = this.#open();
+  }
+
+  #open(): DirectoryBlobStore {
+    return Object.assign(new DirectoryBlobStore(this.folder), { mayJournal: () => true });
   }
 
   has(text: string): boolean {
@@ -102,6 +106,19 @@ test('one sync makes a group of blobs survive repeated power losses', options, a
   assert.ok([...texts, 'later'].every((text) => disk.has(text)));
   assert.equal(disk.store.list().length, texts.length + 1);
 });
+
+test(
+  'a version without the journal finds every blob that was synced for it',
+  options,
+  async (t) => {
+    const disk = await Disk.of(t);
+    disk.store.mayJournal = () => false;
+    await disk.put(texts);
+    for (const file of disk.files(JOURNAL)) fs.rmSync(file);
+    disk.cutPower();
+    assert.ok(texts.every((text) => disk.has(text)));
+  },
+);
 
 test('a torn or corrupt record costs only its own blob', options, async (t) => {
   const disk = await Disk.of(t);

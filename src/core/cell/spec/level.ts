@@ -72,6 +72,7 @@
  *      `upload` and `uploadFailed`. A submission has `awaitsFiles`.
  *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and
  *      `recall`.
+ *    - Small blobs are made durable by a journal, and travel in the message `push`.
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
  */
 export const LEVEL = 6;
@@ -169,6 +170,8 @@ export const featureLevels = {
   sparseMesh: 6,
   /** The message `push`. */
   blobPush: 6,
+  /** A node relies on the journal of its blob store, which older versions do not read. */
+  blobJournal: 6,
   /** Modules store codes beside their notes. */
   noteCodes: 6,
   /** The command `fire` has `fileTimes`. */
