@@ -12,7 +12,7 @@ import { prepareLocalRun, withClient } from '../../local/local-node.ts';
 import { postRun } from '../run.ts';
 import { compilePlan, planRun, type Compiled } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
-import { readItems } from './items.ts';
+import { listWarnings, readItems } from './items.ts';
 import { findLocalFiles, remotePath, type LocalFiles } from './local-files.ts';
 import { Batch, type Command, type OutputFile } from './batch.ts';
 import { Journal, type StoredBatch } from './journal.ts';
@@ -77,6 +77,7 @@ export async function execute(
     line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
     return exitCodes.ok;
   }
+  for (const text of listWarnings(io.cwd, lines ?? [], flags)) say(io, `warning: ${text}`);
   const stored = flags.resume === true ? findBatch(io, command, lines) : undefined;
   return stored === undefined
     ? start(io, command, lines)

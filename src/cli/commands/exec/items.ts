@@ -1,15 +1,18 @@
 /** Reads the items of `skein exec` from standard input. */
 import { isUtf8 } from 'node:buffer';
+import { statSync } from 'node:fs';
+import path from 'node:path';
 import { excerpt } from '../../../core/text/phrase.ts';
-import { SkeinError, usageError } from '../../../errors.ts';
+import { SkeinError, tryOr, usageError } from '../../../errors.ts';
 import { decodeText } from '../../../pipeline/text/decode-text.ts';
 import type { CliIo } from '../../io.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX, EXEC_LIST_BYTES_MAX } from '../../limits.ts';
+import type { ExecFlags } from './flags.ts';
 
 const NOT_UTF8_HINT = 'If a file has such a name, rename it, for example with `convmv`.';
 
 /**
- * Returns the items in order. Blank lines are skipped, but an empty item before a NUL byte is not.
+ * Returns the items in order. Empty lines are skipped, but an empty item before a NUL byte is not.
  * @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED
  */
 export async function readItems(input: CliIo['stdin'], endsWithNul: boolean): Promise<string[]> {
@@ -54,7 +57,30 @@ function splitLines(bytes: Buffer): string[] {
       'If the list is UTF-16 text, save it with a byte-order mark or as UTF-8.',
     );
   // Lists that were joined with `cat` have a mark at the start of each.
-  return decoded.text.split(/\r?\n\ufeff?/).filter((item) => /[^ \t\r]/.test(item));
+  return decoded.text.split(/\r?\n\ufeff?/).filter((item) => item !== '');
+}
+
+/** Returns a warning for each kind of item that is probably a mistake in the list. */
+export function listWarnings(cwd: string, items: readonly string[], flags: ExecFlags): string[] {
+  if (flags.values === true) return [];
+  const isFile = (text: string): boolean =>
+    tryOr(
+      () => statSync(path.resolve(cwd, text), { throwIfNoEntry: false })?.isFile() === true,
+      false,
+    );
+  const bare = (text: string): string => text.trim().replace(/^"(.*)"$/s, '$1');
+  const warnings: string[] = [];
+  const padded = items.find((text) => bare(text) !== text && isFile(bare(text)) && !isFile(text));
+  if (padded !== undefined)
+    warnings.push(
+      `the item ${JSON.stringify(padded)} is not a file, but ${JSON.stringify(bare(padded))} is, so its command gets no file. Remove the spaces or quotes around the name, or add --values if the items are text`,
+    );
+  const blank = flags.null === true ? -1 : items.findIndex((text) => text.trim() === '');
+  if (blank !== -1)
+    warnings.push(
+      `item ${blank + 1} has only white space, and the command runs for it too. Remove the line, or add --values if the items are text`,
+    );
+  return warnings;
 }
 
 function tooMany(limit: string): SkeinError {

@@ -113,12 +113,10 @@ async function itemOf(
   text: string,
   inputs: readonly string[],
 ): Promise<Omit<Item, 'number'>> {
-  const typed = typedPath(cwd, text);
+  // `path.resolve` would drop `link/..` without following the symlink.
+  const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
   const there = text === '' ? undefined : await stat(typed).catch(unlessDenied);
-  if (there === undefined) {
-    await checkNotPadded(cwd, text);
-    return { argument: text };
-  }
+  if (there === undefined) return { argument: text };
   const local = /(?:^|\/)(?!\.\.\/)[^/]+\/\.\.\//.test(text)
     ? path.join(await realpath(path.dirname(typed)), path.basename(typed))
     : path.resolve(typed);
@@ -134,22 +132,6 @@ async function itemOf(
     `The item ${JSON.stringify(text)} is ${there.isDirectory() ? 'a directory' : 'a special file'}, and only regular files are sent`,
     'List only files (`find . -type f`), send the directory with --in, or pass the items as text with --values.',
   );
-}
-
-/** `path.resolve` would drop `link/..` without following the symlink. */
-function typedPath(cwd: string, text: string): string {
-  return path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
-}
-
-/** Refuses a file name with spaces or quotes around it, whose command would run without its file. */
-async function checkNotPadded(cwd: string, text: string): Promise<void> {
-  const name = text.trim().replace(/^"(.*)"$/s, '$1');
-  if (name === text) return;
-  if ((await stat(typedPath(cwd, name)).catch(() => undefined))?.isFile() === true)
-    throw usageError(
-      `The item ${JSON.stringify(text)} is not a file, but ${JSON.stringify(name)} is`,
-      'Remove the spaces or quotes around the name, or pass the items as text with --values.',
-    );
 }
 
 function unlessDenied(error: NodeJS.ErrnoException): undefined {

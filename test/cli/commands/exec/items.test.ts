@@ -12,13 +12,13 @@ import { TestBed } from '../../harness.ts';
 const read = (text: string, encoding: BufferEncoding, endsWithNul = false): Promise<string[]> =>
   readItems(Readable.from([Buffer.from(text, encoding)]), endsWithNul);
 
-test('a list may have a byte-order mark, blank lines and any kind of line ending', async () => {
+test('a list may have a byte-order mark, empty lines and any kind of line ending', async () => {
   for (const [text, encoding] of [
     ['\ufeffa\r\né b\r\n', 'utf8'],
     ['\ufeffa\r\n\ufeffé b\r\n', 'utf8'],
     ['\ufeffa\r\né b\r\n', 'utf16le'],
     ['a\ré b\r', 'utf8'],
-    ['a\n \t\n\né b', 'utf8'],
+    ['a\n\n\né b', 'utf8'],
   ] as const)
     assert.deepEqual(await read(text, encoding), ['a', 'é b'], JSON.stringify(text));
 });
@@ -35,15 +35,24 @@ test('the error for a Latin-1 name says which item it is', async () => {
   await assert.rejects(read('a\0café.txt\0', 'latin1', true), /Item 2 .*"café.txt"/);
 });
 
-test('a file name with spaces or quotes around it is refused, unless it is a value', async (t) => {
+test('a padded file name or a line of spaces is a value, and draws a warning without --values', async (t) => {
+  assert.deepEqual(await read('a \n \t\n', 'utf8'), ['a ', ' \t']);
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'a.txt'), '');
-  for (const stdin of ['a.txt \n', ' a.txt', '"a.txt"']) {
-    const { code, stderr } = await bed.run(['exec', 'cat', '{}'], { stdin });
-    assert.equal(code, 125);
-    assert.match(stderr, /is not a file, but "a.txt" is/);
-    assert.match((await bed.run(['exec', '--values', 'cat'], { stdin })).stderr, /API_UNREACHABLE/);
+  const padded = /warning: .* is not a file, but "a.txt" is.*API_UNREACHABLE/s;
+  for (const [stdin, warning] of [
+    ['a.txt \n', padded],
+    [' a.txt', padded],
+    ['"a.txt"', padded],
+    ['a.txt\n \t\n', /warning: item 2 has only white space.*API_UNREACHABLE/s],
+  ] as const) {
+    assert.match((await bed.run(['exec', 'cat', '{}'], { stdin })).stderr, warning);
+    assert.doesNotMatch((await bed.run(['exec', '--values', 'cat'], { stdin })).stderr, /warning/);
   }
+  assert.doesNotMatch(
+    (await bed.run(['exec', '-0', 'cat'], { stdin: ' \0b \0' })).stderr,
+    /warning/,
+  );
 });
 
 test("GNU parallel's other placeholders draw a warning, but shell code does not", () => {
