@@ -12,6 +12,8 @@ import { EXEC_BATCHES_KEPT_MAX } from '../../limits.ts';
 
 /** The size of all complete journals that are kept, and likewise of the others with their spools. */
 const KEPT_BYTES_MAX = 2 ** 30;
+/** How long an unused journal is kept. It holds the values of `--env`, so it must not stay for good. */
+const KEPT_MS_MAX = 30 * 24 * 60 * 60 * 1000;
 /** The extension changes with the format, so that no version reads another's journal. */
 const EXTENSION = '.v1';
 const SPOOL = '.stdout';
@@ -157,7 +159,8 @@ function prune(directory: string): void {
   for (const { file, stats } of newestFirst(directory)) {
     const spool = fs.statSync(file + SPOOL, { throwIfNoEntry: false });
     const newer = (spool === undefined ? complete : unfinished)!;
-    if (++newer.count >= EXEC_BATCHES_KEPT_MAX || newer.bytes > KEPT_BYTES_MAX)
+    const isExpired = Date.now() - stats.mtimeMs > KEPT_MS_MAX;
+    if (++newer.count >= EXEC_BATCHES_KEPT_MAX || newer.bytes > KEPT_BYTES_MAX || isExpired)
       for (const each of [file, file + SPOOL]) fs.rmSync(each, { force: true });
     newer.bytes += stats.size + (spool?.size ?? 0);
   }
