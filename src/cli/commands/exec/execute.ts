@@ -101,7 +101,12 @@ async function start(
       batch.add({ type: 'lines', lines });
     }
     const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1]);
-    return session.perform(() => run(session, job));
+    return session
+      .perform(() => run(session, job))
+      .finally(() => {
+        // `--resume` would take a batch that failed to start for the earlier one, and repeat its items.
+        if (batch.runs.size === 0 && !session.signal.aborted) batch.journal?.remove();
+      });
   });
 }
 

@@ -86,6 +86,11 @@ export class Journal {
     if (isComplete) tryOr(() => fs.rmSync(this.#file + SPOOL), undefined);
   }
 
+  remove(): void {
+    this.close(true);
+    tryOr(() => fs.rmSync(this.#file), undefined);
+  }
+
   #write(file: 'entries' | 'spool', data: string | Uint8Array): void {
     try {
       if (this.#files !== undefined) fs.writeFileSync(this.#files[file], data);
@@ -96,8 +101,7 @@ export class Journal {
 
   /** An incomplete journal is deleted, because it would misjudge the files that arrive later. */
   #fail(error: unknown): void {
-    this.close(true);
-    tryOr(() => fs.rmSync(this.#file), undefined);
+    this.remove();
     line(this.#io.stderr, `skein: warning: --resume will not be possible: ${errorMessage(error)}`);
   }
 }

@@ -32,3 +32,14 @@ test('a new batch deletes the records that have not been used for 30 days', (t) 
   const left = fs.readdirSync(join(bed.home, '.cache/skein/exec'));
   assert.deepEqual(left.map((name) => name.split('-')[1]!).toSorted(), ['new', 'recent', 'recent']);
 });
+
+test('a command that could not be submitted does not hide the batch to resume', async (t) => {
+  const { bed, io } = setUp(t);
+  Journal.create(io, 'interrupted').close(false);
+  const { stderr } = await bed.run(['exec', 'echo', '{}'], { stdin: 'a' });
+  assert.match(stderr, /API_UNREACHABLE/);
+  assert.deepEqual(
+    storedBatches(io).map(({ key }) => key),
+    ['interrupted'],
+  );
+});
