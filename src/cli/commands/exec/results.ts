@@ -99,9 +99,17 @@ export class Delivery {
    */
   async complete(modules: readonly Finished[], isFinal = true): Promise<void> {
     const { batch } = this.#init;
-    const { tasks } = this.#run;
+    const { layout, tasks } = this.#run;
     this.#queue.clear();
     await this.#queue.drain();
+    for (const { name, phase } of modules) {
+      const task = tasks.get(name);
+      // A merge after a partition can overrule a failure whose output has already been delivered.
+      if (task && phase === 'succeeded' && batch.ended.get(task.number)?.hasSucceeded === false)
+        this.#lost.push(
+          `${nameOf(task)} succeeded after it had been reported as failed, so its results are still in run ${layout.runId.split('-')[0]}`,
+        );
+    }
     const rest = modules
       .filter(({ name }) => tasks.has(name) && !batch.ended.has(tasks.get(name)!.number))
       .toSorted((a, b) => tasks.get(a.name)!.number - tasks.get(b.name)!.number);

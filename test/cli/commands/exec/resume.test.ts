@@ -4,10 +4,24 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import test, { type TestContext } from 'node:test';
+import { clientFor } from '../../../../src/cli/client/connect.ts';
+import { Batch } from '../../../../src/cli/commands/exec/batch.ts';
 import { Journal, storedBatches } from '../../../../src/cli/commands/exec/journal.ts';
+import type { Layout } from '../../../../src/cli/commands/exec/layout.ts';
+import { Delivery } from '../../../../src/cli/commands/exec/results.ts';
 import { processIo, type CliIo } from '../../../../src/cli/io.ts';
 import { TerminalOutput } from '../../../../src/terminal/output.ts';
 import { TestBed } from '../../harness.ts';
+
+const layout: Layout = {
+  runId: 'run',
+  directory: 'files',
+  outputs: {},
+  allowed: [],
+  shared: [],
+  links: [],
+  tasks: [{ module: 'values[0]', number: 1, argument: 'a' }],
+};
 
 function setUp(t: TestContext): { bed: TestBed; io: CliIo; stderr: () => string } {
   const bed = new TestBed(t);
@@ -42,4 +56,17 @@ test('a command that could not be submitted does not hide the batch to resume', 
     storedBatches(io).map(({ key }) => key),
     ['interrupted'],
   );
+});
+
+test('an item that was delivered as failed is a problem if a merge overrules the failure', async (t) => {
+  const { io, stderr } = setUp(t);
+  const batch = new Batch();
+  const delivery = new Delivery({ io, client: clientFor(io, {}), batch, home: io.cwd });
+  t.after(() => delivery.close());
+  delivery.begin(layout);
+  await delivery.complete([{ name: 'values[0]', phase: 'failed', files: {} }]);
+  assert.equal(delivery.report(), true);
+  await delivery.complete([{ name: 'values[0]', phase: 'succeeded', files: {} }]);
+  assert.deepEqual([delivery.report(), batch.isDone(1)], [false, false]);
+  assert.match(stderr(), /item "a" succeeded after it had been reported as failed/);
 });
