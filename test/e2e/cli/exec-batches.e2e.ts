@@ -128,6 +128,21 @@ scenario('`skein exec` delivers and resumes a batch', { size: 1 }, async (cluste
     assert.deepEqual([user.ran(), user.read('b.out'), user.read('c.out')], ['abbcc', 'B', 'X']);
   });
 
+  await step(
+    'an item that prints again draws a warning, and its advice restores the order',
+    async () => {
+      const user = newUser({ b: 'bad' });
+      user.open();
+      await user.run(`skein exec ${user.script('cat {}; ! grep -q bad {}')} < ../list > ../stdout`);
+      const { stderr } = await user.run('printf B > b; skein exec --resume >> ../stdout');
+      assert.match(stderr, /warning: items that run again, such as b, .* with > instead of >>/);
+      assert.equal(user.read('../stdout'), 'AbadCB');
+      const rewritten = await user.run('skein exec --resume > ../stdout');
+      assert.doesNotMatch(rewritten.stderr, /warning/);
+      assert.deepEqual([rewritten.code, user.read('../stdout'), user.ran()], [0, 'ABC', 'abbc']);
+    },
+  );
+
   await step('a result is taken back when a later one collides with it', async () => {
     const user = newUser({ '../list': 'a\nb\n', log: 'sent', mine: 'mine' });
     const inode = statSync(join(user.cwd, 'log')).ino;

@@ -116,6 +116,8 @@ export class Batch {
   readonly spooled = new Map<string, number>();
   /** The items whose standard output has been written. */
   readonly written = new Set<number>();
+  /** The highest number that has been in `written`, including the items that run again. */
+  lastWritten = 0;
   /** The file that last received standard output, and a write to it that may be unfinished. */
   outputFile: OutputFile | undefined;
   writing: Of<'writing'> | undefined;
@@ -179,11 +181,13 @@ export class Batch {
         return;
       case 'written':
         for (const number of entry.numbers) this.written.add(number);
+        this.lastWritten = Math.max(this.lastWritten, ...entry.numbers);
         this.outputFile = entry.file;
         this.writing = undefined;
         return;
       case 'unwritten':
         this.written.clear();
+        this.lastWritten = 0;
         this.writing = undefined;
         return;
       case 'stop':

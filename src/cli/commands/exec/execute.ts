@@ -32,7 +32,7 @@ import {
   withoutResults,
 } from './resume.ts';
 import { Session, type Job } from './session.ts';
-import { continueStdout, outputFileOf } from './stdout.ts';
+import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob } from '../../client/remote-blobs.ts';
@@ -149,7 +149,8 @@ function resume(
         io,
         `${finished} finished earlier${rest.length === 0 ? ', so nothing is left to run' : ''}`,
       );
-      if (note !== undefined) say(io, note);
+      for (const text of [note, orderWarning(io, batch, numbers)])
+        if (text !== undefined) say(io, text);
       if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
       const foundMs = Date.now();
       return run(session, await jobOf(io, command, await localFiles(rest), foundMs));

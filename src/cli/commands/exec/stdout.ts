@@ -203,5 +203,26 @@ export function continueStdout(
     return undefined;
   }
   if (written.size === 0 || io.stdout.isTTY) return undefined;
-  return 'standard output continues where the earlier command stopped, and repeats nothing';
+  return 'standard output continues where the earlier command stopped';
+}
+
+/** Returns a warning if the output that these items still have to write is repeated or out of order. */
+export function orderWarning(
+  io: CliIo,
+  batch: Batch,
+  numbers: readonly number[],
+): string | undefined {
+  const { ended, written, lastWritten, lines } = batch;
+  const late = numbers.find(
+    (number) =>
+      number <= lastWritten &&
+      !written.has(number) &&
+      (!batch.isDone(number) || ended.get(number)!.stdout !== undefined),
+  );
+  if (late === undefined || io.stdout.isTTY) return undefined;
+  const advice =
+    outputFileOf(io) === undefined
+      ? ''
+      : '. To rewrite the file in order, run `skein exec --resume` again with > instead of >>';
+  return `warning: items that run again, such as ${lines[late - 1]}, print after the earlier standard output, which keeps what they printed before${advice}`;
 }

@@ -9,6 +9,7 @@ import { Batch } from '../../../../src/cli/commands/exec/batch.ts';
 import { Journal, storedBatches } from '../../../../src/cli/commands/exec/journal.ts';
 import type { Layout } from '../../../../src/cli/commands/exec/layout.ts';
 import { Delivery } from '../../../../src/cli/commands/exec/results.ts';
+import { orderWarning } from '../../../../src/cli/commands/exec/stdout.ts';
 import { processIo, type CliIo } from '../../../../src/cli/io.ts';
 import { TerminalOutput } from '../../../../src/terminal/output.ts';
 import { TestBed } from '../../harness.ts';
@@ -69,4 +70,22 @@ test('an item that was delivered as failed is a problem if a merge overrules the
   await delivery.complete([{ name: 'values[0]', phase: 'succeeded', files: {} }]);
   assert.deepEqual([delivery.report(), batch.isDone(1)], [false, false]);
   assert.match(stderr(), /item "a" succeeded after it had been reported as failed/);
+});
+
+test('--resume warns if an item will print twice or out of order', (t) => {
+  const { io } = setUp(t);
+  const batch = new Batch();
+  const warning = (): string | undefined => orderWarning(io, batch, [1, 2, 3]);
+  const stdout = { cid: 'cid', size: 1 };
+  batch.add({ type: 'lines', lines: ['a', 'b', 'c'] });
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  batch.add({ type: 'ended', number: 2, runId: 'run', hasSucceeded: true, stdout });
+  batch.add({ type: 'written', numbers: [2], file: undefined });
+  assert.equal(warning(), undefined);
+  batch.add({ type: 'redo', numbers: [2] });
+  assert.match(warning()!, /such as b,/);
+  batch.add({ type: 'redo', numbers: [1] });
+  assert.match(warning()!, /such as a,/);
+  batch.add({ type: 'unwritten' });
+  assert.equal(warning(), undefined);
 });
