@@ -143,6 +143,15 @@ scenario('`skein exec` delivers and resumes a batch', { size: 1 }, async (cluste
     },
   );
 
+  await step('a file of --in that another item has changed draws a warning', async () => {
+    const user = newUser({ b: 'bad', log: '' });
+    user.open();
+    const body = 'printf + >> {}; test {} != c || echo c >> log; ! grep -q bad {}';
+    await user.run(`skein exec --in . ${user.script(body)} < ../list`);
+    const { stderr } = await user.run('skein exec --resume');
+    assert.match(stderr, /warning: item "c" has changed log of --in/);
+  });
+
   await step('a result is taken back when a later one collides with it', async () => {
     const user = newUser({ '../list': 'a\nb\n', log: 'sent', mine: 'mine' });
     const inode = statSync(join(user.cwd, 'log')).ino;

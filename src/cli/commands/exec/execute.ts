@@ -29,6 +29,7 @@ import {
   say,
   shown,
   takeOver,
+  warnOfChangedShared,
   withoutResults,
 } from './resume.ts';
 import { Session, type Job } from './session.ts';
@@ -153,7 +154,9 @@ function resume(
         if (text !== undefined) say(io, text);
       if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
       const foundMs = Date.now();
-      return run(session, await jobOf(io, command, await localFiles(rest), foundMs));
+      const local = await localFiles(rest);
+      warnOfChangedShared(io, batch, local);
+      return run(session, await jobOf(io, command, local, foundMs));
     });
   });
 }

@@ -289,6 +289,22 @@ export async function checkShared(io: CliIo, batch: Batch, { files }: LocalFiles
   if (first !== undefined) batch.add({ type: 'redo', numbers: [...batch.runOf.keys()] });
 }
 
+/**
+ * Warns if an item has changed a file of `--in` other than its own. Without the interruption, the
+ * remaining items would have got the original.
+ */
+export function warnOfChangedShared(io: CliIo, batch: Batch, { files }: LocalFiles): void {
+  for (const { path: file } of files) {
+    const { writers: [writer] = [], placement } = batch.results.get(file) ?? {};
+    if (writer === undefined || placement === undefined) continue;
+    if (path.resolve(io.cwd, writer.argument!) !== file)
+      return say(
+        io,
+        `warning: ${nameOf(writer)} has changed ${path.relative(io.cwd, file)} of --in, and the remaining items get the changed file`,
+      );
+  }
+}
+
 /** @throws SkeinError OPTION_INVALID if one of these items would now run without its file */
 export function checkPresent(batch: Batch, numbers: readonly number[]): void {
   const remaining = new Set(numbers);
