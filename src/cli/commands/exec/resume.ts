@@ -208,19 +208,24 @@ function* tasksOf(batch: Batch): Generator<RunTask & { readonly foundMs: number 
       if (batch.runOf.get(task.number) === layout.runId) yield { ...task, foundMs };
 }
 
-/** Marks the items whose inputs have changed to run again, and warns of results that are gone. */
+/**
+ * Marks the items whose inputs have changed to run again, and warns of results that are gone.
+ * @throws SkeinError OPTION_INVALID if an item would run again on its own result
+ */
 export async function checkItems(
   io: CliIo,
   batch: Batch,
   wanted: ReadonlySet<number>,
 ): Promise<void> {
   const changed: RunTask[] = [];
+  const unrepeatable = new Map<number, RunTask>();
   await inParallel([...tasksOf(batch)], async (task) => {
     const { number, file, foundMs } = task;
     // An input that has been deleted, perhaps to free its space, cannot give another result.
     if (file === undefined || !wanted.has(number) || !pathExists(file.path)) return;
-    if (batch.isDone(number) && (await isResult(batch, file.path))) return;
-    if (hasReplacedInput(batch, task) || !(await isUnchanged(file, foundMs))) changed.push(task);
+    if (batch.isDone(number) && (await isResult(batch, file.path))) unrepeatable.set(number, task);
+    else if (hasReplacedInput(batch, task) || !(await isUnchanged(file, foundMs)))
+      changed.push(task);
   });
   const repeated = changed.filter(({ number }) => batch.isDone(number));
   if (repeated.length > 0)
@@ -238,7 +243,15 @@ export async function checkItems(
     // A power failure can leave a file without its content.
     else if (size === 0 && placement.size > 0 && placement.replaced !== 'input') {
       emptied.push(path.relative(io.cwd, file));
-      for (const { number } of writers) numbers.push(number);
+      for (const { number } of writers) {
+        const task = unrepeatable.get(number);
+        if (task !== undefined)
+          throw usageError(
+            `${emptied.at(-1)} has become empty, and ${nameOf(task)} cannot run again, because its input has been replaced`,
+            'Restore the input, or delete the empty file to continue without it.',
+          );
+        numbers.push(number);
+      }
     }
   }
   if (emptied.length > 0)

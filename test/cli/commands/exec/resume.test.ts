@@ -9,8 +9,10 @@ import { Batch } from '../../../../src/cli/commands/exec/batch.ts';
 import { Journal, storedBatches } from '../../../../src/cli/commands/exec/journal.ts';
 import type { Layout } from '../../../../src/cli/commands/exec/layout.ts';
 import { Delivery } from '../../../../src/cli/commands/exec/results.ts';
+import { checkItems } from '../../../../src/cli/commands/exec/resume.ts';
 import { orderWarning } from '../../../../src/cli/commands/exec/stdout.ts';
 import { processIo, type CliIo } from '../../../../src/cli/io.ts';
+import { hashFile } from '../../../../src/io/blobs/import-file.ts';
 import { TerminalOutput } from '../../../../src/terminal/output.ts';
 import { TestBed } from '../../harness.ts';
 
@@ -88,4 +90,32 @@ test('--resume warns if an item will print twice or out of order', (t) => {
   assert.match(warning()!, /such as a,/);
   batch.add({ type: 'unwritten' });
   assert.equal(warning(), undefined);
+});
+
+test('an item whose result became empty is not repeated on the input that it has changed', async (t) => {
+  const { io } = setUp(t);
+  const [input, result] = [join(io.cwd, 'a'), join(io.cwd, 'a.out')];
+  fs.writeFileSync(input, 'A+');
+  fs.writeFileSync(result, '');
+  const batch = new Batch();
+  const file = { path: input, cid: 'original', size: 1, executable: false };
+  batch.add({
+    type: 'run',
+    layout: { ...layout, tasks: [{ ...layout.tasks[0]!, file }] },
+    foundMs: 0,
+  });
+  const writer = { number: 1, content: (await hashFile(input)).cid, isChange: true, aside: '' };
+  const placement = { size: 2, modifiedMs: 0 };
+  batch.add({ type: 'result', path: result, writer, placement });
+  batch.add({
+    type: 'result',
+    path: input,
+    writer,
+    placement: { ...placement, replaced: 'input' },
+  });
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  await assert.rejects(checkItems(io, batch, new Set([1])), /a\.out has become empty/);
+  fs.writeFileSync(input, 'A');
+  await checkItems(io, batch, new Set([1]));
+  assert.equal(batch.isDone(1), false);
 });
