@@ -112,9 +112,9 @@ export const CACHE_CHANGES_MAX = 20;
 export const SHORT_MODULE_MS_MAX = 5_000;
 /**
  * A node's queue holds about this much work for each slot, and at least one module. That covers
- * copying a result, committing it and assigning the next claim, also on slow disks.
+ * grouping and copying results, committing them and assigning the next claim, also on slow disks.
  */
-export const AHEAD_MS = 200;
+export const AHEAD_MS = 400;
 /** Time after the last success of a kind of module for which its measured duration is used. */
 export const MEASUREMENT_VALID_MS = 10_000;
 /** Maximum number of kinds of modules whose durations are kept. The oldest are evicted. */

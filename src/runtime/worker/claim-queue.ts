@@ -13,7 +13,7 @@ import type { Routine } from '../routine.ts';
 import { claimOf } from './execution.ts';
 
 /** The longest time for which a start remains unreported. */
-const START_REPORT_MS = 100;
+const START_REPORT_MS = 250;
 /** The longest time for which a claim waits in the queue. */
 const QUEUED_MS_MAX = 2 * SHORT_MODULE_MS_MAX;
 
@@ -62,6 +62,10 @@ export class ClaimQueue {
 
   get isEmpty(): boolean {
     return this.#claims.size === 0;
+  }
+
+  get size(): number {
+    return this.#claims.size;
   }
 
   has(fence: Fence): boolean {

@@ -8,6 +8,7 @@ import type { WorkMessage } from '../../protocol/messages.ts';
 import { AwaitingCopies, type AwaitingCopiesHooks } from './awaiting-copies.ts';
 import type { NodeContext } from '../context.ts';
 import { ResultOutbox } from './result-outbox.ts';
+import type { Timer } from '../../ports/clock.ts';
 
 type Message<T extends WorkMessage['type']> = Omit<Extract<WorkMessage, { type: T }>, 'cell'>;
 
@@ -17,7 +18,23 @@ export interface DeliveriesHooks extends Omit<AwaitingCopiesHooks, 'send'> {
   isCongested(): boolean;
 }
 
+/**
+ * The longest time for which a success waits for others. A group shares its syncs, its messages and
+ * its log write, which cost more than a short module does.
+ */
+const GROUP_WAIT_MS = 150;
+
+interface Delivery {
+  readonly item: ResultItem;
+  readonly copies: number;
+  readonly origin: string;
+}
+
 export class Deliveries {
+  /** The results that wait for others. */
+  readonly #group = new Map<Fence, Delivery>();
+  readonly #context: NodeContext;
+  #groupTimer: Timer | undefined;
   readonly #outbox: ResultOutbox;
   readonly #awaitingCopies: AwaitingCopies;
   readonly #hooks: DeliveriesHooks;
@@ -28,6 +45,7 @@ export class Deliveries {
   readonly #checkpoints = new Map<Fence, Message<'checkpoint'>>();
 
   constructor(context: NodeContext, hooks: DeliveriesHooks) {
+    this.#context = context;
     this.#hooks = hooks;
     this.#outbox = new ResultOutbox(
       context,
@@ -43,20 +61,25 @@ export class Deliveries {
   }
 
   get empty(): boolean {
-    return this.#outbox.empty && this.#awaitingCopies.empty;
+    return this.#group.size === 0 && this.#outbox.empty && this.#awaitingCopies.empty;
   }
 
   has(fence: Fence): boolean {
-    return this.#outbox.has(fence) || this.#awaitingCopies.has(fence);
+    return this.#group.has(fence) || this.#outbox.has(fence) || this.#awaitingCopies.has(fence);
   }
 
   claims(): RunningClaim[] {
-    return [...this.#outbox.claims(), ...this.#awaitingCopies.claims()];
+    const grouped = this.#grouped().map(({ run, module, fence }) => ({ run, module, fence }));
+    return [...this.#outbox.claims(), ...this.#awaitingCopies.claims(), ...grouped];
   }
 
   /** Returns the results that are not recorded in the log yet. */
   items(): ResultItem[] {
-    return [...this.#outbox.items(), ...this.#awaitingCopies.items()];
+    return [...this.#outbox.items(), ...this.#awaitingCopies.items(), ...this.#grouped()];
+  }
+
+  #grouped(): ResultItem[] {
+    return Array.from(this.#group.values(), ({ item }) => item);
   }
 
   /** Returns the fences of results whose files need copies. */
@@ -69,10 +92,28 @@ export class Deliveries {
    * @param copies The number of nodes that must have the files before the result is accepted; 0 if
    * it has no files.
    * @param origin Names the module and its run, in case the files cannot be copied.
+   * @param groupMax The number of results that may wait for each other. A failure never waits.
    */
-  add(item: ResultItem, copies: number, origin = ''): void {
-    if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin);
-    else this.#outbox.add(item);
+  add(item: ResultItem, copies: number, origin = '', groupMax = 1): void {
+    this.#group.set(item.fence, { item, copies, origin });
+    if (!item.outcome.ok || this.#group.size >= groupMax) this.flush();
+    else this.#groupTimer ??= this.#context.after(GROUP_WAIT_MS, () => this.flush());
+  }
+
+  /** Delivers the results that wait for others. */
+  flush(): void {
+    const group = [...this.#group.values()];
+    this.#endGroup();
+    for (const { item, copies, origin } of group) {
+      if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin);
+      else this.#outbox.add(item);
+    }
+  }
+
+  #endGroup(): void {
+    this.#group.clear();
+    this.#groupTimer?.cancel();
+    this.#groupTimer = undefined;
   }
 
   checkpointed(message: Message<'checkpoint'>): void {
@@ -101,6 +142,7 @@ export class Deliveries {
    * @returns Whether it was already sent, in which case the leader will reply to it.
    */
   stop(fence: Fence): boolean {
+    if (this.#group.has(fence)) this.flush();
     if (this.#outbox.has(fence)) return true;
     this.#awaitingCopies.drop(fence);
     return false;
@@ -112,6 +154,7 @@ export class Deliveries {
   }
 
   clear(): void {
+    this.#endGroup();
     this.#checkpoints.clear();
     this.#outbox.clear();
     this.#awaitingCopies.clear();

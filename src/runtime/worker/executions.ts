@@ -368,6 +368,7 @@ export class Executions {
       if (!mutant(this.#init.context.init, 'returned-claim-started')) this.queue.drop(fence);
     }
     if (unstarted.length > 0) this.#decline(unstarted, false);
+    this.#init.results.flush();
     this.queue.report([]);
     this.queue.advance();
   }
@@ -557,7 +558,9 @@ export class Executions {
       this.#decline([claimOf(item)], false);
       return;
     }
-    this.#init.results.add(resultOf(item, outcome), running.copies, running.origin);
+    // A result may wait for others only while the queue has more work than has been done meanwhile.
+    const groupMax = item.isAhead === true ? this.queue.size : 1;
+    this.#init.results.add(resultOf(item, outcome), running.copies, running.origin, groupMax);
   }
 
   #finishedOnTheWay(running: Running, outcome: Outcome): void {

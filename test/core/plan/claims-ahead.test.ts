@@ -22,7 +22,7 @@ class Batch extends PlannedCell {
   readonly session;
   readonly run;
 
-  constructor(durationMs = 100, sketch: ModuleSketch = {}, level = LEVEL) {
+  constructor(durationMs = 200, sketch: ModuleSketch = {}, level = LEVEL) {
     super();
     this.apply({ type: 'level', level });
     this.session = this.open('a', { capabilities: { slots: 2 } });
@@ -69,16 +69,16 @@ function filled(...given: ConstructorParameters<typeof Batch>): Batch {
   return cell;
 }
 
-test('a queue holds 200 ms of work per slot, between 1 and 16 modules, and no long ones', () => {
+test('a queue holds 400 ms of work per slot, between 1 and 16 modules, and no long ones', () => {
   assert.deepEqual(
-    [0, 20, 100, 150, 5000, 5001].map((ms) => filled(ms).queued.length),
+    [0, 40, 200, 300, 5000, 5001].map((ms) => filled(ms).queued.length),
     [32, 20, 4, 4, 2, 0],
   );
-  assert.equal(filled(100, { durationMs: 60_000 }).queued.length, 0);
+  assert.equal(filled(200, { durationMs: 60_000 }).queued.length, 0);
 });
 
 test('a queue is sized for the modules that the memory of the node lets run at once', () => {
-  assert.equal(filled(100, { requires: { memory: 5000 } }).queued.length, 2);
+  assert.equal(filled(200, { requires: { memory: 5000 } }).queued.length, 2);
 });
 
 test('nothing is claimed ahead for an older node or cell, or from an old measurement', () => {
@@ -89,7 +89,7 @@ test('nothing is claimed ahead for an older node or cell, or from an old measure
   stale.apply({ type: 'release', reason: 'declined', claims: [] });
   stale.ahead();
   assert.deepEqual([older.queued, stale.queued], [[], []]);
-  assert.equal(new Batch(100, {}, 5).fenceAhead(10), 0);
+  assert.equal(new Batch(200, {}, 5).fenceAhead(10), 0);
 });
 
 test('the reducer refuses to queue exclusive or hedged modules, or to exceed the bound', () => {
@@ -98,8 +98,8 @@ test('the reducer refuses to queue exclusive or hedged modules, or to exceed the
     { policy: { limits: [{ key: 'licence', max: 50 }] } },
     { policy: { hedgeFactor: 2 } },
   ];
-  for (const sketch of sketches) assert.equal(filled(100, sketch).fenceAhead(50), 0);
-  assert.notEqual(filled(100).fenceAhead(50), 0);
+  for (const sketch of sketches) assert.equal(filled(200, sketch).fenceAhead(50), 0);
+  assert.notEqual(filled(200).fenceAhead(50), 0);
   assert.equal(filled(0).fenceAhead(50), 0);
 });
 
@@ -133,7 +133,7 @@ test('a paused run does not show a claim as ready until its node has returned it
 });
 
 test('a result proves the start of a queued claim, and a failure counts as its first attempt', () => {
-  const cell = filled(100, { retry: { attempts: 1 } });
+  const cell = filled(200, { retry: { attempts: 1 } });
   const [good, bad] = cell.queued;
   cell.now += 500;
   cell.result(cell.run, good!.index, good!.fence, succeeded({}, 40));
@@ -143,7 +143,7 @@ test('a result proves the start of a queued claim, and a failure counts as its f
 });
 
 test('the timeout of a queued claim begins with its start', () => {
-  const cell = filled(100, { timeoutMs: 1000 });
+  const cell = filled(200, { timeoutMs: 1000 });
   const deadlines = new ClaimDeadlines();
   deadlines.rebuild(cell.state, 0);
   assert.equal(deadlines.due(cell.state, 3_600_000).length, 2);
@@ -209,7 +209,7 @@ test('queued claims survive a snapshot, and a new leader can recall them', () =>
 });
 
 test('an idle node takes over the newest queued claims, as many as it can start', () => {
-  const cell = filled(100, shortList(7));
+  const cell = filled(200, shortList(7));
   assert.deepEqual(cell.ahead(), []);
   cell.open('b', { capabilities: { slots: 3 } });
   assert.deepEqual(cell.claimAll(), []);

@@ -872,3 +872,15 @@ test('a worker declines a late claim whose memory a queued claim has taken', () 
   fixture.assign(1, 0);
   assert.deepEqual([fixture.started, declinedBy(fixture)], [[2], [1]]);
 });
+
+test('successes wait for each other while the queue has more work, but not for long', () => {
+  const fixture = withQueue();
+  for (const fence of [5, 6, 7, 8]) fixture.assign(fence, 0, 7, [], true);
+  const sent = () => fixture.take('results').map(({ items }) => items.map(({ fence }) => fence));
+  for (const fence of [1, 2, 3]) end(fixture, fence);
+  assert.deepEqual(sent(), [[1]]);
+  fixture.fake.pass(150);
+  assert.deepEqual(sent(), [[2, 3]]);
+  for (const fence of [4, 5, 6]) end(fixture, fence);
+  assert.deepEqual(sent(), [[4, 5, 6]]);
+});
