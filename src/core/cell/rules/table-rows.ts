@@ -168,6 +168,7 @@ const LEVEL_6_TABLES = [
   'removedRuns',
   'triggerWithdrawals',
   'triggerHolds',
+  'uploads',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */
