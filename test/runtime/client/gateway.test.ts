@@ -198,6 +198,7 @@ test('a large merge message is imported once, even if its receiver is re-elected
   const appended: ((reply: Reply | undefined) => void)[] = [];
   const leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: LEVEL,
     command: (_list: unknown, done: (typeof appended)[number]) => void appended.push(done),
   } as unknown as Leader;
@@ -287,6 +288,7 @@ test('a write on the leader is retried after a loss of leadership, but not after
   const commands: (readonly Command[])[] = [];
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: LEVEL,
     command: (list: readonly Command[], done: (reply: Reply | undefined) => void) => {
       commands.push(list);
@@ -314,6 +316,7 @@ test('splits a submission that exceeds the log entry size limit', () => {
   const commands: Command[] = [];
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: LEVEL,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -350,6 +353,7 @@ test('removes unknown fields from a large submission before appending it to the 
   const parts: Uint8Array[] = [];
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: LEVEL,
     command: (list: readonly Command[]) =>
       void parts.push(
@@ -385,6 +389,7 @@ test('a large submission is converted for older nodes without blocking the event
   const commands: Command[] = [];
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -409,6 +414,7 @@ test('a level 0 log omits file attributes that its members do not support', () =
   const commands: Command[] = [];
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -437,6 +443,7 @@ test('rejects an undecodable request without throwing', () => {
   const fixture = new Fixture();
   fixture.leader = {
     stamp: () => 1,
+    acceptedBy: () => undefined,
     level: LEVEL,
     command: () => assert.fail('nothing to propose'),
   } as unknown as Leader;

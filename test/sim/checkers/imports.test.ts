@@ -13,7 +13,7 @@ const ALLOWED = {
   ids: 'holderOf isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
   records: `ancestorsOf cancelledFor countOf findRun isFinal isRejected isRunFinal moduleName
     producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
-  files: 'blobsOf blobsOfLog bundleBlobs packsOf submittedBlobs',
+  files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
   levels: 'supports',
 };
