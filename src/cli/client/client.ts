@@ -126,15 +126,11 @@ const RECONNECT_MS = 30_000;
 /** Streams send a keepalive comment every 15 s, so a longer silence means that the node is gone. */
 const SILENCE_MS = 40_000;
 const RETRY_MS = 250;
-/** The time for which the endpoint that responded last is used without checking it again. */
-const ENDPOINTS_VALID_MS = 1000;
 
 /** A node did not respond within the timeout. */
 class Silence extends Error {}
 
 export class Client {
-  #found: readonly Endpoint[] = [];
-  #foundAt = -Infinity;
   readonly #init: ClientInit;
   readonly #fallback: Fallback;
   readonly #pool = new ConnectionPool();
@@ -434,11 +430,14 @@ export class Client {
     call: Call,
     unanswered?: () => void,
   ): Promise<IncomingMessage> {
+    const endpoints = this.#init
+      .endpoints()
+      .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
     const failures: string[] = [];
     let starting = false;
     let hint: string | undefined;
     let mayBeDelivered = false;
-    for (const endpoint of this.#candidates()) {
+    for (const endpoint of endpoints) {
       const problem = endpoint.problem || this.#fallback.refusal(endpoint, method, path);
       if (problem !== '') {
         failures.push(`${endpoint.shown}: ${problem}`);
@@ -472,21 +471,6 @@ export class Client {
       mayBeDelivered,
       ...(hint === undefined ? {} : { hint }),
     });
-  }
-
-  /**
-   * Yields the endpoints to try, starting with the one that responded last. Finding them reads many
-   * files, so that one is reused for a moment, and the others are found only if it fails.
-   */
-  *#candidates(): Generator<Endpoint> {
-    const isRecent = performance.now() - this.#foundAt < ENDPOINTS_VALID_MS;
-    const recent = isRecent ? this.#found.find(({ shown }) => shown === this.#last) : undefined;
-    if (recent !== undefined) yield recent;
-    this.#found = this.#init.endpoints();
-    this.#foundAt = performance.now();
-    yield* this.#found
-      .filter(({ shown }) => shown !== recent?.shown)
-      .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
   }
 
   /** Returns a connection to the endpoint, or undefined if it needs neither TLS nor a proxy. */
