@@ -174,7 +174,9 @@ export class Executions {
     const closed = this.stopping || !this.#init.hooks.hasRoom();
     if (closed) return 0;
     const { slots } = this.#init.context.capabilities;
-    return this.#rest.slotsOf(Math.max(0, slots - this.#slotsOfStopping(now)), now);
+    // A keepalive has whole slots, whereas a module may hold part of one.
+    const free = Math.floor(slots - this.#slotsOfStopping(now) + CPU_ROUNDING);
+    return this.#rest.slotsOf(Math.max(0, free), now);
   }
 
   /**

@@ -884,3 +884,14 @@ test('successes wait for each other while the queue has more work, but not for l
   for (const fence of [4, 5, 6]) end(fixture, fence);
   assert.deepEqual(sent(), [[4, 5, 6]]);
 });
+
+test('a worker offers whole slots while a module that holds half of one is slow to stop', () => {
+  const fixture = new Fixture();
+  fixture.spec = spec([module('half', [], { requires: { cpu: 0.5 } })]);
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.receive({ type: 'stop', cell: cellName, session: 7, fences: [1], reason: 'cancelled' });
+  fixture.fake.pass(2000);
+  const { slots } = fixture.fake.context.capabilities;
+  assert.equal(fixture.take('keepalive').at(-1)!.slots, slots - 1);
+});
