@@ -86,6 +86,9 @@ export function withGossip<
     )
   )
     return explained;
+  // A module that is queued on a node has no verdicts, which says nothing about any node's session.
+  if (explained.nodes.length === 0 && explained.reasons.some(({ code }) => code === 'soon'))
+    return explained;
   const views = new Map(members.map((node) => [node.nodeId, node]));
   const nodes = explained.nodes.map(({ probes = [], ...answer }): NodeExplanation => {
     const { troubles = [], capabilities } = views.get(answer.nodeId) ?? {};

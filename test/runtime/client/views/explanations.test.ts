@@ -237,3 +237,18 @@ test('the explanation for a pending `wait` module lists no nodes', async () => {
     cluster.run(3_000);
   }
 });
+
+test('the explanation for a queued module does not claim that nodes lack a session', async () => {
+  const cluster = steadyCluster({ seed: 'explain-queued', nodes: 1 });
+  const api = apiOf(cluster.nodes[0]!);
+  const modules = Array.from({ length: 100 }, (_, index) => work(`m${index}`, 400));
+  const runId = await submit(cluster, spec(modules));
+  cluster.run(500);
+  const explanations = await within(
+    cluster,
+    Promise.all(modules.map(({ name }) => api.explain(runId, name))),
+  );
+  const queued = explanations.filter(({ summary }) => summary.startsWith('queued on'));
+  assert.ok(queued.length > 0, 'no module is queued');
+  for (const { nodes } of queued) assert.deepEqual(nodes, []);
+});
