@@ -17,7 +17,7 @@ import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 import { listOutput, sumOf } from '../workload/behaviour.ts';
-import { storeOutputFiles } from '../workload/files.ts';
+import { storeOutputFiles, type BlobAdded } from '../workload/files.ts';
 
 /** No method calls back if the node is down, or dies before it replies. */
 export class WorkerClient {
@@ -101,9 +101,8 @@ function report(
   if (!ok) return api.fail(id, { message: 'failed', exitCode: 1, log }, done);
   const { process, runtime } = incarnation!;
   const sum = sumOf(execution);
-  const files = storeOutputFiles(blobs, execution.spec, sum, process.wall(), (cid, size) =>
-    runtime.blobs.added(cid, size),
-  );
+  const added: BlobAdded = (cid, size) => runtime.blobs.added(cid, size);
+  const files = storeOutputFiles(blobs, execution.spec, sum, process.wall(), added, true);
   if (files !== undefined)
     api.complete(id, { values: { sum, ...listOutput(execution.spec.env, sum) }, files, log }, done);
 }

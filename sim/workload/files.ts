@@ -112,9 +112,10 @@ export function storeSimBlob(
 }
 
 /**
- * Stores a module's output files on its node's disk. As in production, the worker has to sync them.
+ * Stores a module's output files on its node's disk.
  * @param sum The module's output value.
  * @param at Wall time in ms.
+ * @param isSynced Uploads are synced, whereas a node's worker has to sync its own outputs.
  * @returns undefined if the disk is full.
  */
 export function storeOutputFiles(
@@ -123,9 +124,10 @@ export function storeOutputFiles(
   sum: number,
   at: number,
   added: BlobAdded,
+  isSynced = false,
 ): Record<string, FilesRef> | undefined {
   const refs: Record<string, FilesRef> = {};
-  const keep = (one: SimBlob): boolean => storeSimBlob(shelf, one, at, added, false);
+  const keep = (one: SimBlob): boolean => storeSimBlob(shelf, one, at, added, isSynced);
   for (const output of files?.outputs ?? []) {
     const { isTree, parts } = partsOf(ownName(name), output.name, sum);
     if (!parts.every(keep)) return undefined;
