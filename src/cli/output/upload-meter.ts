@@ -62,7 +62,7 @@ export class UploadMeter {
     this.#line.update(() => `hashed ${shortSize(bytes)} of ${shortSize(total)}`);
   }
 
-  /** Clears the progress line for good, because the run's own progress takes its place. */
+  /** Removes the progress line, because the run's own progress takes its place. */
   close(): void {
     this.#isClosed = true;
     this.end();

@@ -12,7 +12,7 @@ import { EXEC_BATCHES_KEPT_MAX } from '../../limits.ts';
 
 /** The size of all complete journals that are kept, and likewise of the others with their spools. */
 const KEPT_BYTES_MAX = 2 ** 30;
-/** How long an unused journal is kept. It holds the values of `--env`, so it must not stay for good. */
+/** How long an unused journal is kept. It holds the values of `--env`, so it must expire. */
 const KEPT_MS_MAX = 30 * 24 * 60 * 60 * 1000;
 /** The extension changes with the format, so that no version reads another's journal. */
 const EXTENSION = '.v1';

@@ -1,6 +1,6 @@
 /**
  * Delays the reply to a pause or a drain until the nodes have returned the queued claims that it
- * covers. Whoever gets the reply can then rely on it: a module that is not running will not start.
+ * covers. After the reply, a module that is not running will not start.
  */
 import type { Command } from '../../../core/cell/spec/types.ts';
 import { isQueued } from '../../../core/cell/state/ahead/queued.ts';
