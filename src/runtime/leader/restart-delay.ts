@@ -16,7 +16,7 @@ export class RestartDelay {
   readonly #patienceMs: number;
   /** Whether former members may have recovered the cluster, and run the effects that are due here. */
   readonly #mayRepeatEffects: boolean;
-  #isOver = false;
+  #isOver: boolean;
 
   constructor(context: NodeContext, replica: Replica) {
     this.#context = context;
@@ -33,6 +33,8 @@ export class RestartDelay {
       offlineNodes(replica.state).length > 0 &&
       mayStartEffects(replica.state) &&
       !mutant(context.init, 'former-members-ignored');
+    // A voter that has just handed over its vote may leave the configuration before the first plan.
+    this.#isOver = replica.hasFollowed || this.#hasSeen();
   }
 
   /** Whether the wait is over and work may be assigned. */

@@ -112,6 +112,7 @@ export class Replica {
   /** The last entry of the log at startup. */
   readonly #foundAt: { readonly index: LogIndex; readonly term: Term };
   #caughtUp = false;
+  #hasFollowed = false;
 
   constructor(init: ReplicaInit) {
     const { context, recovered } = init;
@@ -182,6 +183,11 @@ export class Replica {
       this.appliedIndex >= this.#foundAt.index ||
       (this.raft.termAt(this.appliedIndex) ?? 0) > this.#foundAt.term;
     return this.#caughtUp;
+  }
+
+  /** Whether this process has followed another leader of the cell. */
+  get hasFollowed(): boolean {
+    return this.#hasFollowed;
   }
 
   /**
@@ -595,6 +601,7 @@ export class Replica {
   #roleChanged(role: Role, term: Term, leader: MemberId | ''): void {
     if (role === 'leader' && this.#lastRole !== 'leader') this.#logClock.elected(this.state.now);
     if (role === 'leader') this.#ledTerm = term;
+    else if (leader !== '' && leader !== this.self) this.#hasFollowed = true;
     const lost = this.#lastRole === 'leader' && role !== 'leader';
     this.#lastRole = role;
     if (lost) this.#failAll();

@@ -21,3 +21,28 @@ test('a restarted voter waits for a standby that may have a shorter quorum timeo
   assert.equal(isOver(16_000, 59_000), false);
   assert.equal(isOver(16_000, 60_000), true);
 });
+
+/** A node that started a second ago, with a clock that is an hour ahead of the log. */
+function justStarted(more: object = {}) {
+  const { timing } = resolveOptions({}, {});
+  const { state } = new TestCell();
+  const config = { voters: ['a'], standbys: ['b'] };
+  const acks: { lastAckedSentAt: number }[] = [];
+  const ports = { clock: { wall: () => state.now + 3_600_000 } };
+  const context = { timing, ports, init: {}, keyWait: {}, startedAt: 0, now: () => 1000 };
+  const replica = { state, config, raft: { progress: () => acks }, ...more } as unknown as Replica;
+  return { acks, elect: () => new RestartDelay(context as unknown as NodeContext, replica) };
+}
+
+test('a node that has followed another leader since it started does not wait', () => {
+  assert.equal(justStarted({ hasFollowed: false }).elect().isOver, false);
+  assert.equal(justStarted({ hasFollowed: true }).elect().isOver, true);
+});
+
+test('a node does not wait if the voter that elected it leaves before the first plan', () => {
+  const { acks, elect } = justStarted();
+  acks.push({ lastAckedSentAt: 900 });
+  const delay = elect();
+  acks.pop();
+  assert.equal(delay.isOver, true);
+});
