@@ -122,6 +122,11 @@ export const MEASURED_KINDS_MAX = 1_000;
 /** Maximum number of modules in the queue of one node. */
 export const QUEUED_PER_NODE_MAX = 256;
 /**
+ * A node with more slots gets no queue. Its short modules end faster than the leader can record
+ * them, so a queue would only add to the leader's work.
+ */
+export const AHEAD_SLOTS_MAX = 2 * QUEUED_PER_NODE_MAX;
+/**
  * Maximum number of runs with the same requirements that are examined for claims ahead. If more are
  * waiting, all are served from free slots.
  */

@@ -11,6 +11,7 @@ import type { NodeId, SessionId } from '../lib/ids.ts';
 import { knownSpeed } from './estimates.ts';
 import { FreeGpus } from './gpus/free-gpus.ts';
 import type { Reservation } from './reservations.ts';
+import { AHEAD_SLOTS_MAX } from './limits.ts';
 
 /** The leader's latest view of a session that can be given work. */
 export interface PlannableSession {
@@ -86,7 +87,7 @@ export function capacityOf(
     load: session.load,
     bytesPerSecond: knownSpeed(session.bytesPerSecond ?? 0),
     isAvoided: isAvoided(record.nodeId),
-    hasQueue: session.canQueue === true && total === totalMilliCpu(record.capabilities),
+    hasQueue: takesQueue(session) && total === totalMilliCpu(record.capabilities),
     rank: 0,
     milliCpu: total - record.milliCpuUsed - (reserved?.milliCpu ?? 0) + (freed?.milliCpu ?? 0),
     memory:
@@ -301,4 +302,9 @@ export class Choices {
     if (request !== undefined) room.gpus?.take(request);
     return room;
   }
+}
+
+/** Whether a node's version and size allow claims ahead. */
+export function takesQueue({ canQueue, slots }: PlannableSession): boolean {
+  return canQueue === true && slots <= AHEAD_SLOTS_MAX;
 }

@@ -22,6 +22,7 @@ import { NodeRanks } from './node-ranks.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
 import {
+  takesQueue,
   Choices,
   closeCapacity,
   capacityOf,
@@ -367,6 +368,7 @@ export class Planner {
     const claims: ClaimItem[] = [];
     const isOpen = (bucket: Bucket): boolean =>
       bucket.requirement.workerType === '' && !this.isFull(state, bucket);
+    const isSettled = !this.busy && !this.areWaiting && this.holds.length === 0;
     const recalls = this.ahead.plan({
       state,
       now,
@@ -374,7 +376,7 @@ export class Planner {
       look: () => newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
       isOpen,
       claim: (seen, queue, room) => claims.push(this.place(seen, queue, room)) < max,
-      mayAdd: !this.busy && !this.areWaiting && this.holds.length === 0 && !queueIsPaused(state),
+      mayAdd: isSettled && !queueIsPaused(state) && sessions.some(takesQueue),
     });
     return { claims, recalls };
   }

@@ -22,10 +22,10 @@ class Batch extends PlannedCell {
   readonly session;
   readonly run;
 
-  constructor(durationMs = 200, sketch: ModuleSketch = {}, level = LEVEL) {
+  constructor(durationMs = 200, sketch: ModuleSketch = {}, level = LEVEL, slots = 2) {
     super();
     this.apply({ type: 'level', level });
-    this.session = this.open('a', { capabilities: { slots: 2 } });
+    this.session = this.open('a', { capabilities: { slots } });
     this.run = this.submit([module('each', [], { ...shortList(60), ...sketch })]);
     const [first] = this.claimAll();
     const { fence } = this.module(this.run, first!.module);
@@ -90,6 +90,15 @@ test('nothing is claimed ahead for an older node or cell, or from an old measure
   stale.ahead();
   assert.deepEqual([older.queued, stale.queued], [[], []]);
   assert.equal(new Batch(200, {}, 5).fenceAhead(10), 0);
+});
+
+test('a node with more than 512 slots gets no queue', () => {
+  const queuedOn = (slots: number) => {
+    const cell = new Batch(200, shortList(600), LEVEL, slots);
+    cell.ahead();
+    return cell.queued.length;
+  };
+  assert.deepEqual([512, 513].map(queuedOn), [87, 0]);
 });
 
 test('the reducer refuses to queue exclusive or hedged modules, or to exceed the bound', () => {
