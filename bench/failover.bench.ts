@@ -4,6 +4,8 @@
  * process for the next restart is loaded meanwhile. Nothing loads during a measurement.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { RunSpec } from '../src/core/cell/spec/types.ts';
+import { SHORT_MODULE_MS_MAX } from '../src/core/plan/limits.ts';
 import type { ClusterStatus, SubmitAnswer } from '../src/runtime/api.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
@@ -64,10 +66,7 @@ export async function loseLeader(cluster: BenchCluster, signal: Signal): Promise
   const survivors = cluster.nodes.filter((node) => node !== leader);
   const observer = survivors[0]!;
   await caughtUp(survivors, leader);
-  const { runId } = await leader.request<SubmitAnswer>({
-    op: 'submit',
-    spec: spec(MODULES, pause),
-  });
+  const { runId } = await leader.request<SubmitAnswer>({ op: 'submit', spec: steadyRun() });
   await observer.request({ op: 'watch', runId });
   const steady = await claimsSince(observer, 0, STEADY_CLAIMS);
   const lostAt = Date.now();
@@ -86,6 +85,16 @@ export async function loseLeader(cluster: BenchCluster, signal: Signal): Promise
   else await leader.kill('SIGCONT');
   await cluster.ready();
   return gap;
+}
+
+/**
+ * Returns a run whose modules declare a long duration, so that none is claimed ahead. The starts of
+ * claims ahead are recorded in groups, and the gap between two groups would pass for failover time.
+ */
+function steadyRun(): RunSpec {
+  const run = spec(MODULES, pause);
+  const durationMs = 2 * SHORT_MODULE_MS_MAX;
+  return { ...run, modules: run.modules.map((module) => ({ ...module, durationMs })) };
 }
 
 /** Waits for the followers' logs, because a restarted node is ready before it has replayed its log. */
