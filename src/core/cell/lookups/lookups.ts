@@ -126,7 +126,7 @@ function lookUpResult(
   const facts = { images, packages, secretsVersion };
   const isCacheable = session !== undefined && !mayLackInputs(state, module);
   const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
-  const key = keyToStore(state, module, current);
+  const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;
   // The keys of released versions have no epoch, so a replacement deletes those of all platforms.
   const sessions = new Set(mustExecute(module) ? platformsFor(state, module).values() : []);

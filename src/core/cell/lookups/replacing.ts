@@ -1,10 +1,11 @@
 /** Decides which executions replace cached results. See `state/cache/result-cache.ts`. */
+import type { Fence } from '../../lib/ids.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { silentNeeds } from '../cache/run-parts.ts';
 import { epochMarker, keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
+import { earliestStart } from '../state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import { epochOf, workOf } from './keys.ts';
-import { readyAt } from '../state/history/execution-history.ts';
 
 /**
  * Whether a ready module must execute: the user has asked for that, or for a dependency that has no
@@ -39,12 +40,16 @@ function followsRepeat(module: ModuleRecord): boolean {
  * Returns the key under which a success is stored, or '' if it must not be.
  * @param current Its key in the current epoch, or '' if it cannot be cached.
  */
-export function keyToStore(state: CellState, module: ModuleRecord, current: string): string {
+export function keyToStore(
+  state: CellState,
+  module: ModuleRecord,
+  fence: Fence,
+  current: string,
+): string {
   const work = current === '' ? workOf(state, module).work : splitKey(current).work;
   const epoch = epochOf(state, module, work);
   // An execution that began before a request may have read what the user wanted to replace.
-  // The start of a queued claim may be recorded late, so this goes by when the module became ready.
-  const key = readyAt(module) < epoch && epoch <= state.now ? '' : current;
+  const key = earliestStart(module, fence) < epoch && epoch <= state.now ? '' : current;
   if (!mustExecute(module)) return key;
   // An epoch is the time of the request, so that a merge keeps the later of two replacements.
   const { submittedAt } = module.run;

@@ -86,19 +86,20 @@ export function requeueClaim(
   events: CellEvent[],
   outcome?: Outcome,
 ): void {
-  if (wasQueued(state, module)) return returnQueued(state, module, events);
+  if (wasQueued(state, module)) {
+    // The node never started the claim, so the module can be claimed ahead again.
+    editModule(state, module).countedFence = module.fence;
+    return endQueued(state, module, events);
+  }
   keepPast(state, module, module.fence, 'returned', outcome);
   readyAgain(state, module, note, events);
 }
 
-/**
- * Requeues a claim that its node never started. The module keeps its waiting time, and can be
- * claimed ahead again.
- */
-function returnQueued(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  const { fence, readyAt } = module;
+/** Requeues a claim whose start was never recorded. The module keeps its waiting time. */
+function endQueued(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+  const { readyAt } = module;
   setPhase(state, module, restPhase(module), '');
-  Object.assign(editModule(state, module), { countedFence: fence, readyAt });
+  editModule(state, module).readyAt = readyAt;
   events.push(moduleEvent(state, module));
 }
 
@@ -155,7 +156,7 @@ export function loseClaim(
   events: CellEvent[],
 ): void {
   if (wasQueued(state, module) && !mutant(state.hooks, 'queued-loss-counted'))
-    return readyAgain(state, module, '', events);
+    return endQueued(state, module, events);
   const writable = editModule(state, module);
   writable.losses++;
   writable.lostFence = module.fence;

@@ -13,6 +13,7 @@ import type {
 import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
 import { FAILURE, SUCCESS } from '../../../../src/core/cell/state/conditions.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
+import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { compileRun } from '../../../../src/pipeline/library.ts';
 import { evaluateCondition } from '../../../../src/pipeline/expressions/condition.ts';
@@ -213,6 +214,28 @@ test('an older execution whose start is recorded late does not overwrite a refre
   cell.result(run, 0, fence, succeeded({ value: 'old' }));
   assert.equal(answer(cell, 'fresh'), 'new');
 });
+
+for (const ahead of [false, true])
+  for (const next of ['waits', 'is claimed again', 'reconnects'])
+    test(`an older ${ahead ? 'queued claim' : 'execution'} that is presumed lost does not overwrite a refreshed cache entry if its module ${next}`, () => {
+      const cell = newCell();
+      const run = submit(cell, work);
+      const claims = [{ run, module: 0, session: lastSession(cell) }];
+      cell.apply({ type: 'claimBatch', claims, ...(ahead && { ahead }) });
+      const claim = { run, module: 0, fence: cell.module(run, 0).fence };
+      answer(cell, 'new', { noCache: true });
+      cell.now += 1000;
+      cell.apply({ type: 'release', reason: 'lost', claims: [claim] });
+      if (next === 'reconnects') cell.open('a', { running: [claim] });
+      // The refreshed entry would satisfy a claim of this platform.
+      if (next === 'is claimed again') {
+        const other = cell.open('b', { capabilities: { arch: 'arm64' } });
+        assert.notEqual(cell.claim(run, 0, other), 0);
+      }
+      assert.equal(cell.result(run, 0, claim.fence, succeeded({ value: 'old' })), 'accepted');
+      const session = cell.state.sessionOfNode.get(nodeId('a'))!;
+      assert.equal(answer(cell, 'fresh', { session }), 'new');
+    });
 
 test('an earlier no-cache run that finishes last does not restore an outdated result', () => {
   const cell = newCell();

@@ -73,6 +73,16 @@ export function readyAt({ readyAt: at, run, template, item }: ModuleRecord): num
   return item === -1 ? run.submittedAt : run.modules[template]!.startedAt;
 }
 
+/**
+ * Returns a time that is not later than the start of an execution, even one that was presumed lost.
+ * It is when the module became ready, because the start of a queued claim may be recorded late.
+ */
+export function earliestStart(module: ModuleRecord, fence: Fence): number {
+  // A lost queued claim is not in the history, but the next claim has the same `readyAt`.
+  const since = module.past.filter((execution) => execution.fence >= fence);
+  return Math.min(readyAt(module), ...since.map((execution) => execution.readyAt));
+}
+
 /** The times of any execution of a module, whether ended or running. */
 export interface ExecutionTimes extends Omit<PastExecution, 'end'> {
   readonly end: ExecutionEnd | 'running';
