@@ -172,6 +172,16 @@ test('a returned claim leaves no history and can be queued again, but a lost one
   assert.equal(cell.fenceAhead(lost!.index), 0);
 });
 
+test('clients are told that a lost queued claim may have run, and that a returned one has not', () => {
+  const cell = filled();
+  const [returned, lost] = cell.queued;
+  cell.release([returned!], 'declined');
+  cell.release([lost!], 'lost');
+  const { moduleList } = runView(cell.state, lost!.run, () => '');
+  const earlier = [returned!, lost!].map(({ index }) => moduleList[index]!.earlierExecutions);
+  assert.deepEqual(earlier, [0, 1]);
+});
+
 test('the late result of a queued claim that was presumed lost still counts', () => {
   const cell = filled();
   const [idle, claimedAgain] = cell.queued;

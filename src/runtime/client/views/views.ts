@@ -44,7 +44,12 @@ import {
 import { storedLength } from '../../../core/cell/state/execution-log.ts';
 import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
 import { shownValues } from '../../../core/lib/value-types.ts';
-import { isQueued, isUnstarted, queuedCount } from '../../../core/cell/state/ahead/queued.ts';
+import {
+  hasLostQueuedClaim,
+  isQueued,
+  isUnstarted,
+  queuedCount,
+} from '../../../core/cell/state/ahead/queued.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -297,7 +302,8 @@ export function moduleView(
     ...(outcome?.packedValues && { valuesUnavailable: true }),
     ...(outcome?.packedLog && { tailOmitted: true }),
     log: shownLog(outcome?.log),
-    earlierExecutions: module.executions.length,
+    // Clients take 0 for proof that a waiting module has never run.
+    earlierExecutions: module.executions.length + (hasLostQueuedClaim(module) ? 1 : 0),
     files: outcome?.files ?? {},
     holders: module.holders.map((holder) => ({
       node: nodeName(state, holder),

@@ -29,6 +29,14 @@ export function isQueued(module: ModuleRecord): boolean {
   return module.phase === 'claimed' && isUnstarted(module);
 }
 
+/** Whether a module waits again after its queued claim was lost. That claim may have started. */
+export function hasLostQueuedClaim(module: ModuleRecord): boolean {
+  const { phase, fence, countedFence } = module;
+  return (
+    (phase === 'ready' || phase === 'waiting') && isUnstarted(module) && fence !== countedFence
+  );
+}
+
 /** Whether a module is claimed and has started. */
 export function isRunning(module: ModuleRecord): boolean {
   return module.phase === 'claimed' && !isUnstarted(module);
