@@ -26,6 +26,7 @@ export class JobFiles {
   readonly #id: number;
   readonly #tools: HookTools;
   readonly #keepAs: string | undefined;
+  readonly #isProgram: boolean;
   readonly #hooks: Hook[] = [];
   #folder: ExecutionDirectory | undefined;
   #preparing: AbortController | undefined;
@@ -42,6 +43,7 @@ export class JobFiles {
     this.#id = id;
     this.#tools = tools;
     this.#keepAs = head.keepAs;
+    this.#isProgram = head.program !== undefined;
     for (const create of factories) {
       const hook = create(head, id, tools);
       if (hook !== undefined) this.#hooks.push(hook);
@@ -92,6 +94,7 @@ export class JobFiles {
     this.#folder = makeExecutionDirectory(
       this.#stablePath ?? executionDirectoryPath(this.#tools.folder, this.#id),
       params,
+      this.#isProgram,
     );
     return this.#folder;
   }
@@ -211,7 +214,9 @@ export class JobFiles {
     this.#ended = true;
     this.#preparing?.abort(ENDED);
     for (const hook of this.#hooks) hook.close?.();
-    if (!this.#busy) this.#remove(isAbandoned && !this.hasBeforeStart);
+    // A program's files are all in its working directory, which is never reused with the rest.
+    const isReusable = this.#isProgram ? this.#stablePath === undefined : !this.hasBeforeStart;
+    if (!this.#busy) this.#remove(isAbandoned && isReusable);
   }
 
   #remove(isAbandoned: boolean): void {
@@ -222,7 +227,7 @@ export class JobFiles {
       this.#stablePath === undefined
         ? this.#folder?.path
         : this.#tools.stablePaths?.release(this.#stablePath, this.#id);
-    if (path !== undefined) removeExecutionDirectory(path, isAbandoned);
+    if (path !== undefined) removeExecutionDirectory(path, isAbandoned, this.#isProgram);
   }
 
   async #during<T>(work: (folder: ExecutionDirectory) => Promise<T>): Promise<T> {

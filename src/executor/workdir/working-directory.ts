@@ -87,12 +87,18 @@ export function inputPath(folder: string, variable: string, where: string): stri
 /**
  * Creates an execution's directory and files. Throws file-system errors.
  * @param params JSON text.
+ * @param isProgram Whether it is for a program of `skein exec`.
  */
-export function makeExecutionDirectory(path: string, params: string): ExecutionDirectory {
-  if (!spare.take(path)) {
+export function makeExecutionDirectory(
+  path: string,
+  params: string,
+  isProgram = false,
+): ExecutionDirectory {
+  const pool = isProgram ? spareOfPrograms : spare;
+  if (!pool.take(path)) {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     for (const name of KEPT_FOLDERS) mkdirSync(join(path, name));
-    spare.learn(path);
+    pool.learn(path);
   }
   const work = join(path, 'work');
   mkdirSync(work);
@@ -144,7 +150,7 @@ export function bareDirectoryPool(): DirectoryPool {
 
 /** Deletes a directory from `makeBareDirectory` in the background. */
 export function removeBareDirectory(path: string): void {
-  leftovers.remove({ path, isAbandoned: false, folders: ['work'] });
+  leftovers.remove({ path, dispose: removeSmall, folders: ['work'] });
 }
 
 /**
@@ -152,8 +158,13 @@ export function removeBareDirectory(path: string): void {
  * immediately, and the rest in the background. The next supervisor deletes anything that remains.
  * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
  * renamed and reused.
+ * @param isProgram Whether it was made for a program of `skein exec`.
  */
-export function removeExecutionDirectory(path: string, isAbandoned = false): void {
+export function removeExecutionDirectory(
+  path: string,
+  isAbandoned = false,
+  isProgram = false,
+): void {
   for (const name of FILES) {
     try {
       unlinkSync(join(path, name));
@@ -162,12 +173,14 @@ export function removeExecutionDirectory(path: string, isAbandoned = false): voi
       // directory.
     }
   }
-  leftovers.remove({ path, isAbandoned, folders: FOLDERS });
+  const keep = isProgram ? keepForProgram : keepUntouched;
+  leftovers.remove({ path, dispose: isAbandoned ? keep : removeSmall, folders: FOLDERS });
 }
 
 interface Leftover {
   readonly path: string;
-  readonly isAbandoned: boolean;
+  /** Deletes the directory or puts it into a pool. If it rejects, the whole tree is deleted. */
+  readonly dispose: (path: string) => Promise<void>;
   /** The subdirectories that it was created with. */
   readonly folders: readonly string[];
 }
@@ -192,9 +205,9 @@ class Leftovers {
   async #work(): Promise<void> {
     this.#lanes += 1;
     for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
-      const { path, isAbandoned } = next;
+      const { path, dispose } = next;
       // Deleting a large directory may take long, so `removeFilled` is not awaited.
-      await (isAbandoned ? keepUntouched(path) : removeSmall(path)).catch(() => removeFilled(path));
+      await dispose(path).catch(() => removeFilled(path));
     }
     this.#lanes -= 1;
   }
@@ -212,6 +225,8 @@ const SMALL_DIRECTORY_BYTES_MAX = 4096;
 const SMALL_FILE_BYTES_MAX = 16 * 1024 * 1024;
 const leftovers = new Leftovers();
 const spare = new DirectoryPool(KEPT_FOLDERS, removeFilled);
+/** A program may have run for long, so its directory never goes to a module that gets inputs there. */
+const spareOfPrograms = new DirectoryPool(KEPT_FOLDERS, removeFilled);
 
 function removeFilled(path: string): void {
   removeTree(path).catch(() => {});
@@ -221,6 +236,12 @@ function removeFilled(path: string): void {
 async function keepUntouched(path: string): Promise<void> {
   await rmdir(join(path, 'work'));
   spare.give(path);
+}
+
+/** Deletes a program's working directory, and pools the rest. Rejects like `removeSmall`. */
+async function keepForProgram(path: string): Promise<void> {
+  await removeSmall(join(path, 'work'));
+  spareOfPrograms.give(path);
 }
 
 /**

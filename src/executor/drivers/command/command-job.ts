@@ -45,7 +45,8 @@ const GROUP_POLL_MS = 20;
 const GROUP_POLL_MAX_MS = 250;
 /**
  * A command's directory is reused only if the command ran for less than this. After a longer
- * command, reuse would gain little, and the directory may be mounted in a container.
+ * command, reuse would gain little, and the directory may be mounted in a container. A program of
+ * `skein exec` has no such limit, because it has nothing to mount outside its working directory.
  */
 const BRIEF_MS = 100;
 
@@ -444,8 +445,9 @@ export class CommandJob implements Job {
     // Dependents that run after a failure get the values that the command had set by then.
     const body = values ?? (began ? valuesAfterFailure(this.#files.output) : '{}');
     endWithLog(this.id, this.#log, JSON.stringify(head), body, this.#tools.onEnd, taken);
-    const isBrief = code === '' && head.durationMs < BRIEF_MS && !this.#hasCompanions;
-    this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
+    const mayReuse = head.durationMs < BRIEF_MS || this.#head.program !== undefined;
+    const isClean = code === '' && mayReuse && !this.#hasCompanions;
+    this.#files.end(isClean && process?.exit.isAlone === true && process.outputEnded);
   }
 
   /** Returns the last lines of the step that failed, or else of the whole log. */

@@ -265,6 +265,26 @@ test('an entry that cannot be an artifact fails the program, but its other files
   assert.deepEqual(paths, ['result', 'venv/cfg']);
 });
 
+test(
+  'a program reuses the directory of an earlier one, but never sees its files [full]',
+  { skip: ways['a launcher'] },
+  async (t) => {
+    const { run } = lab(t, 'a launcher');
+    // The inode of a deleted directory is often reused, but its time of birth is not.
+    const look = 'cd "$SKEIN_WORK_DIR/.."; find . -name "left*"; stat -c "%i %w" .';
+    const seen = new Set<string>();
+    const leave = async (where: string): Promise<boolean> => {
+      const { ok, stdout } = await run([`(${look}); touch "${where}/left"`]);
+      assert.ok(ok);
+      assert.doesNotMatch(stdout, /left/);
+      return seen.size === seen.add(stdout).size;
+    };
+    for (let count = 0; !(await leave('.')); count++) assert.ok(count < 100, 'none was reused');
+    const places = ['$SKEIN_INPUT_DIR', '$SKEIN_OUTPUT_DIR', '$SKEIN_WORK_DIR/..', '..', '.', '.'];
+    for (const where of places) await leave(where);
+  },
+);
+
 test('an invocation with a path outside the working directory is refused [full]', async (t) => {
   const { run } = lab(t, 'a launcher');
   const outside = join(temporaryFolder(t), 'outside');
