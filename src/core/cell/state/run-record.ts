@@ -206,3 +206,21 @@ export function newModule(
     valuesDigest: null,
   };
 }
+
+// V8 first stores these fields as small integers. The first time or large fence in one of them
+// would make it rebuild every existing record on its next use, which takes up to a second for the
+// items of a long list. A record with other values makes V8 choose a general layout from the start.
+Object.assign(newModule(null!, 0, null!, null!, { template: 0, number: 0 }), {
+  memoryRaised: null,
+  fence: null,
+  countedFence: null,
+  lostFence: null,
+  acceptedFence: null,
+  staleFence: null,
+  session: null,
+  notBefore: null,
+  readyAt: null,
+  startedAt: null,
+  finishedAt: null,
+  reusedFrom: null,
+});
