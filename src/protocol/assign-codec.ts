@@ -71,6 +71,11 @@ export interface AssignItem {
   readonly reusablePackages?: readonly string[];
   /** The run's `submitterOf`, for a function that runs in a warm process, from level 6 on. */
   readonly submitter?: string;
+  /**
+   * Identifies `needs` if all items of a `foreach` share them, from level 6 on. `needs` is empty if
+   * an earlier claim has carried them.
+   */
+  readonly needsKey?: string;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -100,10 +105,10 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey, secrets, reusablePackages, submitter, item }: AssignItem,
+  { memory, idempotencyKey, secrets, reusablePackages, submitter, needsKey, item }: AssignItem,
 ): unknown[] {
   const types = item?.source.type === 'value' ? item.source.types : undefined;
-  if ((secrets ?? reusablePackages ?? submitter ?? types) !== undefined) {
+  if ((secrets ?? reusablePackages ?? submitter ?? types ?? needsKey) !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
       written,
@@ -113,6 +118,8 @@ function lastFields(
       secrets?.version ?? '',
       list,
     ];
+    if (needsKey !== undefined)
+      return [...fields, reusablePackages ?? [], submitter ?? '', types ?? null, needsKey];
     if (types !== undefined) return [...fields, reusablePackages ?? [], submitter ?? '', types];
     if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
     return reusablePackages === undefined ? fields : [...fields, reusablePackages];
@@ -159,6 +166,7 @@ export function readAssign(r: Reader): AssignItem {
   const reusablePackages = r.remaining === 0 ? [] : r.strings(REUSABLE_PACKAGES_MAX);
   const submitter = r.remaining === 0 ? '' : r.string();
   const types = r.remaining === 0 ? null : r.json();
+  const needsKey = r.remaining === 0 ? '' : r.string();
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -167,6 +175,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(secrets === undefined || secrets.version === '' ? {} : { secrets }),
     ...(reusablePackages.length > 0 && { reusablePackages }),
     ...(submitter !== '' && { submitter }),
+    ...(needsKey !== '' && { needsKey }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -41,6 +41,7 @@ import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
 import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
+import { SentNeeds } from './sent-needs.ts';
 import { valuesForItem } from './item-values.ts';
 import { isQueued } from '../../core/cell/state/ahead/queued.ts';
 
@@ -71,6 +72,7 @@ export class Assigner {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #init: AssignerInit;
+  readonly #sentNeeds = new SentNeeds(() => this.#context.newWriteId());
   readonly #queues = new Map<SoftSession, Assignment[]>();
   /**
    * The most recently sent specification, encoded for one protocol level. All workers of a run
@@ -96,10 +98,25 @@ export class Assigner {
       return;
     // `Infinity` marks a claim that is already in the send queue. Do not queue it twice.
     if (session.assigned.get(fence) === Infinity) return;
+    const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
-    const item = assignItemOf(state, module, fence);
-    const bytes = claimBytes(item, Math.min(this.#context.level, this.#levelOf(session.node)));
-    if (typeof bytes === 'string') return this.#init.refused(item, bytes);
+    const whole = assignItemOf(state, module, fence);
+    const level = Math.min(this.#context.level, this.#levelOf(session.node));
+    const bytes = claimBytes(whole, level);
+    if (typeof bytes === 'string') return this.#init.refused(whole, bytes);
+    const mayShare = session.node !== this.#context.self && supports(level, 'longLists');
+    const item = mayShare ? this.#sentNeeds.prepare(session, whole, isResent) : whole;
+    if (item === undefined) session.assigned.set(fence, Infinity);
+    else this.#enqueue(state, session, item, item.needs === whole.needs ? bytes : undefined);
+  }
+
+  #enqueue(
+    state: CellState,
+    session: SoftSession,
+    item: AssignItem,
+    // A claim without its values is smaller than the one that has passed the check.
+    bytes = claimBytes(item, LEVEL) as number,
+  ): void {
     if (this.#queues.size === 0) this.#context.defer(() => this.#flush(state));
     const queue = this.#queues.get(session);
     if (queue === undefined) this.#queues.set(session, [{ item, inputBytes: bytes }]);
@@ -150,7 +167,10 @@ export class Assigner {
   }
 
   #flush(state: CellState): void {
-    for (const [session, assignments] of this.#queues) {
+    // Sending a claim may queue those that waited for its values.
+    const queues = [...this.#queues];
+    this.#queues.clear();
+    for (const [session, assignments] of queues) {
       let items: AssignItem[] = [];
       let bytes = 0;
       const send = (): void => {
@@ -167,7 +187,6 @@ export class Assigner {
       }
       send();
     }
-    this.#queues.clear();
   }
 
   /** Sends a claim in parts if its node supports that. It counts as sent after the last part. */
@@ -180,7 +199,7 @@ export class Assigner {
     const message = this.#messageOf(state, session, [item]);
     this.#context.largeMessages.send(node, encodeWork(message, level), {
       isWanted: () => state.sessions.get(id)?.claims.has(item.fence) === true,
-      ended: () => void assigned.set(item.fence, this.#context.now()),
+      ended: () => this.#ended(state, session, item),
     });
   }
 
@@ -197,9 +216,14 @@ export class Assigner {
         return items.length === 0 ? undefined : this.#messageOf(state, session, items);
       },
       ended: () => {
-        for (const { fence } of all) session.assigned.set(fence, this.#context.now());
+        for (const item of all) this.#ended(state, session, item);
       },
     });
+  }
+
+  #ended(state: CellState, session: SoftSession, item: AssignItem): void {
+    session.assigned.set(item.fence, this.#context.now());
+    for (const next of this.#sentNeeds.ended(session, item)) this.#enqueue(state, session, next);
   }
 
   #messageOf(state: CellState, { id }: SoftSession, items: readonly AssignItem[]): WorkMessage {

@@ -14,6 +14,7 @@ import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
+import { ReceivedNeeds } from './received-needs.ts';
 import { WorkerLease } from './lease.ts';
 import { ToolWatch } from './tool-watch.ts';
 import type { ElasticReport } from '../../records/automation/elastic.ts';
@@ -77,6 +78,7 @@ export class Worker {
   readonly #hooks: WorkerHooks;
   readonly #word: WorkerLease;
   readonly results: Deliveries;
+  readonly #needs = new ReceivedNeeds();
   readonly #executions: Executions;
   #cell: CellId | '' = '';
   #leader: NodeId | '' = '';
@@ -306,7 +308,7 @@ export class Worker {
           message.session !== this.#session.id
         )
           return;
-        this.#executions.assigned(message.items, message.ahead);
+        this.#executions.assigned(this.#needs.complete(message.items), message.ahead);
         return;
       case 'recall':
         if (message.cell === this.#cell) this.#executions.recall(message.claims);

@@ -165,10 +165,16 @@ export function valuesOfNeed(
   return values;
 }
 
+/** Memoises `withoutTypes`, because later steps recognise values by identity. */
+const untyped = new WeakMap<Outcome['values'], Outcome['values']>();
+
 /** Returns the output values that `reader` gets from its dependency at `position`. */
 export function valuesFor(run: RunRecord, reader: ModuleSpec, position: number): Outcome['values'] {
   const values = valuesOfNeed(run, position, omitsFailedValues(run.spec, reader, position));
-  return getsTypes(run.spec, reader) ? values : withoutTypes(values);
+  if (getsTypes(run.spec, reader)) return values;
+  const plain = untyped.get(values) ?? withoutTypes(values);
+  if (plain !== values) untyped.set(values, plain);
+  return plain;
 }
 
 /**

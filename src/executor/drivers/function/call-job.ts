@@ -85,6 +85,8 @@ export class CallJob implements Job {
    */
   headText: string;
   context = '{}';
+  /** The JSON text of the values that `head.needsKey` stands for. */
+  sharedNeeds: string | undefined;
   /**
    * The job's directory and hooks. It is undefined if no hook applies, and then no directory is
    * created.

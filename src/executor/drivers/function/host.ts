@@ -26,6 +26,8 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
+import type { Json } from '../../../records/json.ts';
+import { copierOf, defineNeeds } from './copied-needs.ts';
 import { OwnFiles } from './own-files.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
 
@@ -101,6 +103,8 @@ let current:
   | { readonly id: number; readonly context: Context; readonly startedAt: number }
   | undefined;
 let flushTimer: NodeJS.Timeout | undefined;
+/** Copies the latest `sharedNeeds`. */
+let copyNeeds: (() => Json) | undefined;
 let progressText = '';
 let progressAt = -Infinity;
 let progressTimer: NodeJS.Timeout | undefined;
@@ -237,6 +241,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     },
     capture,
   );
+  if (head.needsKey !== undefined) defineNeeds(context, copyNeeds!);
   if (head.cached !== undefined || plain.itemIndex !== undefined) watchContext(context);
   if (head.cached !== undefined) watchParams(plain.params, head.cached);
   current = { id, context, startedAt: performance.now() };
@@ -334,7 +339,9 @@ function applyEnv(env: Readonly<Record<string, string>>): () => void {
 
 function onLine(line: Line): void {
   if (line.kind === 'call') {
-    void execute(line.id, JSON.parse(line.head) as CallHead, JSON.parse(line.body) as Plain);
+    const { sharedNeeds, ...plain } = JSON.parse(line.body) as Plain & { sharedNeeds?: Json };
+    if (sharedNeeds !== undefined) copyNeeds = copierOf(sharedNeeds);
+    void execute(line.id, JSON.parse(line.head) as CallHead, plain);
   } else if (line.kind === 'abort' && current?.id === line.id) {
     const { code, message } = JSON.parse(line.head) as { code: ErrorCode; message: string };
     current.context.abort(new SkeinError(code, message));

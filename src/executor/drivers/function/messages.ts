@@ -38,6 +38,11 @@ export interface CallHead extends JobHead {
   readonly cached?: CachedCall;
   /** Whether the outputs may include their types. See `Execution.types`. */
   readonly keepsTypes?: boolean;
+  /**
+   * Set if the context lacks `needs`, because all items share them. The supervisor adds them to the
+   * context as `sharedNeeds`, unless they are the last ones that it has given to the process.
+   */
+  readonly needsKey?: string;
 }
 
 /** What the process of a cached function needs to know. It reports what the function reads. */
@@ -78,6 +83,12 @@ export interface WrittenHead {
   readonly entryDirectory: string;
   readonly byImports: readonly string[];
   readonly byCall: readonly string[];
+}
+
+/** A message from the node that stores the `needs` in its body in the supervisor, or deletes them. */
+export interface NeedsHead {
+  readonly needsKey: string;
+  readonly drop?: boolean;
 }
 
 /** A message from the node that stores a bundle in the supervisor, or deletes it. */

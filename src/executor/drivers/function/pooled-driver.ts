@@ -3,6 +3,7 @@
  * loaded the function's bundle.
  */
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
+import { assert } from '../../../core/lib/assert.ts';
 import { executorIdOf } from '../../../core/lib/gpus/warm.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import type { JobHead } from '../../shared/messages.ts';
@@ -11,9 +12,10 @@ import type { JobFactory, JobTools } from '../job.ts';
 import { CallJob } from './call-job.ts';
 import { HostPool } from './host-pool.ts';
 import type { Language } from './language.ts';
-import type { BundleHead, CallHead } from './messages.ts';
+import type { BundleHead, CallHead, NeedsHead } from './messages.ts';
 import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
+import { SharedNeeds } from './shared-needs.ts';
 import { itemBase } from '../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
@@ -42,12 +44,14 @@ function createRunner(
   /** The bundle hash of each execution in progress. */
   const running = new Map<Execution, string>();
   const bundles = new SentBundles({ send, pathOf, inUse: () => new Set(running.values()) });
+  const sharedNeeds = new SharedNeeds(send);
   return {
     start(task) {
       const { execution, action } = task;
       const { bundle, sourceName } = action;
       const sendBundle = (): void => bundles.ensure(bundle, execution.bundle(bundle), sourceName);
       sendBundle();
+      const needsKey = sharedNeeds.ensure(task);
       const head: Omit<CallHead, keyof JobHead> = {
         bundle,
         export: action.export,
@@ -55,33 +59,40 @@ function createRunner(
         owner: `${execution.submitter ?? ''} ${execution.runName}`,
         ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
-        ...(execution.spec.cache === true && { cached: cachedCallOf(task) }),
+        ...(execution.spec.cache === true && { cached: cachedCallOf(task, needsKey) }),
         ...(execution.types && { keepsTypes: true }),
+        ...(needsKey !== undefined && { needsKey }),
         ...extraHead?.(task),
       };
       const handle = task.startJob({
         head,
-        body: contextOf(task),
+        body: contextOf(task, needsKey === undefined),
         onAbsent() {
           bundles.forget(bundle);
           sendBundle();
         },
         onEnd({ error }) {
           running.delete(execution);
+          sharedNeeds.release(execution);
           // The disk may have been too full for the bundle, so the next call sends it again.
           if (error?.code === 'NODE_EXHAUSTED') bundles.forget(bundle);
         },
       });
       running.set(execution, bundle);
+      if (needsKey !== undefined) sharedNeeds.hold(execution, needsKey);
       return handle;
     },
-    supervisorStarted: () => bundles.clear(),
+    supervisorStarted() {
+      bundles.clear();
+      sharedNeeds.clear();
+    },
   };
 }
 
 function createJobFactory(tools: JobTools, language: Language): JobFactory {
   const pool = new HostPool(tools, language);
   const results = new ResultBatch();
+  const sharedNeeds = new Map<string, string>();
   const callTools: JobTools = {
     ...tools,
     onEnd: (id, ...end) => results.end(id, () => tools.onEnd(id, ...end)),
@@ -98,10 +109,20 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
       results.begin(id);
       const variant = (language.variantOf?.(head) ?? '') + variantOf(head);
       const job = new CallJob(id, head, headText, callTools, pool, variant);
+      if (head.needsKey !== undefined) {
+        job.sharedNeeds = sharedNeeds.get(head.needsKey);
+        assert(job.sharedNeeds !== undefined, 'shared values must precede the calls that use them');
+      }
       pool.expect(job);
       return job;
     },
     receive(message, body) {
+      if ('needsKey' in message) {
+        const { needsKey, drop } = message as NeedsHead;
+        return void (drop === true
+          ? sharedNeeds.delete(needsKey)
+          : sharedNeeds.set(needsKey, body));
+      }
       const { hash, file, drop } = message as BundleHead;
       if (drop === true) return pool.bundles.drop(hash);
       try {
@@ -121,12 +142,12 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
 }
 
 /** Returns the data fields of the function's `ModuleContext` as JSON text. */
-function contextOf({ execution, env, needs }: Task): string {
+function contextOf({ execution, env, needs }: Task, hasNeeds: boolean): string {
   const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
   const { name, index } = givenIdentity(execution);
   const context = {
     params,
-    needs: needs(),
+    ...(hasNeeds && { needs: needs() }),
     env,
     attempt,
     fence,

@@ -82,6 +82,8 @@ export class PooledHost implements JobHost {
   #exited = false;
   #waitingJobId: number | undefined;
   #whyKilled = '';
+  /** The key of the shared values that the process has. */
+  #needsKey: string | undefined;
   /** The devices that the process was given, as `gpuKeysOf` names them. */
   gpus: readonly string[] = [];
   executions = 0;
@@ -201,7 +203,13 @@ export class PooledHost implements JobHost {
       this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
     );
     job.startOn(this, this.#memory);
-    this.#writer?.send('call', job.id, job.headText, job.context);
+    this.#writer?.send('call', job.id, job.headText, this.#contextOf(job));
+  }
+
+  #contextOf({ context, sharedNeeds, head }: CallJob): string {
+    if (sharedNeeds === undefined || head.needsKey === this.#needsKey) return context;
+    this.#needsKey = head.needsKey;
+    return `{"sharedNeeds":${sharedNeeds},${context.slice(1)}`;
   }
 
   abort(id: number, code: ErrorCode, message: string): void {

@@ -3,18 +3,25 @@ import { typedJson } from '../../../core/lib/value-types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import type { Json } from '../../../records/json.ts';
 
+type Types = NonNullable<Execution['types']>;
+
 /** Returns the JSON text of a function's context. */
-export function typedContext(context: object, types: NonNullable<Execution['types']>): string {
+export function typedContext(context: object, types: Types): string {
   const { params, needs, item, ...rest } = context as Readonly<Record<string, Json>>;
-  const ofNeeds = Object.entries(needs as Readonly<Record<string, Json>>).map(([name, need]) => {
+  const fields = [
+    `"params":${typedJson(params!, types.params)}`,
+    ...(needs === undefined ? [] : [`"needs":${typedNeeds(needs as object, types)}`]),
+    ...(item === undefined ? [] : [`"item":${typedJson(item, types.item)}`]),
+  ];
+  return `{${fields.join()},${JSON.stringify(rest).slice(1)}`;
+}
+
+/** Returns the JSON text of the context's `needs`. */
+export function typedNeeds(needs: object, types: Types): string {
+  const members = Object.entries(needs as Readonly<Record<string, Json>>).map(([name, need]) => {
     const outputs = types.needs[name] ?? 0;
     const text = outputs === 0 ? JSON.stringify(need) : typedJson(need, ['outputs', outputs]);
     return `${JSON.stringify(name)}:${text}`;
   });
-  const fields = [
-    `"params":${typedJson(params!, types.params)}`,
-    `"needs":{${ofNeeds.join()}}`,
-    ...(item === undefined ? [] : [`"item":${typedJson(item, types.item)}`]),
-  ];
-  return `{${fields.join()},${JSON.stringify(rest).slice(1)}`;
+  return `{${members.join()}}`;
 }

@@ -11,7 +11,8 @@ import { ITEM_PATH_VARIABLE, type PlacedFile } from '../../shared/messages.ts';
 import type { Task } from '../driver.ts';
 import type { CachedCall, CallHead } from './messages.ts';
 
-export function cachedCallOf({ execution, needs }: Task): CachedCall {
+/** @param needsKey The digest of the dependencies' values and their types, if it is known. */
+export function cachedCallOf({ execution, needs }: Task, needsKey?: string): CachedCall {
   const { spec, params, runName, env, trigger, withheld, reusablePackages = [] } = execution;
   // A dependency without values may have changed anything that the process has read elsewhere.
   const isPerRun = Object.values(execution.needs).some(
@@ -23,9 +24,8 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
     params,
     watched,
     execution.secrets,
-    needs(),
+    needsKey ?? [needs(), execution.types?.needs],
     execution.types?.params,
-    execution.types?.needs,
     runName,
     env,
     spec.env,

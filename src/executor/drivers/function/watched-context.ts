@@ -26,15 +26,16 @@ export function watchContext(context: object): void {
 function watch(target: object, members: readonly (readonly [name: string, bits: number])[]): void {
   read ??= 0;
   for (const [member, bits] of members) {
-    if (!Object.hasOwn(target, member)) continue;
-    let value: unknown = Reflect.get(target, member);
+    const own = Object.getOwnPropertyDescriptor(target, member);
+    if (own === undefined) continue;
+    let valueOf = (): unknown => own.get?.() ?? own.value;
     Object.defineProperty(target, member, {
       get() {
         read = (read ?? 0) | bits;
-        return value;
+        return valueOf();
       },
       set: (next: unknown) => {
-        value = next;
+        valueOf = () => next;
       },
     });
   }

@@ -10,6 +10,8 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { LogPiece, Progress } from '../../../ports/executor.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import type { ModuleContext, ModuleFunction } from '../../../ports/module-function.ts';
+import { copierOf } from '../function/copied-needs.ts';
+import { sharesNeeds } from '../function/shared-needs.ts';
 import { stopMessage } from '../job.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { Tail } from '../../shared/tail.ts';
@@ -87,8 +89,15 @@ class RegisteredCall implements ModuleContext {
   }
 
   get needs(): ModuleContext['needs'] {
-    this.#needs ??= this.#task.needs();
+    this.#needs ??= this.#ownNeeds();
     return this.#needs;
+  }
+
+  /** Copies the values if other items have the same objects. */
+  #ownNeeds(): ModuleContext['needs'] {
+    const needs = this.#task.needs();
+    if (!sharesNeeds(this.#task.execution)) return needs;
+    return copierOf(needs as unknown as Json)() as unknown as ModuleContext['needs'];
   }
 
   /** The abort signal, which is created on first use. */

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import time
+from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
 
@@ -27,7 +28,7 @@ class Context:
         cancellation: Cancellation,
     ) -> None:
         self.params: dict[str, Any] = data["params"]
-        self.needs: dict[str, dict[str, Any]] = data["needs"]
+        self.needs: dict[str, dict[str, Any]] = data.get("needs", {})
         self.env: dict[str, str] = data["env"]
         self.inputs: dict[str, str] = dict(place["inputs"])
         self.work_dir: str = place["workDir"]
@@ -41,6 +42,8 @@ class Context:
         self.item: Any = self.inputs.pop(ITEM_PATH_VARIABLE, data.get("item"))
         self.item_index: int | None = data.get("itemIndex")
         self.item_file = SimpleNamespace(**data["itemFile"]) if "itemFile" in data else None
+        # If this is set, `WatchedContext` calls it to fill in `needs` on first use.
+        self._copy_needs: Callable[[], Any] | None = None
         self._call_id = call_id
         self._channel = channel
         self._cancellation = cancellation

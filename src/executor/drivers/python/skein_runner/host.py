@@ -12,7 +12,7 @@ import os
 import posixpath
 import sys
 import time
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from types import ModuleType
 from typing import Any, NoReturn
 
@@ -20,6 +20,7 @@ from . import dependencies, signals
 from .cancellation import Cancellation
 from .channel import Channel
 from .context import Context
+from .copied_needs import copier_of
 from .event_loop import EventLoop
 from .failures import Failure, exit_failure, report
 from .leftovers import Leftovers
@@ -51,6 +52,8 @@ class Host:
         self._packages = ""
         # The directories of the user's code.
         self._roots: list[str] = []
+        # Copies the latest `sharedNeeds`.
+        self._copy_needs: Callable[[], Any] | None = None
 
     def serve(self) -> NoReturn:
         signals.install(self._on_abort, self._channel.close)
@@ -58,7 +61,10 @@ class Host:
             kind, call_id, head, body = self._channel.receive()
             # An `abort` that arrives here is for a call that has already ended.
             if kind == b"call":
-                self._serve_call(int(call_id), json.loads(head), json.loads(body))
+                data = json.loads(body)
+                if "sharedNeeds" in data:
+                    self._copy_needs = copier_of(data.pop("sharedNeeds"))
+                self._serve_call(int(call_id), json.loads(head), data)
 
     def _on_abort(self) -> None:
         if self._cancellation is not None:
@@ -78,8 +84,11 @@ class Host:
         if cached:
             watched_params.update(cached["watched"])
         is_watched = cached is not None or "itemIndex" in data
-        kind = WatchedContext if is_watched else Context
+        is_shared = "needsKey" in head
+        kind = WatchedContext if is_watched or is_shared else Context
         context = kind(call_id, data, place, self._channel, cancellation)
+        if is_shared:
+            context._copy_needs = self._copy_needs
         shadowed = {name: os.environ.get(name) for name in (*place["inputs"], "TRACEPARENT")}
         streams = sys.stdout, sys.stderr
         outputs, failure = "{}", None

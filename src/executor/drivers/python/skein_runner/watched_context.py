@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import mmap
 import sys
+import threading
 from typing import Any, NoReturn
 
 from .context import Context
@@ -27,6 +28,8 @@ BITS_BY_ATTRIBUTE: dict[str, tuple[int, ...]] = {
 _read = mmap.mmap(-1, max(BITS) + 1)
 # The parameters that PARAMS stands for. All calls of a process have the same ones.
 watched_params: set[str] = set()
+# The threads of a function must all get the same copy of `needs`.
+_copying = threading.RLock()
 
 
 def context_reads() -> int:
@@ -35,8 +38,13 @@ def context_reads() -> int:
 
 class WatchedContext(Context):
     def __getattribute__(self, name: str) -> Any:
-        for bit in BITS_BY_ATTRIBUTE.get(name, ()):
+        bits = BITS_BY_ATTRIBUTE.get(name, ())
+        for bit in bits:
             _read[bit] = 1
+        if NEEDS in bits and self._copy_needs is not None:
+            with _copying:
+                if self._copy_needs is not None:
+                    self.needs = self._copy_needs()
         value = super().__getattribute__(name)
         if name == "params" and watched_params and not _read[PARAMS]:
             caller = sys._getframe().f_back
@@ -44,6 +52,11 @@ class WatchedContext(Context):
                 return _ParamsLookup(value)
             _read[PARAMS] = 1
         return value
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        super().__setattr__(name, value)
+        if name == "needs":
+            self._copy_needs = None
 
 
 class _ParamsLookup:
