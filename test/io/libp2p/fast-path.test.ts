@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { connect, createServer, Socket, type AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { AbstractMessageStream } from '@libp2p/utils';
 import { FAST_PATH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../src/io/libp2p/limits.ts';
@@ -146,6 +146,20 @@ test('frames of any size and on any channel stay in order regardless of how the 
     assert.deepEqual(of(world.got), of(sent));
   }
   assert.equal(world.downs, 0);
+});
+
+test('a record that a full socket keeps is not overwritten by the next one', async (t) => {
+  const worlds = [await pair(t), await pair(t)];
+  const { write } = Socket.prototype as { write: (this: Socket, ...args: unknown[]) => boolean };
+  t.mock.method(Socket.prototype, 'write', function (this: Socket, ...args: unknown[]) {
+    this.cork();
+    setImmediate(() => this.uncork());
+    return write.apply(this, args);
+  });
+  for (const [i, world] of worlds.entries()) world.send('work', numbered(i, 20_000));
+  await until(() => worlds.every(({ got, downs }) => got.length + downs > 0), 'both arrived');
+  for (const [i, { got }] of worlds.entries())
+    assert.deepEqual(got, [{ channel: 'work', bytes: numbered(i, 20_000) }]);
 });
 
 test('small frames wait for the flow control window to reopen', async (t) => {

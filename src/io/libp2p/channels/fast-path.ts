@@ -12,6 +12,7 @@ import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import type { Uint8ArrayList } from 'uint8arraylist';
 import { readLength } from './frame.ts';
+import { vectorized, type StreamCipher } from '../cipher/vector-xsalsa20.ts';
 import { FAST_PATH_BYTES_MAX } from '../limits.ts';
 import { noteReceived } from '../liveness.ts';
 
@@ -25,6 +26,9 @@ const TAG_BYTES = 16;
 const FRAME_HEAD_BYTES = 12;
 const STREAM_ID_AT = 4;
 const LENGTH_AT = 8;
+const RECORD_BYTES_MAX = RECORD_HEAD_BYTES + FRAME_HEAD_BYTES + FAST_PATH_BYTES_MAX + TAG_BYTES;
+/** Smaller records come from Node.js's pool of buffers. */
+const SHARED_RECORD_BYTES_MIN = 4096;
 /** The value of yamux's `StreamState.Established`. In this state, data frames need no flags. */
 const ESTABLISHED = 3;
 
@@ -44,18 +48,14 @@ interface Layer {
   abort(error: Error): void;
 }
 
-interface KeyCipher {
-  update(bytes: Uint8Array, target: Uint8Array): Uint8Array;
-}
-
 interface TcpLayer extends Layer {
   readonly socket: Socket;
 }
 
 interface KeyLayer extends Layer {
   readonly maConn: TcpLayer;
-  readonly inboundXor: KeyCipher;
-  readonly outboundXor: KeyCipher;
+  inboundXor: StreamCipher;
+  outboundXor: StreamCipher;
 }
 
 interface NoiseLayer extends Layer {
@@ -88,6 +88,11 @@ interface PartialRecord {
 
 /** The yamux frame that is being encrypted. Encryption is synchronous, so connections share it. */
 const scratch = Buffer.alloc(FRAME_HEAD_BYTES + FAST_PATH_BYTES_MAX);
+/**
+ * The record that is being sent. A new buffer for each would cost page faults, so it is replaced
+ * only when a socket keeps it.
+ */
+let outgoing: Buffer | undefined;
 const pathOfStream = new WeakMap<object, FastPath>();
 const receiverOfStream = new WeakMap<object, (bytes: Uint8Array) => void>();
 
@@ -137,6 +142,8 @@ class FastPath {
     this.#muxer = muxer;
     this.#noise = noise;
     this.#key = noise.stream;
+    this.#key.inboundXor = vectorized(this.#key.inboundXor);
+    this.#key.outboundXor = vectorized(this.#key.outboundXor);
     this.#tcp = noise.stream.maConn;
     const longWay = this.#tcp.onData.bind(this.#tcp);
     this.#tcp.onData = (bytes) => {
@@ -168,7 +175,11 @@ class FastPath {
       return false;
     }
     stream.sendWindowCapacity -= length;
-    const record = Buffer.allocUnsafe(RECORD_HEAD_BYTES + sealed.length);
+    const recordBytes = RECORD_HEAD_BYTES + sealed.length;
+    const isShared = recordBytes >= SHARED_RECORD_BYTES_MIN;
+    const record = isShared
+      ? (outgoing ??= Buffer.allocUnsafeSlow(RECORD_BYTES_MAX)).subarray(0, recordBytes)
+      : Buffer.allocUnsafe(recordBytes);
     record.writeUInt16BE(sealed.length, 0);
     let at = RECORD_HEAD_BYTES;
     for (const piece of sealed instanceof Uint8Array ? [sealed] : sealed) {
@@ -176,6 +187,7 @@ class FastPath {
       at += piece.length;
     }
     this.#tcp.socket.write(this.#key.outboundXor.update(record, record));
+    if (isShared && this.#tcp.socket.writableLength > 0) outgoing = undefined;
     return true;
   }
 

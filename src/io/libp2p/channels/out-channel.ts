@@ -85,8 +85,12 @@ export abstract class OutChannel {
 
   /** Returns the next piece to write, or undefined if nothing is queued. */
   protected nextPiece(): Uint8Array | undefined {
-    const frame = this.unwritten.byteLength > 0 ? this.unwritten : this.queue.takeFrame();
+    const [frame, rest] = this.unwritten.byteLength > 0 ? [this.unwritten] : this.queue.takeFrame();
     if (frame === undefined) return undefined;
+    if (rest !== undefined) {
+      this.unwritten = rest;
+      return frame;
+    }
     const isLast = frame.byteLength <= WRITE_BYTES + WRITE_SLACK_BYTES;
     this.unwritten = isLast ? nothing : frame.subarray(WRITE_BYTES);
     return isLast ? frame : frame.subarray(0, WRITE_BYTES);
