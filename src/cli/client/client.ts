@@ -135,7 +135,7 @@ export class Client {
   readonly #fallback: Fallback;
   readonly #pool = new ConnectionPool();
   /** The endpoint that responded last, which is tried first. */
-  #last = '';
+  #last: Endpoint | undefined;
 
   constructor(init: ClientInit) {
     this.#init = init;
@@ -413,7 +413,7 @@ export class Client {
             throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
           throw error;
         }
-        this.#last = '';
+        this.#last = undefined;
         await pause(RETRY_MS, undefined, call.signal === undefined ? {} : { signal: call.signal });
       }
     }
@@ -430,14 +430,11 @@ export class Client {
     call: Call,
     unanswered?: () => void,
   ): Promise<IncomingMessage> {
-    const endpoints = this.#init
-      .endpoints()
-      .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
     const failures: string[] = [];
     let starting = false;
     let hint: string | undefined;
     let mayBeDelivered = false;
-    for (const endpoint of endpoints) {
+    for (const endpoint of this.#endpoints(isPooled(method, path, call))) {
       const problem = endpoint.problem || this.#fallback.refusal(endpoint, method, path);
       if (problem !== '') {
         failures.push(`${endpoint.shown}: ${problem}`);
@@ -445,7 +442,7 @@ export class Client {
       }
       try {
         const response = await this.#once(endpoint, method, path, call);
-        this.#last = endpoint.shown;
+        this.#last = endpoint;
         this.#fallback.responded(endpoint, failures);
         const staleMs = Number(response.headers[STALENESS_HEADER] ?? 0);
         if (staleMs > 0) this.#init.stale?.(staleMs);
@@ -473,6 +470,19 @@ export class Client {
     });
   }
 
+  /**
+   * Yields the endpoints in the order in which they are tried. Finding the local nodes takes dozens
+   * of system calls, so it is put off while a connection to the last one is open.
+   */
+  *#endpoints(mayUseIdle: boolean): Generator<Endpoint, void, void> {
+    const last = this.#last;
+    const isOpen = mayUseIdle && last?.socketPath !== undefined && this.#pool.hasIdle(last);
+    if (isOpen) yield last;
+    const found = this.#init.endpoints();
+    if (!isOpen) yield* found.filter(({ shown }) => shown === last?.shown);
+    yield* found.filter(({ shown }) => shown !== last?.shown);
+  }
+
   /** Returns a connection to the endpoint, or undefined if it needs neither TLS nor a proxy. */
   async #connect({ url }: Endpoint, { signal }: Call): Promise<Socket | undefined> {
     const { fingerprints = [], requestMs = REQUEST_MS } = this.#init;
@@ -494,16 +504,15 @@ export class Client {
     if (call.bytes !== undefined) headers['content-type'] = 'application/octet-stream';
     if ((endpoint.token ?? '') !== '') headers['authorization'] = `Bearer ${endpoint.token}`;
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    // If a write failed on an idle connection, nobody would know whether the node had received it.
-    const isPooled = isRead(method, path) || call.isRepeatable === true;
-    if (isPooled) headers['connection'] = 'keep-alive';
-    const idle = isPooled ? this.#pool.take(endpoint) : undefined;
+    const keepsAlive = isPooled(method, path, call);
+    if (keepsAlive) headers['connection'] = 'keep-alive';
+    const idle = keepsAlive ? this.#pool.take(endpoint) : undefined;
     const opened = idle ?? (await this.#connect(endpoint, call));
     const defaultPort = endpoint.url?.protocol === 'https:' ? 443 : 80;
     const options: RequestOptions = {
       method,
       headers,
-      ...(opened === undefined && !isPooled
+      ...(opened === undefined && !keepsAlive
         ? PLAIN_HTTP
         : {
             createConnection: () => opened ?? plainSocket(endpoint),
@@ -549,7 +558,7 @@ export class Client {
         else (response ?? request).destroy(new Silence('the request timed out'));
       };
       socket.on('timeout', timedOut);
-      if (!isPooled) return;
+      if (!keepsAlive) return;
       // Node.js emits `free` when the response has been read and the connection can be used again.
       socket.once('free', () => this.#pool.release(endpoint, socket.off('timeout', timedOut)));
     });
@@ -561,6 +570,11 @@ export class Client {
       return this.#once(endpoint, method, path, call);
     });
   }
+}
+
+/** If a write failed on an idle connection, nobody would know whether the node had received it. */
+function isPooled(method: string, path: string, call: Call): boolean {
+  return isRead(method, path) || call.isRepeatable === true;
 }
 
 /**

@@ -15,6 +15,10 @@ export class ConnectionPool {
   /** The idle connections of each endpoint, with the functions that remove them from the pool. */
   readonly #idle = new Map<string, Map<Socket, () => void>>();
 
+  hasIdle({ shown }: Endpoint): boolean {
+    return (this.#idle.get(shown)?.size ?? 0) > 0;
+  }
+
   /** Returns an idle connection to the endpoint, if there is one. */
   take({ shown }: Endpoint): Socket | undefined {
     for (const [socket, remove] of this.#idle.get(shown) ?? []) {

@@ -39,6 +39,9 @@ const FETCH_LINGER_MS = 60_000;
 /** How long a blob listing waits for the cell to report why each blob is retained. */
 const STANDINGS_WAIT_MS = 2000;
 
+/** The size of each read of a streamed blob. Every read is a round trip to the thread pool. */
+const STREAM_READ_BYTES = 512 * 1024;
+
 /** The transfer progress of a blob. */
 export interface BlobProgress {
   readonly cid: Cid;
@@ -393,7 +396,11 @@ export class NodeBlobs implements BlobPlace {
   read(cid: Cid, from: number, to: number): Readable {
     return from === to
       ? Readable.from([])
-      : createReadStream(this.#store.fileOf(wholeFile(cid)), { start: from, end: to - 1 });
+      : createReadStream(this.#store.fileOf(wholeFile(cid)), {
+          start: from,
+          end: to - 1,
+          highWaterMark: STREAM_READ_BYTES,
+        });
   }
 
   /**

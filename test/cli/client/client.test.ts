@@ -4,10 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
 import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
 import { isSkeinError } from '../../../src/errors.ts';
@@ -340,6 +344,27 @@ test('reads share a connection, and each write opens its own', async (t) => {
   await client.request('POST', '/x');
   await client.request('POST', '/x');
   assert.equal(sockets.size, 3);
+});
+
+test('local nodes are looked up again only when the connection to the last one is lost', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'skein-client-'));
+  t.after(() => rm(directory, { recursive: true, force: true }));
+  const socketPath = join(process.platform === 'win32' ? '\\\\.\\pipe' : '', directory, 's');
+  const local = createServer(ok).listen(socketPath);
+  await once(local, 'listening');
+  const stop = (): void => local.close().closeAllConnections();
+  t.after(stop);
+  const endpoints = t.mock.fn((): Endpoint[] => [{ shown: 'local', socketPath }]);
+  const client = new Client({ endpoints });
+  for (let i = 0; i < 5; i++) {
+    await client.request('GET', '/x');
+    await setImmediate();
+  }
+  assert.equal(endpoints.mock.callCount(), 1);
+  const other = await serve(t, (_request, response) => void response.end('"other"'));
+  endpoints.mock.mockImplementation(() => [other]);
+  stop();
+  assert.equal(await client.request('GET', '/x'), 'other');
 });
 
 test('a read is repeated on a new connection if the node has closed the idle one', async (t) => {
