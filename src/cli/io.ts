@@ -1,4 +1,5 @@
 /** The parts of the process that commands may use. Tests supply their own implementation. */
+import { freeBuffersEarly } from '../io/young-buffers.ts';
 import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
@@ -23,6 +24,8 @@ export interface CliIo {
   readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
   /** Sends the signal to this process, which ends it unless a listener is left. */
   readonly raise?: (signal: StopSignal) => void;
+  /** Notes that a file of this size is about to be uploaded or downloaded. */
+  readonly transfers?: (bytes: number) => void;
   /** Whether the process was started to outlive its terminal, for example with `nohup`. */
   readonly ignoresHangup: boolean;
 }
@@ -34,6 +37,11 @@ export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
  * child process, one Ctrl-C arrives twice: from the terminal, and forwarded by the parent.
  */
 const DOUBLED_SIGNAL_MS = 100;
+/**
+ * The garbage collector is tuned once a command transfers this much. Smaller commands would lose
+ * more than they gain, because V8 then rejects the cached code of modules that load later.
+ */
+const LARGE_TRANSFER_BYTES = 32 * 1024 * 1024;
 
 /**
  * Returns the I/O of the real process.
@@ -41,6 +49,7 @@ const DOUBLED_SIGNAL_MS = 100;
  * it.
  */
 export function processIo(isWrapped: boolean): CliIo {
+  let transferred = 0;
   return {
     stdout,
     stderr,
@@ -50,6 +59,11 @@ export function processIo(isWrapped: boolean): CliIo {
     now: Date.now,
     ignoresHangup: ignoresHangup(process.env),
     raise: (signal) => void process.kill(process.pid, signal),
+    transfers: (bytes) => {
+      if (transferred >= LARGE_TRANSFER_BYTES) return;
+      transferred += bytes;
+      if (transferred >= LARGE_TRANSFER_BYTES) freeBuffersEarly();
+    },
     onSignal: (signal, listener) => {
       let last = -Infinity;
       const heard = (): void => {

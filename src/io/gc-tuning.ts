@@ -5,11 +5,12 @@
  * buffers no longer look like growth.
  *
  * V8 still marks when that total grows by a tenth, but frees dead buffers in a minor collection only
- * once there are 64 MiB of them. A ballast buffer raises the total, so that the minor collection
- * comes first. It is never written, so it uses no physical memory.
+ * once enough have accumulated (young-buffers.ts). A ballast buffer raises the total, so that the
+ * minor collection comes first. It is never written, so it uses no physical memory.
  */
 import { setFlagsFromString } from 'node:v8';
 import { usableMemory } from './capabilities/resources.ts';
+import { freeBuffersEarly, hasTunableGc } from './young-buffers.ts';
 
 const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
 /**
@@ -25,7 +26,8 @@ const FLAG = 'external-memory-accounted-in-global-limit';
  * another program. It has an effect only on Node.js 24, because other V8 versions reject the flag.
  */
 export function tuneGcForBuffers(): void {
-  if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
+  if (!hasTunableGc || ballast.length > 0) return;
+  freeBuffersEarly();
   setFlagsFromString(`--${FLAG}`);
   // Reset the flag before code is cached on exit, because V8 rejects code saved under other flags.
   process.prependOnceListener('exit', () => setFlagsFromString(`--no-${FLAG}`));

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
+import { hasTunableGc } from '../../src/io/young-buffers.ts';
 
 test('tuning the garbage collector succeeds without printing a warning', () => {
   const { stderr, status } = spawnSync(
@@ -18,3 +19,26 @@ test('tuning the garbage collector succeeds without printing a warning', () => {
   );
   assert.deepEqual([stderr, status], ['', 0]);
 });
+
+test(
+  'short-lived buffers are freed before they fill the default young generation',
+  { skip: !hasTunableGc && 'the garbage collector is tuned only on Node.js 24' },
+  () => {
+    const script = `
+      import { freeBuffersEarly } from '${new URL('../../src/io/young-buffers.ts', import.meta.url).href}';
+      freeBuffersEarly();
+      let most = 0;
+      for (let i = 0; i < 100; i++) {
+        Buffer.allocUnsafeSlow(2 ** 20);
+        most = Math.max(most, process.memoryUsage().arrayBuffers);
+      }
+      console.log(most / 2 ** 20);`;
+    // Without the first flag, a busy machine could delay the thread that frees the buffers.
+    const flags = ['--no-concurrent-array-buffer-sweeping', '--input-type=module', '--eval'];
+    const { stdout, stderr } = spawnSync(process.execPath, [...flags, script], {
+      encoding: 'utf8',
+    });
+    assert.equal(stderr, '');
+    assert.ok(Number.parseFloat(stdout) < 40, `${stdout.trim()} MiB of buffers`);
+  },
+);

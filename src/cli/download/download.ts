@@ -98,6 +98,7 @@ export async function saveAll(
     await ensureDirectory(targetOf(place.folder, { path: below }));
   const unlinked: DownloadFile[] = [];
   for (const file of wanted) if (!(await saveLink(place, file, false))) unlinked.push(file);
+  place.io.transfers?.(unlinked.reduce((sum, { size }) => sum + size, 0));
   const { packs, alone } = packed(unlinked);
   await inParallel(packs, (files) => saveMany(place, files));
   await inParallel(alone, (file) => save(place, file));

@@ -31,6 +31,7 @@ export class UploadMeter {
    */
   add(bytes: number): (offset: number, content: Readable) => Readable {
     this.#total += bytes;
+    this.#io.transfers?.(bytes);
     let at = 0;
     const reached = (position: number): void => {
       this.#sent += position - at;
