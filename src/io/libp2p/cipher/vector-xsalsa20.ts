@@ -32,7 +32,7 @@ interface PackageState {
 
 interface Engine {
   readonly memory: Uint8Array;
-  xor(block: number, end: number): void;
+  readonly xor: (block: number, end: number) => void;
 }
 
 /** The part of `WebAssembly` that is used here. Node.js's types do not declare it. */
