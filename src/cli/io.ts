@@ -1,5 +1,4 @@
 /** The parts of the process that commands may use. Tests supply their own implementation. */
-import { freeBuffersEarly } from '../io/young-buffers.ts';
 import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
@@ -62,7 +61,9 @@ export function processIo(isWrapped: boolean): CliIo {
     transfers: (bytes) => {
       if (transferred >= LARGE_TRANSFER_BYTES) return;
       transferred += bytes;
-      if (transferred >= LARGE_TRANSFER_BYTES) freeBuffersEarly();
+      if (transferred < LARGE_TRANSFER_BYTES) return;
+      // The transfer also works without tuning, for example if an upgrade has replaced the module.
+      import('../io/gc-tuning.ts').then((gc) => gc.tuneGcForBuffers()).catch(() => undefined);
     },
     onSignal: (signal, listener) => {
       let last = -Infinity;

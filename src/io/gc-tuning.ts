@@ -5,12 +5,14 @@
  * buffers no longer look like growth.
  *
  * V8 still marks when that total grows by a tenth, but frees dead buffers in a minor collection only
- * once enough have accumulated (young-buffers.ts). A ballast buffer raises the total, so that the
- * minor collection comes first. It is never written, so it uses no physical memory.
+ * once there are 64 MiB of them. A ballast buffer raises the total, so that the minor collection
+ * comes first. It is never written, so it uses no physical memory.
+ *
+ * A second flag lowers those 64 MiB. So much freed memory would go back to the system, only to be
+ * faulted in again.
  */
 import { setFlagsFromString } from 'node:v8';
 import { usableMemory } from './capabilities/resources.ts';
-import { freeBuffersEarly, hasTunableGc } from './young-buffers.ts';
 
 const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
 /**
@@ -20,17 +22,30 @@ const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
 const BALLAST_SHARE_MAX = 1 / 16;
 const ballast: ArrayBuffer[] = [];
 const FLAG = 'external-memory-accounted-in-global-limit';
+/**
+ * V8 starts a minor collection when young buffers reach twice this flag's value. It reads the flag
+ * at each allocation of a buffer, and the size of the existing heap does not change.
+ */
+const YOUNG_FLAG = 'scavenger-max-new-space-capacity-mb';
+const YOUNG_DEFAULT_MIB = 32;
+const YOUNG_MIB = 8;
+
+/** Whether this is the V8 of Node.js 24. Other versions reject the flags. */
+export const hasTunableGc = process.versions.v8.startsWith('13.6.');
 
 /**
  * Tunes the garbage collector for the whole process, so do not call it for a node embedded in
- * another program. It has an effect only on Node.js 24, because other V8 versions reject the flag.
+ * another program.
  */
 export function tuneGcForBuffers(): void {
   if (!hasTunableGc || ballast.length > 0) return;
-  freeBuffersEarly();
+  setFlagsFromString(`--${YOUNG_FLAG}=${YOUNG_MIB}`);
   setFlagsFromString(`--${FLAG}`);
-  // Reset the flag before code is cached on exit, because V8 rejects code saved under other flags.
-  process.prependOnceListener('exit', () => setFlagsFromString(`--no-${FLAG}`));
+  // Reset the flags before code is cached on exit, because V8 rejects code saved under other flags.
+  process.prependOnceListener('exit', () => {
+    setFlagsFromString(`--no-${FLAG}`);
+    setFlagsFromString(`--${YOUNG_FLAG}=${YOUNG_DEFAULT_MIB}`);
+  });
   const bytes = Math.min(BALLAST_BYTES_MAX, usableMemory() * BALLAST_SHARE_MAX);
   try {
     ballast.push(new ArrayBuffer(bytes));

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
-import { hasTunableGc } from '../../src/io/young-buffers.ts';
+import { hasTunableGc } from '../../src/io/gc-tuning.ts';
 
 test('tuning the garbage collector succeeds without printing a warning', () => {
   const { stderr, status } = spawnSync(
@@ -25,8 +25,8 @@ test(
   { skip: !hasTunableGc && 'the garbage collector is tuned only on Node.js 24' },
   () => {
     const script = `
-      import { freeBuffersEarly } from '${new URL('../../src/io/young-buffers.ts', import.meta.url).href}';
-      freeBuffersEarly();
+      import { tuneGcForBuffers } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}';
+      tuneGcForBuffers();
       let most = 0;
       for (let i = 0; i < 100; i++) {
         Buffer.allocUnsafeSlow(2 ** 20);
