@@ -27,10 +27,11 @@ test(
     const script = `
       import { tuneGcForBuffers } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}';
       tuneGcForBuffers();
+      const ballast = process.memoryUsage().arrayBuffers;
       let most = 0;
       for (let i = 0; i < 100; i++) {
         Buffer.allocUnsafeSlow(2 ** 20);
-        most = Math.max(most, process.memoryUsage().arrayBuffers);
+        most = Math.max(most, process.memoryUsage().arrayBuffers - ballast);
       }
       console.log(most / 2 ** 20);`;
     // Without the first flag, a busy machine could delay the thread that frees the buffers.
