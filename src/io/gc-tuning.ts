@@ -8,8 +8,8 @@
  * once there are 64 MiB of them. A ballast buffer raises the total, so that the minor collection
  * comes first. It is never written, so it uses no physical memory.
  *
- * A second flag lowers those 64 MiB. So much freed memory would go back to the system, only to be
- * faulted in again.
+ * A second flag lowers that threshold to 32 MiB. More freed memory would go back to the system, only
+ * to be faulted in again.
  */
 import { setFlagsFromString } from 'node:v8';
 import { usableMemory } from './capabilities/resources.ts';
@@ -23,7 +23,7 @@ const BALLAST_SHARE_MAX = 1 / 16;
 const ballast: ArrayBuffer[] = [];
 const FLAG = 'external-memory-accounted-in-global-limit';
 /**
- * V8 starts a minor collection when young buffers reach twice this flag's value. It reads the flag
+ * V8 starts a minor collection when young buffers reach four times this flag's value. It reads the flag
  * at each allocation of a buffer, and the size of the existing heap does not change.
  */
 const YOUNG_FLAG = 'scavenger-max-new-space-capacity-mb';
