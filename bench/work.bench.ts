@@ -21,7 +21,7 @@ import { slowSyncEnvironment } from './work/slow-sync.ts';
 
 const run = promisify(execFile);
 
-/** The share of a row's items that Skein runs first, without being timed. */
+/** The share of a row's items that Skein runs first, unless its command warms up itself. */
 const WARM_UP_SHARE = 0.25;
 const OUTPUT_BYTES_MAX = 2 ** 26;
 
@@ -150,7 +150,8 @@ async function measureRow(
     return lack === undefined;
   });
   await cluster.start(NODES);
-  await runOnce(setting, row.contenders.Skein, Math.ceil(items * WARM_UP_SHARE));
+  const { Skein } = row.contenders;
+  if (!Skein.timesItself) await runOnce(setting, Skein, Math.ceil(items * WARM_UP_SHARE));
   const results = entries.map((): Outcome[] => []);
   for (let round = 0; round < rounds; round++)
     for (const [index, [, entry]] of entries.entries())
@@ -167,10 +168,12 @@ async function measureRow(
       busyPercent: row.sleepMs && Math.round((100 * items * row.sleepMs) / NODES / row.slots / ms),
     };
   });
+  // The CPU time of a command that times itself includes its warm-up, which runs every item too.
+  const executed = Skein.timesItself ? 2 * items : items;
   const cpuMsPerItem = Object.fromEntries(
     Object.keys(own[0]!.cpuMs).map((group) => [
       group,
-      spread(own.map(({ cpuMs }) => cpuMs[group]! / items)).p50,
+      spread(own.map(({ cpuMs }) => cpuMs[group]! / executed)).p50,
     ]),
   );
   return { title: row.title, items, timings, cpuMsPerItem, skipped };

@@ -1,9 +1,10 @@
-"""Times one round of a workload on Ray or on Skein's executor, and prints its seconds.
+"""Times one round of a workload on Ray or on Skein's Python client, and prints its seconds.
 
-Usage: work_rounds.py skein
+Usage: work_rounds.py skein WORKERS (empty | nap)
        work_rounds.py ray WORKERS (empty | nap | files COMMAND…)
 
-Standard input has one item per line. The time excludes starting Ray and its workers.
+Standard input has one item per line. Both programs first start all their workers. They then make
+all calls twice, and only the second pass is timed, from the first submission to the last result.
 """
 
 from __future__ import annotations
@@ -18,7 +19,17 @@ from pathlib import Path
 from typing import Any
 
 WARM_UP_CALLS_PER_WORKER = 20
-SKEIN_WARM_UP_CALLS = 100
+#: The functions `nap` and `hold`, as the modules of a pipeline.
+NAP_SOURCE = """import time
+
+def nap(ctx):
+    time.sleep(0.01)
+    return ctx.item
+
+def hold(ctx):
+    time.sleep(1)
+    return ctx.item
+"""
 
 
 def empty(item: str) -> str:
@@ -28,6 +39,11 @@ def empty(item: str) -> str:
 def nap(item: str) -> str:
     time.sleep(0.01)
     return item
+
+
+def hold() -> None:
+    """Calls of this function overlap, so that each one starts a worker."""
+    time.sleep(1)
 
 
 def convert(command: list[str], name: str, content: bytes) -> dict[str, bytes]:
@@ -40,6 +56,7 @@ def convert(command: list[str], name: str, content: bytes) -> dict[str, bytes]:
 
 
 def time_calls(call_all: Callable[[list[str]], list[str]], items: list[str]) -> float:
+    call_all(items)
     began = time.perf_counter()
     results = call_all(items)
     seconds = time.perf_counter() - began
@@ -57,33 +74,51 @@ def time_files(ray: Any, command: list[str], paths: list[Path]) -> float:
     return time.perf_counter() - began
 
 
-def time_ray(items: list[str], workers: str, workload: str, *command: str) -> float:
+def time_ray(items: list[str], workers: int, workload: str, *command: str) -> float:
     ray = importlib.import_module("ray")
-    ray.init(address="local", num_cpus=int(workers), include_dashboard=False, logging_level="error")
+    ray.init(address="local", num_cpus=workers, include_dashboard=False, logging_level="error")
     try:
-        remote = ray.remote(empty if workload == "empty" else nap)
-        # Calls that overlap make Ray start all its workers.
-        hold = ray.remote(lambda: time.sleep(1))
-        ray.get([hold.remote() for _ in range(int(workers))])
-        ray.get([remote.remote("") for _ in range(WARM_UP_CALLS_PER_WORKER * int(workers))])
+        remote, holding = ray.remote(empty if workload == "empty" else nap), ray.remote(hold)
+        ray.get([holding.remote() for _ in range(workers)])
         if workload == "files":
+            ray.get([remote.remote("") for _ in range(WARM_UP_CALLS_PER_WORKER * workers)])
             return time_files(ray, list(command), [Path(item) for item in items])
         return time_calls(lambda values: ray.get([remote.remote(one) for one in values]), items)
     finally:
         ray.shutdown()
 
 
-def time_skein(items: list[str]) -> float:
+def time_submits(items: list[str], workers: int) -> float:
     with importlib.import_module("skein").SkeinExecutor() as executor:
 
         def call_all(values: list[str]) -> list[str]:
             futures = [executor.submit(empty, one) for one in values]
             return [future.result() for future in futures]
 
-        call_all(items[:SKEIN_WARM_UP_CALLS])
+        for future in [executor.submit(hold) for _ in range(workers)]:
+            future.result()
         return time_calls(call_all, items)
 
 
+def time_foreach(items: list[str], workers: int) -> float:
+    Path("nap.py").write_text(NAP_SOURCE)
+    with importlib.import_module("skein").Client() as client:
+
+        def call_all(values: list[str], function: str = "nap") -> list[str]:
+            module = {"uses": f"./nap.py#{function}", "foreach": values}
+            rows = client.submit({"modules": {function: module}}).wait().results()
+            return [row["values"]["value"] for row in rows]
+
+        call_all([str(number) for number in range(workers)], "hold")
+        return time_calls(call_all, items)
+
+
+def main(program: str, workers: str, workload: str, *command: str) -> float:
+    items = sys.stdin.read().splitlines()
+    if program == "ray":
+        return time_ray(items, int(workers), workload, *command)
+    return {"empty": time_submits, "nap": time_foreach}[workload](items, int(workers))
+
+
 if __name__ == "__main__":
-    lines = sys.stdin.read().splitlines()
-    print(time_skein(lines) if sys.argv[1] == "skein" else time_ray(lines, *sys.argv[2:]))
+    print(main(*sys.argv[1:]))

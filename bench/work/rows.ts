@@ -17,7 +17,7 @@ export interface Entry {
   readonly needs?: Tool;
   /** The directory in which the output files arrive. By default they are beside the inputs. */
   readonly results?: string;
-  /** Whether the command prints its own seconds, which exclude starting Python and Ray. */
+  /** Whether the command starts its workers, warms them up and prints its own seconds. */
   readonly timesItself?: boolean;
 }
 
@@ -112,11 +112,10 @@ export const ROWS: readonly Row[] = [
     slots: 4,
     needs: ['python3'],
     sleepMs: 10,
-    project: (items) => ({
-      'nap.py': 'import time\n\n\ndef nap(ctx):\n    time.sleep(0.01)\n',
-      'work.yaml': `modules: { nap: { uses: './nap.py#nap', foreach: [${items.join()}] } }\n`,
-    }),
-    contenders: { Skein: { command: 'skein run work.yaml' }, Ray: ray('"$SLOTS" nap') },
+    contenders: {
+      Skein: { command: 'rounds skein "$SLOTS" nap', timesItself: true },
+      Ray: ray('"$SLOTS" nap'),
+    },
   },
   {
     title: 'executor.submit: separate empty calls',
@@ -124,7 +123,7 @@ export const ROWS: readonly Row[] = [
     slots: 4,
     needs: ['cloudpickle'],
     contenders: {
-      Skein: { command: 'rounds skein', timesItself: true },
+      Skein: { command: 'rounds skein "$SLOTS" empty', timesItself: true },
       // Empty calls only need CPU time, so more workers than this would slow Ray down.
       Ray: ray('4 empty'),
     },
