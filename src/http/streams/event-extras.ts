@@ -12,28 +12,40 @@ export interface EventExtras {
 
 const RESULT_PHASES = new Set(['succeeded', 'cached', 'failed']);
 
+/** The number of modules that are read at once. A read takes at least one event loop turn. */
+const READS_AT_ONCE_MAX = 64;
+
 export async function textWithExtras(
   api: Pick<NodeApi, 'moduleOf'>,
   events: Events,
-  { valuesOf, results = false }: EventExtras,
+  extras: EventExtras,
 ): Promise<Buffer> {
   let text = '';
-  for (const event of events) {
-    const isWanted =
-      event.type === 'module' &&
-      (results
-        ? RESULT_PHASES.has(event.phase)
-        : event.phase === 'succeeded' && event.runName === valuesOf);
-    // The run may have been dropped since the event, or the module may be running again. The event
-    // is then sent as it is.
-    const module = isWanted
-      ? await api.moduleOf(event.runId, event.module, { partial: results }).catch(() => undefined)
-      : undefined;
-    if (!isWanted || module?.phase !== event.phase) text += eventText(event);
-    else
-      text += eventText(event, results ? { result: resultOf(module) } : { values: module.values });
+  for (let at = 0; at < events.length; at += READS_AT_ONCE_MAX) {
+    const group = events.slice(at, at + READS_AT_ONCE_MAX);
+    text += (await Promise.all(group.map((event) => textOfEvent(api, event, extras)))).join('');
   }
   return Buffer.from(text);
+}
+
+async function textOfEvent(
+  api: Pick<NodeApi, 'moduleOf'>,
+  event: Events[number],
+  { valuesOf, results = false }: EventExtras,
+): Promise<string> {
+  const isWanted =
+    event.type === 'module' &&
+    (results
+      ? RESULT_PHASES.has(event.phase)
+      : event.phase === 'succeeded' && event.runName === valuesOf);
+  if (!isWanted) return eventText(event);
+  // The run may have been dropped since the event, or the module may be running again. The event
+  // is then sent as it is.
+  const module = await api
+    .moduleOf(event.runId, event.module, { partial: results })
+    .catch(() => undefined);
+  if (module?.phase !== event.phase) return eventText(event);
+  return eventText(event, results ? { result: resultOf(module) } : { values: module.values });
 }
 
 function resultOf(module: ModuleView): NonNullable<RunEventJson['result']> {
