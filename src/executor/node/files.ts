@@ -2,6 +2,7 @@
  * The node's side of a module's files: it resolves input blobs to paths, and stores outputs, logs,
  * caches and checkpoints as blobs.
  */
+import { hash } from 'node:crypto';
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -18,8 +19,9 @@ import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
 import type { ExecutionInput, Execution } from '../../ports/executor.ts';
 import type { Observer } from '../../ports/observer.ts';
+import { cidOf } from '../../protocol/cid.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
-import { encodeTreeInSlices, isSafePath } from '../../protocol/tree-codec.ts';
+import { encodeTree, encodeTreeInSlices, isSafePath } from '../../protocol/tree-codec.ts';
 import { inSlices } from '../../io/in-slices.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
 import { tailAtEnd } from '../shared/node-condition.ts';
@@ -34,6 +36,11 @@ import { isSupervisorDirectoryName } from '../workdir/working-directory.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
 const TAKEN = 'taken-';
+const EMPTY_LIST_BYTES = encodeTree([]);
+const EMPTY_LIST: Named = {
+  cid: cidOf('raw', hash('sha256', EMPTY_LIST_BYTES, 'buffer')),
+  size: EMPTY_LIST_BYTES.byteLength,
+};
 
 /** The executor's view of the local blob store. */
 export interface BlobFileStore {
@@ -204,6 +211,19 @@ export async function recordAll(
     error: { code, message },
     tail: tailAtEnd(whole.tail, code, message, true),
   };
+}
+
+/**
+ * Returns the references of outputs that match no file, such as optional ones. It returns undefined
+ * until `recordAll` has stored the empty file list on this node.
+ */
+export function emptyOutputs(
+  outputs: readonly ResolvedOutput[],
+  shelf: BlobFileStore,
+): Record<string, FilesRef> | undefined {
+  if (shelf.reuse?.(EMPTY_LIST) !== true) return undefined;
+  const ref: FilesRef = { kind: 'tree', cid: EMPTY_LIST.cid, name: '', size: 0, count: 0 };
+  return Object.fromEntries(outputs.map(({ name }) => [name, ref]));
 }
 
 /** The worker syncs the artifacts of a success, while it copies them to another node. */

@@ -13,7 +13,7 @@ import type { Progress } from '../../ports/executor.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
 import type { ExecutorInit } from './executor-init.ts';
-import { recordAll, recordCaches, type BlobFileStore } from './files.ts';
+import { emptyOutputs, recordAll, recordCaches, type BlobFileStore } from './files.ts';
 import { directorySize } from '../workdir/directory-size.ts';
 import { keptName } from '../workdir/kept-directories.ts';
 import { stopMessage } from '../drivers/job.ts';
@@ -379,8 +379,11 @@ export class SupervisedExecutions {
     const { kept, cached, services } = active;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
     const checkpoints = isResumable(outcome.error?.code) ? active.checkpointing : undefined;
-    if (!hasFiles && (kept ?? services ?? checkpoints) === undefined && cached.length === 0)
-      return this.#finish(active, outcome);
+    if ((kept ?? services ?? checkpoints) === undefined && cached.length === 0) {
+      if (!hasFiles) return this.#finish(active, outcome);
+      const empty = active.taken.length === 0 && emptyOutputs(outputs, this.blobStore);
+      if (empty) return this.#finish(active, { ...outcome, files: empty });
+    }
     // The execution counts as running until its files are stored, so it can be cancelled and its
     // fence cannot be reused.
     active.recording = hasFiles ? 'files' : 'output';

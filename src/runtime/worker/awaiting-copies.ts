@@ -70,6 +70,8 @@ export class AwaitingCopies {
   #telling = false;
   /** The latest confirmation of a copy of the empty file list. */
   #emptyCopy: { readonly node: NodeId; readonly until: number } | undefined;
+  /** The time until which this node's own confirmation of that list holds. */
+  #emptySyncedUntil = -Infinity;
 
   constructor(context: NodeContext, hooks: AwaitingCopiesHooks) {
     this.#context = context;
@@ -127,7 +129,8 @@ export class AwaitingCopies {
     if (known !== undefined && waiting.since < known.until && copies > 1 && hasNoFiles(item))
       waiting.holders.add(known.node);
     this.#waiting.set(item.fence, waiting);
-    if (!mutant(this.#context.init, 'result-before-sync')) this.#syncOwn(waiting);
+    const isSynced = waiting.since < this.#emptySyncedUntil && hasNoFiles(item);
+    if (!isSynced && !mutant(this.#context.init, 'result-before-sync')) this.#syncOwn(waiting);
     this.#step(waiting);
     if (!waiting.sent) this.#tellSoon();
   }
@@ -144,6 +147,8 @@ export class AwaitingCopies {
         if (!this.#lives(waiting)) return;
         if (end === 'silent') return this.#syncOwn(waiting);
         if (end !== 'whole') return this.#fail(waiting, end === 'full' ? NOT_SYNCED : LOST);
+        if (hasNoFiles(waiting.item))
+          this.#emptySyncedUntil = this.#context.now() + EMPTY_COPY_TRUSTED_MS;
         waiting.stopSync = undefined;
         if (waiting.isCopied) this.#send(waiting);
       },

@@ -744,3 +744,19 @@ test(
     );
   },
 );
+
+test('missing optional outputs store the empty file list only until it is synced', async (t) => {
+  let stores = 0;
+  const { execute, store } = lab(t, {
+    takeBytes: (bytes) => {
+      stores++;
+      return executorFileStore(store).takeBytes(bytes);
+    },
+  });
+  const outputs = ['a', 'b'].map((name) => ({ name, pattern: name, optional: true }));
+  const stored = await execute('true', { outputs });
+  assert.deepEqual([stored.files?.['a']?.count, stores], [0, 2]);
+  assert.deepEqual([(await execute('true', { outputs })).files, stores], [stored.files, 2]);
+  const { files } = await execute('echo > a', { outputs });
+  assert.deepEqual([files?.['a']?.kind, files?.['b']], ['file', stored.files?.['b']]);
+});

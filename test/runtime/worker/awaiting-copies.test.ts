@@ -167,6 +167,28 @@ test('an empty directory artifact is not replicated again if a replica was recen
   assert.deepEqual([empty, empty].map(requestsFor), [1, 0]);
 });
 
+test('an empty directory artifact is not synced again if its sync was recently confirmed', () => {
+  const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
+  const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
+  const bench = new Bench(1, () => 'whole');
+  let fence = 0;
+  const syncsFor = (result: ResultItem, end: CopyOutcome = 'whole'): number => {
+    let syncs = 0;
+    bench.sync = (done) => {
+      syncs++;
+      done(end);
+    };
+    bench.awaitingCopies.add({ ...result, fence: ++fence }, 2, ORIGIN);
+    bench.fake.pass(1);
+    assert.equal(bench.heard().fence, fence);
+    return syncs;
+  };
+  assert.deepEqual([syncsFor(item), syncsFor(empty, 'full'), syncsFor(empty)], [1, 1, 1]);
+  assert.deepEqual([syncsFor(empty), syncsFor(item)], [0, 1]);
+  bench.fake.pass(EMPTY_COPY_TRUSTED_MS);
+  assert.deepEqual([syncsFor(empty), syncsFor(empty)], [1, 0]);
+});
+
 test('a result is copied while its local files are synced, and is sent after both', () => {
   const bench = new Bench(1, () => 'whole');
   const syncs: CopyRequest['done'][] = [];
