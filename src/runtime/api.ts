@@ -184,11 +184,13 @@ export interface NodeApi {
    * Subscribes to run events as `watch` does, but delivers them in batches. All listeners of a run
    * receive the same array objects, so work derived from a batch can be cached. An empty batch
    * means that the listener has caught up.
+   * @param scope With `end`, the node may omit all events of one run except its last.
    */
   follow(
     run: string,
     afterSequence: number | undefined,
     listener: (events: readonly RunEvent[]) => void,
+    scope?: 'all' | 'end',
   ): () => void;
   /**
    * Subscribes to batches of events from all runs, with cluster events interleaved in sequence

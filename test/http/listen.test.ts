@@ -155,6 +155,18 @@ test("a run's event stream sends past events, live events and the final state, a
   );
 });
 
+test("`Prefer: events=final` omits a run's events before its end", async (t) => {
+  const { api, listener } = await listen(t);
+  api.play((await api.submit(fakeSpec({ a: [] }))).runId);
+  const namesWith = async (prefer: string): Promise<string[]> => {
+    const stream = await open(`${listener.url}/api/v1/runs/7f/events?after=0`, { prefer });
+    await stream.ended;
+    return Array.from(stream.text().matchAll(/^event: (\w+)$/gm), ([, name]) => name!);
+  };
+  assert.deepEqual(await namesWith('wait=5, events=final'), ['run', 'final']);
+  assert.ok((await namesWith('return=minimal')).includes('module'));
+});
+
 test('`valuesOf` adds output values only to events of runs with the given name', async (t) => {
   const { api, listener } = await listen(t);
   const spec = fakeSpec({ a: [] });

@@ -5,6 +5,7 @@ import { SkeinError } from '../../src/errors.ts';
 import { leadLoss, lossText } from '../../src/core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../../src/core/plan/explain/loss.ts';
 import { ordinaryRun } from '../../src/core/cell/spec/policy.ts';
+import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import type {
   CacheView,
   Activity,
@@ -254,8 +255,11 @@ export class FakeNode implements NodeApi {
     run: string,
     afterSequence: number | undefined,
     listener: (events: readonly RunEvent[]) => void,
+    scope: 'all' | 'end' = 'all',
   ): () => void {
-    const end = this.watch(run, afterSequence, (event) => listener([event]));
+    const end = this.watch(run, afterSequence, (event) => {
+      if (scope === 'all' || (event.type === 'run' && isRunFinal(event.phase))) listener([event]);
+    });
     listener([]);
     return end;
   }

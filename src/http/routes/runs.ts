@@ -12,6 +12,7 @@ import {
   allEventsQuerySchema,
   reasonBodySchema,
   rerunBodySchema,
+  preferencesSchema,
   runEventsQuerySchema,
   runQuerySchema,
   valuesQuerySchema,
@@ -209,13 +210,16 @@ export const runOperations = [
     summary: 'Stream the events of a run',
     role: 'viewer',
     description:
-      'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`.',
+      'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`. With `Prefer: events=final`, the node may omit all events before the end of the run.',
+    // Unlike an unknown query parameter, an unknown header is not an error on older nodes.
+    headers: { ...events.headers, Prefer: preferencesSchema },
     query: runEventsQuerySchema,
     handle: async ({ api, runStreams }, { params: { run }, query, headers, reply }) => {
       const { runId } = await api.summary(run);
-      runStreams.follow(reply, runId, headers['Last-Event-ID'] ?? query.after, query.final, {
-        results: query.results === 'true',
-      });
+      const after = headers['Last-Event-ID'] ?? query.after;
+      const extras = { results: query.results === 'true' };
+      const scope = headers.Prefer?.includes('events=final') === true ? 'end' : 'all';
+      runStreams.follow(reply, runId, after, query.final, extras, scope);
     },
   }),
   operation('GET /api/v1/events', {

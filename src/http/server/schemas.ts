@@ -538,6 +538,8 @@ export const logOutlineQuerySchema = z.strictObject({
   after: logPositionSchema.optional().meta({ description: 'Start at this log position' }),
 });
 export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
+/** The `Prefer` header of RFC 7240. Unknown preferences are ignored. */
+export const preferencesSchema = z.string();
 const eventsQuerySchema = z.strictObject({
   after: sequenceSchema
     .optional()

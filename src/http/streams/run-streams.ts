@@ -46,6 +46,7 @@ export class RunStreams {
    * indefinitely.
    * @param runId The run, or '' for all runs.
    * @param final How much of the run the `final` event contains.
+   * @param scope See `NodeApi.follow`.
    * @throws SkeinError LIMIT_EXCEEDED
    */
   follow(
@@ -54,9 +55,10 @@ export class RunStreams {
     after: number | undefined,
     final: 'run' | 'summary' = 'run',
     extras: EventExtras = {},
+    scope: 'all' | 'end' = 'all',
   ): void {
     const { stream, backlog } = this.#open(reply, () => unwatch());
-    const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
+    const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events), scope);
     this.#begin(stream, backlog, unwatch, runId, final, extras);
   }
 

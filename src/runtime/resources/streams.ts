@@ -18,6 +18,7 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
     run: string,
     afterSequence: number | undefined,
     listener: (events: readonly RunEvent[]) => void,
+    scope: 'all' | 'end' = 'all',
   ): () => void {
     if (run === '') return runtime.watches.follow(0, afterSequence, listener);
     let end: (() => void) | undefined;
@@ -26,7 +27,7 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
       if (ended || runtime.context.stopped) return;
       client.resolve(run).then(
         (found) => {
-          if (!ended) end = runtime.followers.follow(found, afterSequence, listener);
+          if (!ended) end = runtime.followers.follow(found, afterSequence, listener, scope);
         },
         // Retry after temporary errors, such as no node being reachable. Give up if the run does
         // not exist.

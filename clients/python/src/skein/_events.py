@@ -70,11 +70,17 @@ def stream_events(
     after: str = "0",
     deadline: float | None = None,
     on_send: Callable[[Connection], None] | None = None,
+    only_final: bool = False,
 ) -> Generator[ServerEvent, None, None]:
-    """Yields events up to and including `final`. `deadline` is a time of `time.monotonic()`."""
+    """Yields events up to and including `final`. `deadline` is a time of `time.monotonic()`.
+
+    With `only_final`, the node may omit the events before the end of the run.
+    """
     lost_at: float | None = None
     while True:
         headers = {"Accept": "text/event-stream", "Last-Event-ID": after}
+        if only_final:
+            headers["Prefer"] = "events=final"
         request = Request("GET", path, headers=headers, timeout=_seconds_until(deadline))
         request.deadline = deadline or math.inf
         request.on_send = on_send

@@ -120,11 +120,13 @@ class NestedWait:
                 self._progress.write(fraction, message[len(tag) + 1 :])
 
 
-def follow_run(transport: Transport, run_id: str, path: str) -> Iterator[ServerEvent]:
+def follow_run(
+    transport: Transport, run_id: str, path: str, *, only_final: bool = False
+) -> Iterator[ServerEvent]:
     """Yields the events of a stream that ends with a run, or raises `DeadlockError`."""
     wait = NestedWait(transport)
     if not wait.is_nested:
-        yield from stream_events(transport, path)
+        yield from stream_events(transport, path, only_final=only_final)
         return
     stop = threading.Event()
     error: DeadlockError | None = None
@@ -149,7 +151,7 @@ def follow_run(transport: Transport, run_id: str, path: str) -> Iterator[ServerE
     watcher = threading.Thread(target=watch, name="skein-deadlock", daemon=True)
     watcher.start()
     try:
-        yield from stream_events(transport, path, on_send=on_send)
+        yield from stream_events(transport, path, on_send=on_send, only_final=only_final)
     finally:
         stop.set()
         watcher.join(_DEADLOCK_CHECK_SECONDS)

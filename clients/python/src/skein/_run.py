@@ -62,9 +62,9 @@ class Run:
         deadline = None if timeout is None else time.monotonic() + max(timeout, 0.5)
         path = api_path("runs", self.id, "events", final="summary")
         if deadline is None:
-            events = follow_run(self._transport, self.id, path)
+            events = follow_run(self._transport, self.id, path, only_final=True)
         else:
-            events = stream_events(self._transport, path, deadline=deadline)
+            events = stream_events(self._transport, path, deadline=deadline, only_final=True)
         for event in events:
             if event.name == "final" and check and event.data["phase"] != "succeeded":
                 raise self._failure(event.data["phase"], event.data["reason"])
