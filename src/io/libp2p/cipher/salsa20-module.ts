@@ -7,10 +7,10 @@
  * passed `end`. `block` is the number of the first block, and must be a multiple of four.
  */
 
-export const STATE_WORDS = 16;
+const STATE_WORDS = 16;
 export const BLOCK_BYTES = 64;
 export const GROUP_BYTES = 4 * BLOCK_BYTES;
-export const DATA_AT = BLOCK_BYTES;
+export const DATA_AT = 4 * STATE_WORDS;
 export const MEMORY_BYTES = 64 * 1024;
 
 /** The bytes of some instructions. An expression leaves its value on the stack. */
