@@ -29,10 +29,6 @@ export const WRITE_SLACK_BYTES = 64;
  * CIPHER_CHUNK_BYTES.
  */
 export const FAST_PATH_BYTES_MAX = WRITE_BYTES + WRITE_SLACK_BYTES;
-/** The largest write on a fast link (fast-path.ts). It takes about a millisecond to encrypt. */
-export const BURST_BYTES_MAX = 256 * 1024;
-/** A burst is no larger than what its socket has taken within this time. */
-export const BURST_HISTORY_MS = 100;
 /**
  * The maximum number of messages in a frame, so that a frame of empty messages cannot cause
  * millions of callbacks.

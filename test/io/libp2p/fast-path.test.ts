@@ -4,14 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, Socket, type AddressInfo } from 'node:net';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { AbstractMessageStream } from '@libp2p/utils';
-import {
-  BURST_HISTORY_MS,
-  FAST_PATH_BYTES_MAX,
-  STREAM_WINDOW_BYTES,
-} from '../../../src/io/libp2p/limits.ts';
+import { FAST_PATH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../src/io/libp2p/limits.ts';
 import type { Channel } from '../../../src/ports/transport.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
@@ -150,42 +146,6 @@ test('frames of any size and on any channel stay in order regardless of how the 
     assert.deepEqual(of(world.got), of(sent));
   }
   assert.equal(world.downs, 0);
-});
-
-/** Sends long messages while the clock advances by `stepMs` per reading. Returns the largest write. */
-async function largestWrite(t: TestContext, stepMs: number): Promise<number> {
-  const world = await pair(t);
-  let now = performance.now();
-  t.mock.method(performance, 'now', () => (now += stepMs));
-  const { mock } = t.mock.method(Socket.prototype, 'write');
-  const sent = [300_000, 262_161, 61_440 + 32_760, 700_001].map((size, i) => numbered(i, size));
-  for (const bytes of sent) world.send('blob', bytes);
-  while (world.got.length < sent.length && world.downs === 0) await nextTurn();
-  assert.ok(sent.every((bytes, i) => world.got[i]?.bytes.equals(bytes)));
-  return Math.max(...mock.calls.map(({ arguments: [bytes] }) => bytes.length));
-}
-
-// The relay writes what it reads, which is at most 64 KiB at a time.
-test('long messages go out in bursts on a fast link', async (t) => {
-  assert.ok((await largestWrite(t, 0)) > 64 * 1024);
-});
-
-test('long messages go out piece by piece if the link has taken little lately', async (t) => {
-  assert.ok((await largestWrite(t, BURST_HISTORY_MS + 1)) <= 64 * 1024);
-});
-
-test('a record that a full socket keeps is not overwritten by the next one', async (t) => {
-  const worlds = [await pair(t), await pair(t)];
-  const { write } = Socket.prototype as { write: (this: Socket, ...args: unknown[]) => boolean };
-  t.mock.method(Socket.prototype, 'write', function (this: Socket, ...args: unknown[]) {
-    this.cork();
-    setImmediate(() => this.uncork());
-    return write.apply(this, args);
-  });
-  for (const [i, world] of worlds.entries()) world.send('work', numbered(i, 20_000));
-  await until(() => worlds.every(({ got, downs }) => got.length + downs > 0), 'both arrived');
-  for (const [i, { got }] of worlds.entries())
-    assert.deepEqual(got, [{ channel: 'work', bytes: numbered(i, 20_000) }]);
 });
 
 test('small frames wait for the flow control window to reopen', async (t) => {

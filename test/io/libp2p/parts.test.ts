@@ -130,8 +130,8 @@ test('the send queue preserves order, limits frame sizes and rejects messages wh
         const taken: number[] = [];
         const received: number[] = [];
         const take = (): void => {
-          const frame = Buffer.concat(queue.takeFrame());
-          if (frame.length === 0) return;
+          const frame = queue.takeFrame();
+          if (frame === undefined) return;
           const messages = new FrameParser().push(frame).flatMap(splitPayload);
           assert.ok(messages.length === 1 || frame.byteLength <= FRAME_BATCH_BYTES + LENGTH_BYTES);
           received.push(...messages.map((message) => message.byteLength));

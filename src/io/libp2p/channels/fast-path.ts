@@ -12,8 +12,7 @@ import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import type { Uint8ArrayList } from 'uint8arraylist';
 import { readLength } from './frame.ts';
-import { vectorized, type StreamCipher } from '../cipher/vector-xsalsa20.ts';
-import { BURST_BYTES_MAX, BURST_HISTORY_MS, FAST_PATH_BYTES_MAX } from '../limits.ts';
+import { FAST_PATH_BYTES_MAX } from '../limits.ts';
 import { noteReceived } from '../liveness.ts';
 
 /** A Noise record has a length prefix and a trailing authentication tag. */
@@ -26,10 +25,6 @@ const TAG_BYTES = 16;
 const FRAME_HEAD_BYTES = 12;
 const STREAM_ID_AT = 4;
 const LENGTH_AT = 8;
-/** The most data in one record of a burst. The record must fit in CIPHER_CHUNK_BYTES. */
-const RECORD_DATA_BYTES_MAX = 60 * 1024;
-/** Smaller writes get their memory from Node.js's pool of buffers. */
-const SHARED_WRITE_BYTES_MIN = 4096;
 /** The value of yamux's `StreamState.Established`. In this state, data frames need no flags. */
 const ESTABLISHED = 3;
 
@@ -49,14 +44,18 @@ interface Layer {
   abort(error: Error): void;
 }
 
+interface KeyCipher {
+  update(bytes: Uint8Array, target: Uint8Array): Uint8Array;
+}
+
 interface TcpLayer extends Layer {
   readonly socket: Socket;
 }
 
 interface KeyLayer extends Layer {
   readonly maConn: TcpLayer;
-  inboundXor: StreamCipher;
-  outboundXor: StreamCipher;
+  readonly inboundXor: KeyCipher;
+  readonly outboundXor: KeyCipher;
 }
 
 interface NoiseLayer extends Layer {
@@ -88,12 +87,7 @@ interface PartialRecord {
 }
 
 /** The yamux frame that is being encrypted. Encryption is synchronous, so connections share it. */
-const scratch = Buffer.alloc(FRAME_HEAD_BYTES + RECORD_DATA_BYTES_MAX);
-/**
- * The records that are being sent. A new buffer for each write would cost page faults, so it is
- * replaced only when a socket keeps it.
- */
-let outgoing: Buffer | undefined;
+const scratch = Buffer.alloc(FRAME_HEAD_BYTES + FAST_PATH_BYTES_MAX);
 const pathOfStream = new WeakMap<object, FastPath>();
 const receiverOfStream = new WeakMap<object, (bytes: Uint8Array) => void>();
 
@@ -124,14 +118,6 @@ export function sendFast(stream: Stream, bytes: Uint8Array): boolean {
   return pathOfStream.get(stream)?.send(stream as unknown as YamuxStream, bytes) === true;
 }
 
-/**
- * Sends the start of a long frame in one large write, if the link has just proved to be fast.
- * @returns The number of bytes sent, which is 0 if the frame must go piece by piece.
- */
-export function sendBurst(stream: Stream, bytes: Uint8Array): number {
-  return pathOfStream.get(stream)?.sendBurst(stream as unknown as YamuxStream, bytes) ?? 0;
-}
-
 /** Calls `receive` with all data of a stream, in order, from both the fast and the normal path. */
 export function receiveOn(stream: Stream, receive: (bytes: Uint8Array) => void): void {
   if (isYamuxStream(stream)) receiverOfStream.set(stream, receive);
@@ -146,16 +132,11 @@ class FastPath {
   readonly #key: KeyLayer;
   readonly #tcp: TcpLayer;
   #partial: PartialRecord | undefined;
-  /** The bytes that the socket has taken at once, since `#countedSince` or since it was last full. */
-  #acceptedBytes = 0;
-  #countedSince = -Infinity;
 
   constructor(noise: NoiseLayer, muxer: Muxer) {
     this.#muxer = muxer;
     this.#noise = noise;
     this.#key = noise.stream;
-    this.#key.inboundXor = vectorized(this.#key.inboundXor);
-    this.#key.outboundXor = vectorized(this.#key.outboundXor);
     this.#tcp = noise.stream.maConn;
     const longWay = this.#tcp.onData.bind(this.#tcp);
     this.#tcp.onData = (bytes) => {
@@ -169,77 +150,33 @@ class FastPath {
 
   /** @returns False if the bytes must take the normal path. */
   send(stream: YamuxStream, bytes: Uint8Array): boolean {
-    return bytes.length <= FAST_PATH_BYTES_MAX && this.#write(stream, bytes);
-  }
-
-  /**
-   * A burst is at most what the socket has just taken without delay. On a slow link, a heartbeat
-   * therefore never waits behind one for long.
-   */
-  sendBurst(stream: YamuxStream, bytes: Uint8Array): number {
-    const now = performance.now();
-    if (now - this.#countedSince > BURST_HISTORY_MS) {
-      this.#countedSince = now;
-      this.#acceptedBytes = 0;
-    }
-    const limit = Math.min(BURST_BYTES_MAX, this.#acceptedBytes, stream.sendWindowCapacity - 1);
-    const length = Math.min(bytes.length, limit);
-    return length > FAST_PATH_BYTES_MAX && this.#write(stream, bytes.subarray(0, length))
-      ? length
-      : 0;
-  }
-
-  /** Encrypts the bytes as one or more records, and passes them to the socket in one write. */
-  #write(stream: YamuxStream, bytes: Uint8Array): boolean {
     const { length } = bytes;
     // A frame that would exhaust the send window takes the normal path, so that yamux notices the
     // full window and waits for an update.
-    if (length >= stream.sendWindowCapacity) return false;
+    if (length > FAST_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
     if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
       return false;
-    const isShared = length >= SHARED_WRITE_BYTES_MIN;
-    const records = isShared
-      ? (outgoing ??= Buffer.allocUnsafeSlow(wireBytes(BURST_BYTES_MAX))).subarray(
-          0,
-          wireBytes(length),
-        )
-      : Buffer.allocUnsafe(wireBytes(length));
+    scratch.writeUInt32BE(stream.streamId, STREAM_ID_AT);
+    scratch.writeUInt32BE(length, LENGTH_AT);
+    scratch.set(bytes, FRAME_HEAD_BYTES);
+    let sealed: Uint8Array | Uint8ArrayList;
     try {
-      for (let at = 0; at < length; at += RECORD_DATA_BYTES_MAX)
-        this.#encrypt(
-          stream,
-          bytes.subarray(at, at + RECORD_DATA_BYTES_MAX),
-          records,
-          wireBytes(at),
-        );
+      sealed = this.#noise.handshake.encrypt(scratch.subarray(0, FRAME_HEAD_BYTES + length));
     } catch (error) {
       // The Noise nonces are exhausted.
       this.#noise.abort(error as Error);
       return false;
     }
     stream.sendWindowCapacity -= length;
-    this.#tcp.socket.write(records);
-    const isKept = this.#tcp.socket.writableLength > 0;
-    if (isKept && isShared) outgoing = undefined;
-    this.#acceptedBytes = isKept ? 0 : this.#acceptedBytes + length;
-    return true;
-  }
-
-  /** Puts the record of one yamux frame into `records`, from `start` on. */
-  #encrypt(stream: YamuxStream, data: Uint8Array, records: Buffer, start: number): void {
-    scratch.writeUInt32BE(stream.streamId, STREAM_ID_AT);
-    scratch.writeUInt32BE(data.length, LENGTH_AT);
-    scratch.set(data, FRAME_HEAD_BYTES);
-    const sealed = this.#noise.handshake.encrypt(
-      scratch.subarray(0, FRAME_HEAD_BYTES + data.length),
-    );
-    let at = records.writeUInt16BE(sealed.length, start);
+    const record = Buffer.allocUnsafe(RECORD_HEAD_BYTES + sealed.length);
+    record.writeUInt16BE(sealed.length, 0);
+    let at = RECORD_HEAD_BYTES;
     for (const piece of sealed instanceof Uint8Array ? [sealed] : sealed) {
-      records.set(piece, at);
+      record.set(piece, at);
       at += piece.length;
     }
-    const record = records.subarray(start, at);
-    this.#key.outboundXor.update(record, record);
+    this.#tcp.socket.write(this.#key.outboundXor.update(record, record));
+    return true;
   }
 
   /**
@@ -340,12 +277,6 @@ class FastPath {
     receive(bytes.subarray(FRAME_HEAD_BYTES));
     return true;
   }
-}
-
-/** Returns the size of the records that carry this much data. */
-function wireBytes(length: number): number {
-  const records = Math.ceil(length / RECORD_DATA_BYTES_MAX);
-  return length + records * (RECORD_HEAD_BYTES + FRAME_HEAD_BYTES + TAG_BYTES);
 }
 
 function readsAtOnce(layer: Layer): boolean {

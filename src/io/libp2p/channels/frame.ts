@@ -22,15 +22,6 @@ export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {
   return frame;
 }
 
-/** Returns the frame of one message as a copy of its first `headBytes`, and a view of the rest. */
-export function splitFrame(message: Uint8Array, headBytes: number): [Uint8Array, Uint8Array] {
-  const copied = headBytes - 2 * LENGTH_BYTES;
-  const head = encodeFrame([message.subarray(0, copied)]);
-  writeLength(head, 0, LENGTH_BYTES + message.byteLength);
-  writeLength(head, LENGTH_BYTES, message.byteLength);
-  return [head, message.subarray(copied)];
-}
-
 /**
  * Returns the messages of a payload as views into it.
  * @throws SkeinError FRAME_INVALID or FRAME_TOO_LARGE.

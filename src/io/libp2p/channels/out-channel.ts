@@ -11,7 +11,7 @@ import { backoffMs } from '../backoff.ts';
 import { encodeFrame } from './frame.ts';
 import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES, WRITE_SLACK_BYTES } from '../limits.ts';
 import { SendQueue } from './send-queue.ts';
-import { sendBurst, sendFast } from './fast-path.ts';
+import { sendFast } from './fast-path.ts';
 
 export interface OutChannelInit {
   readonly channel: Channel;
@@ -85,12 +85,8 @@ export abstract class OutChannel {
 
   /** Returns the next piece to write, or undefined if nothing is queued. */
   protected nextPiece(): Uint8Array | undefined {
-    const [frame, rest] = this.unwritten.byteLength > 0 ? [this.unwritten] : this.queue.takeFrame();
+    const frame = this.unwritten.byteLength > 0 ? this.unwritten : this.queue.takeFrame();
     if (frame === undefined) return undefined;
-    if (rest !== undefined) {
-      this.unwritten = rest;
-      return frame;
-    }
     const isLast = frame.byteLength <= WRITE_BYTES + WRITE_SLACK_BYTES;
     this.unwritten = isLast ? nothing : frame.subarray(WRITE_BYTES);
     return isLast ? frame : frame.subarray(0, WRITE_BYTES);
@@ -195,8 +191,8 @@ export class HotOutChannel extends OutChannel {
 
 /**
  * A channel for large messages. Pieces that cannot take the fast path are piped with backpressure.
- * It writes one piece or burst per event loop turn. All data is encrypted twice (Noise and the cluster
- * key), so writing a whole stream window in one turn would block both nodes for several heartbeats.
+ * It writes one piece per event loop turn. All data is encrypted twice (Noise and the cluster key),
+ * so writing a whole stream window in one turn would block both nodes for several heartbeats.
  */
 export class BulkOutChannel extends OutChannel {
   #wake: (() => void) | undefined;
@@ -218,13 +214,6 @@ export class BulkOutChannel extends OutChannel {
   async *#frames(stream: Stream, hello: Uint8Array): AsyncGenerator<Uint8Array> {
     yield hello;
     while (this.stream === stream && stream.status === 'open') {
-      const burstBytes = sendBurst(stream, this.unwritten);
-      if (burstBytes > 0) {
-        const isLast = burstBytes >= this.unwritten.byteLength;
-        this.unwritten = isLast ? nothing : this.unwritten.subarray(burstBytes);
-        await this.nextTurn();
-        continue;
-      }
       const piece = this.nextPiece();
       if (piece !== undefined) {
         if (!sendFast(stream, piece)) yield piece;

@@ -4,9 +4,8 @@ import {
   FRAME_MESSAGES_MAX,
   LENGTH_BYTES,
   QUEUE_MESSAGES_MAX,
-  WRITE_BYTES,
 } from '../limits.ts';
-import { encodeFrame, splitFrame } from './frame.ts';
+import { encodeFrame } from './frame.ts';
 
 export class SendQueue {
   readonly #bytesMax: number;
@@ -43,11 +42,11 @@ export class SendQueue {
   }
 
   /**
-   * Returns the parts of a frame of up to FRAME_BATCH_BYTES of queued messages, or no parts if there
-   * are none. A larger message gets its own frame, and only its first write is copied.
+   * Returns a frame of up to FRAME_BATCH_BYTES of queued messages, or undefined if there are none.
+   * A larger message gets its own frame.
    */
-  takeFrame(): Uint8Array[] {
-    if (this.isEmpty) return [];
+  takeFrame(): Uint8Array | undefined {
+    if (this.isEmpty) return undefined;
     let end = this.#first;
     let frameBytes = 0;
     while (end < this.#messages.length && end - this.#first < FRAME_MESSAGES_MAX) {
@@ -64,9 +63,7 @@ export class SendQueue {
       this.#messages = this.#messages.slice(this.#first);
       this.#first = 0;
     }
-    return frameBytes > FRAME_BATCH_BYTES
-      ? splitFrame(taken[0]!, WRITE_BYTES)
-      : [encodeFrame(taken)];
+    return encodeFrame(taken);
   }
 
   clear(): void {
