@@ -22,7 +22,7 @@ import {
 import { scriptOf } from './actions.ts';
 import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
-import { runTrigger } from './automation/trigger.ts';
+import { runOccasion, runTrigger } from './automation/trigger.ts';
 
 export const runPolicy = struct({
   /**
@@ -201,6 +201,8 @@ export const runRest = struct({
   keepsTypes: added(6, flag),
   /** The text of each parameter that is a whole float or a large integer, if the run keeps types. */
   typedParams: added(6, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
+  /** The occasion of `trigger`. The reducer sets it, and ignores a submitted one. */
+  occasion: added(6, runOccasion),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -6,7 +6,7 @@ import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
@@ -60,7 +60,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     for (const module of newClaims(state, applied)) {
       const { run } = module;
       const { trigger } = run.spec;
-      if (trigger?.kind !== 'schedule' || !continues(run)) continue;
+      if (trigger?.kind !== 'schedule' || !isFired(run) || !continues(run)) continue;
       const by = this.#withdrawals.find(
         (one) =>
           one.write.row === triggerIdOf(run) &&

@@ -126,6 +126,22 @@ export const cellMutants = [
     breaks: 'A trigger whose run is refused owes no failure notification.',
   },
   {
+    name: 'missed-time-not-notified',
+    rule: 'notifications',
+    breaks: 'A scheduled time that was missed owes no notification.',
+  },
+  {
+    name: 'blocked-schedule-not-notified',
+    rule: 'notifications',
+    breaks:
+      'Occasions that are skipped or replaced because of an unfinished run owe no notification.',
+  },
+  {
+    name: 'separate-work-suppressed',
+    rule: 'notifications',
+    breaks: 'The failure of one file, tag or delivery suppresses that of another.',
+  },
+  {
     name: 'offline-nodes-forgotten',
     rule: 'merges: tables',
     breaks: 'A node is no longer listed once its session has ended.',

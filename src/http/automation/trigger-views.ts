@@ -1,5 +1,6 @@
 /** The JSON forms of triggers. */
 import * as z from 'zod';
+import { pathOfOccasion, subjectText } from '../../core/cell/triggers/subject.ts';
 import { nextTimes } from '../../core/schedule/cron.ts';
 import { registeredParams } from '../../pipeline/compile/origin.ts';
 import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts';
@@ -22,6 +23,18 @@ const occasionSchema = z
     outcome: z.enum(['fired', ...skipReasons]),
     runId: z.string().exactOptional().meta({ description: 'The run that it started' }),
     reason: z.string().exactOptional().meta({ description: 'Why it started no run' }),
+    result: z.string().exactOptional().meta({
+      description:
+        'The phase of the run, or `replaced` if a newer run cancelled it. It outlasts the run',
+    }),
+    subject: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'The file, branch, tag or commit, as a phrase' }),
+    rerunOf: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'The run that this one reruns or resumes' }),
   })
   .meta({ id: 'TriggerOccasion' });
 export type OccasionJson = z.infer<typeof occasionSchema>;
@@ -44,6 +57,8 @@ const summaryShape = {
     .array(z.iso.datetime())
     .meta({ description: 'The next scheduled times; a list of triggers has only the first' }),
   last: occasionSchema.nullable().meta({ description: 'The latest occasion, fired or skipped' }),
+  lastRun: occasionSchema.exactOptional().meta({ description: 'The latest occasion with a run' }),
+  lastSuccessAt: time.exactOptional().meta({ description: 'When one of its runs last succeeded' }),
   liveRuns: z.array(z.string()).meta({ description: 'The IDs of its unfinished runs' }),
   conflicts: z
     .array(z.strictObject({ version: z.string(), by: z.string() }))
@@ -86,7 +101,7 @@ export const triggerSchema = z
 export type TriggerJson = z.infer<typeof triggerSchema>;
 
 export function presentTriggerSummary(
-  { by, on, last, ...trigger }: TriggerSummary,
+  { by, on, last, lastFired, succeededAt, ...trigger }: TriggerSummary,
   now: number,
   nextCount = 1,
 ): TriggerSummaryJson {
@@ -97,6 +112,8 @@ export function presentTriggerSummary(
     on: { ...on, catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
     next: next.map((at) => timeText(at)!),
     last: last && presentOccasion(last),
+    ...(lastFired && { lastRun: presentOccasion(lastFired) }),
+    ...(succeededAt !== undefined && { lastSuccessAt: succeededAt }),
   });
   return formatSummary(view);
 }
@@ -114,7 +131,11 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
 }
 
 function presentOccasion(occasion: TriggerOccasion): OccasionJson {
-  const { kind, id, time: at, since, outcome, run, message } = occasion;
+  const { kind, id, time: at, since, outcome, run, message, result, rerunOf } = occasion;
+  const subject =
+    kind === 'files'
+      ? `file ${pathOfOccasion(id)}`
+      : occasion.subject && subjectText(occasion.subject);
   return {
     kind,
     id,
@@ -122,5 +143,8 @@ function presentOccasion(occasion: TriggerOccasion): OccasionJson {
     ...(since < at && { since: timeText(since) }),
     outcome,
     ...(outcome === 'fired' ? { runId: run } : { reason: message }),
+    ...(result && { result }),
+    ...(subject && { subject }),
+    ...(rerunOf !== undefined && { rerunOf }),
   };
 }

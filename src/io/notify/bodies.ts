@@ -5,9 +5,9 @@ import { bodyOf, messageOf, plainText } from './message.ts';
 
 const ZERO_WIDTH_SPACE = '\u200b';
 
-/** The body of a JSON webhook. Every member is always present, and null if it does not apply. */
+/** The body of a JSON webhook. The members up to `failures` are null if they do not apply. */
 export function webhookBody(notification: Notification): object {
-  const { id, event, at, cluster, run, error, failures } = notification;
+  const { id, event, at, cluster, run, error, failures, subject, unstarted, burst } = notification;
   const message = messageOf(notification);
   const orNull = (text: string): string | null => (text === '' ? null : plainText(text));
   return {
@@ -33,6 +33,17 @@ export function webhookBody(notification: Notification): object {
     reason: orNull(notification.reason),
     error: error ? { code: error.code, message: plainText(error.message) } : null,
     failures,
+    ...(subject && {
+      subject: {
+        file: orNull(subject.file),
+        branch: orNull(subject.branch),
+        tag: orNull(subject.tag),
+        commit: orNull(subject.commit),
+      },
+    }),
+    ...(unstarted && { trigger: plainText(unstarted.trigger) }),
+    ...(unstarted?.cause && { cause: unstarted.cause }),
+    ...(burst !== undefined && { burst }),
   };
 }
 

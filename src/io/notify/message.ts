@@ -1,4 +1,5 @@
 /** Words a notification for people. The result is plain text, which each format then escapes. */
+import { subjectText } from '../../core/cell/triggers/subject.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
 import { formatCount } from '../../core/text/count.ts';
@@ -8,6 +9,10 @@ import { bytesOf } from '../../pipeline/text/map-reader.ts';
 import type { Notification } from '../../ports/notifier.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
+
+type Unstarted = NonNullable<Notification['unstarted']>;
+
+const BURST_NOTE = 'Further failures in this hour are not reported separately. This is the latest:';
 
 export interface Message {
   /** One line. */
@@ -29,28 +34,39 @@ export function messageOf(notification: Notification): Message {
 
 /** Returns the title, followed by the commands. */
 function headline(notification: Notification): [string, ...string[]] {
-  const { event, run, node, failures, holder, cluster, unstarted } = notification;
+  const { event, run, node, failures, holder, cluster, unstarted, subject, burst } = notification;
+  const about = subject === undefined ? '' : ` (${subjectText(subject)})`;
   const { pipeline = '', id = '' } = run ?? {};
   const module = shellQuote(notification.module);
   const view = `skein runs view ${id}`;
   switch (event) {
     case 'failure': {
+      if (burst !== undefined) {
+        const trigger = (run ?? unstarted)?.trigger ?? '';
+        return [
+          `Trigger ${trigger} failed ${burst} times within an hour`,
+          `skein trigger view ${shellQuote(trigger)}`,
+          `skein runs list --name ${shellQuote((run ?? unstarted)?.pipeline ?? '')} --phase failed`,
+        ];
+      }
       if (unstarted !== undefined)
         return [
-          `Trigger ${unstarted.trigger} could not start its run`,
+          `Trigger ${unstarted.trigger} ${unstartedPhrase(unstarted)}${about}`,
           `skein trigger view ${shellQuote(unstarted.trigger)}`,
         ];
-      const title = `${pipeline} failed${failures > 1 ? ` ${failures} times in a row` : ''}`;
+      const title = `${pipeline} failed${failures > 1 ? ` ${failures} times in a row` : ''}${about}`;
       const logs = notification.module === '' ? [] : [`skein logs ${id} ${module}`];
       return [title, view, ...logs];
     }
     case 'success':
-      return [`${pipeline} succeeded`, view];
-    case 'recovery':
-      return [`${pipeline} recovered after ${formatCount(failures, 'failed run')}`, view];
+      return [`${pipeline} succeeded${about}`, view];
+    case 'recovery': {
+      const after = failures === 0 ? 'missed runs' : formatCount(failures, 'failed run');
+      return [`${pipeline} recovered after ${after}${about}`, view];
+    }
     case 'approval':
       return [
-        `${pipeline} is waiting for approval`,
+        `${pipeline} is waiting for approval${about}`,
         `skein runs approve ${id} ${module}`,
         `skein runs reject ${id} ${module}`,
       ];
@@ -77,28 +93,64 @@ function headline(notification: Notification): [string, ...string[]] {
   }
 }
 
+function unstartedPhrase({ cause, occasion, since, time }: Unstarted): string {
+  switch (cause) {
+    case 'late':
+      return since === time ? 'missed a scheduled time' : 'missed scheduled times';
+    case 'overlap':
+    case 'full':
+      return occasion.startsWith('schedule ') ? 'is blocked' : 'skipped a delivery';
+    case 'replaced':
+      return 'keeps replacing runs before they finish';
+    default:
+      return 'could not start its run';
+  }
+}
+
+/** Returns the scheduled times or the ID of the delivery that has no run. */
+function occasionFacts({ occasion, since, time }: Unstarted): Record<string, string> {
+  if (occasion.startsWith('webhook ')) return { Delivery: occasion.slice('webhook '.length) };
+  if (!occasion.startsWith('schedule ') || since === undefined || time === undefined) return {};
+  return { Scheduled: since < time ? `${timeText(since)} to ${timeText(time)}` : timeText(time) };
+}
+
+function timeText(at: number): string {
+  return `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}
+
 function detailsOf(notification: Notification): string {
   const { run, module, step, node, reason, error, lastLines, holder, cluster, at } = notification;
+  const { unstarted, subject, burst } = notification;
   const facts = {
+    File: subject?.file,
+    Branch: subject?.branch,
+    Tag: subject?.tag,
+    Commit: subject?.commit,
+    ...(unstarted && occasionFacts(unstarted)),
     Module: module,
     Step: step,
     Error: error?.message === reason ? '' : error?.message,
     Node: node,
     Run: run && `${run.shortId}, ${secondsText(run.durationMs)} after it was submitted`,
     'Waiting behind': holder,
-    Pipeline: notification.unstarted?.pipeline,
+    Pipeline: unstarted?.pipeline,
     Trigger: run?.trigger,
     'Started by': run?.startedBy,
     Parameters: run?.params,
     Cluster: cluster,
-    Time: `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+    Time: timeText(at),
   };
   const lines = Object.entries(facts).flatMap(([label, value = '']) =>
     value === '' ? [] : [`${label}: ${oneLine(value)}`],
   );
   // The prefix keeps a line of the log from passing for a line of the message.
   const log = plainText(lastLines).trimEnd().replaceAll(/^/gm, '| ');
-  const parts = [oneLine(reason), lines.join('\n'), log === '| ' ? '' : `End of the log:\n${log}`];
+  const parts = [
+    burst === undefined ? '' : BURST_NOTE,
+    oneLine(reason),
+    lines.join('\n'),
+    log === '| ' ? '' : `End of the log:\n${log}`,
+  ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 

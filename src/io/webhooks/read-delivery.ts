@@ -1,8 +1,11 @@
 /** Decides whether a verified delivery starts a run, and extracts what the run receives. */
+import { fitWidth } from '../../core/text/phrase.ts';
 import { SkeinError, tryOr } from '../../errors.ts';
 import { isObjectId, isRefName, splitRef } from '../../pipeline/text/ref-names.ts';
 import type { WebhookProvider, WebhookSettings } from '../../records/automation/webhook.ts';
+import type { PushedRef } from '../../records/automation/trigger.ts';
 import type { Json } from '../../records/json.ts';
+import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import { giteaHeaderOf, headerOf, payloadOf, type Delivery } from './delivery.ts';
 import { isSelected } from './ref-patterns.ts';
 import { parseAsWritten } from '../../core/lib/spelled-numbers.ts';
@@ -85,6 +88,12 @@ function pushOf(json: Json | undefined): Push {
   if (typeof commit !== 'string' || !isObjectId(commit))
     throw new SkeinError('REQUEST_INVALID', 'the `after` of a push must be a full commit ID');
   return { ref, commit };
+}
+
+/** Returns a push as the history of a trigger records it. */
+export function pushedRefOf({ ref, commit }: Push): PushedRef {
+  const { branch, tag } = splitRef(ref);
+  return { branch: fitWidth(branch, NAME_LENGTH_MAX), tag: fitWidth(tag, NAME_LENGTH_MAX), commit };
 }
 
 function whyIgnored({ ref, commit }: Push, settings: WebhookSettings): string | undefined {

@@ -12,7 +12,7 @@ import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { authenticate, notAuthenticated, type Authenticated } from './authenticate.ts';
 import type { Delivery } from './delivery.ts';
 import { DELIVERIES_PENDING_MAX, DELIVERY_ANSWER_MS, DELIVERY_RETRY_MS_MAX } from './limits.ts';
-import { readDelivery, type WantedDelivery } from './read-delivery.ts';
+import { pushedRefOf, readDelivery, type Push, type WantedDelivery } from './read-delivery.ts';
 
 export interface ReceiverInit {
   readonly triggers: TriggerApi;
@@ -81,16 +81,18 @@ export class WebhookReceiver {
     for (let restarts = 0; ; restarts++) {
       const hook = await this.#retried(() => authenticate(init, name, delivery, receivedAtMs));
       let answer: FireAnswer;
+      let push: Push | undefined;
       try {
         const wanted = readDelivery(hook.settings, delivery);
         if (typeof wanted === 'string') return { status: 'ignored', reason: wanted };
+        push = wanted.push;
         answer = await this.#enqueue(hook, wanted, onRecorded);
         if (answer.outcome === 'skipped' && answer.reason === 'changed') {
           if (restarts < RESTARTS_MAX) continue;
           throw new SkeinError('REQUEST_INVALID', answer.message, { status: 409 });
         }
       } catch (error) {
-        answer = await this.#recordFailure(hook, error);
+        answer = await this.#recordFailure(hook, push, error);
       }
       return answerOf(answer);
     }
@@ -128,13 +130,15 @@ export class WebhookReceiver {
     if (hook.settings.fetches) {
       // This also spares the fetch for a redelivery, and for a trigger that is paused or full.
       const detail = `${this.#init.node} was fetching ${wanted.push?.commit.slice(0, 12) ?? 'the source'}`;
-      const answer = await this.#fire(hook, { withheld: { reason: 'fetching', detail } });
+      const answer = await this.#fire(hook, wanted.push, {
+        withheld: { reason: 'fetching', detail },
+      });
       if (answer.outcome !== 'skipped' || answer.reason !== 'fetching') return answer;
       onRecorded();
     }
     await turn;
     const spec = await this.#compile(hook, wanted);
-    return this.#fire(hook, spec && { spec });
+    return this.#fire(hook, wanted.push, spec && { spec });
   }
 
   /** Returns undefined if the delivery changes nothing in the registered run. */
@@ -158,13 +162,15 @@ export class WebhookReceiver {
 
   #fire(
     { trigger, id, address }: Authenticated,
+    push: Push | undefined,
     more: Pick<FireRequest, 'spec' | 'withheld'> = {},
   ): Promise<FireAnswer> {
     const { triggers, node } = this.#init;
     const by = { name: 'webhook', address, node };
+    const pushed = push && { push: pushedRefOf(push) };
     const occasion = { kind: 'webhook', id } as const;
     return this.#retried(() =>
-      triggers.fire({ trigger, version: trigger.version, occasion, by, ...more }),
+      triggers.fire({ trigger, version: trigger.version, occasion, by, ...pushed, ...more }),
     );
   }
 
@@ -172,11 +178,15 @@ export class WebhookReceiver {
    * Records why a delivery started no run, and throws the error again. It returns only if the
    * delivery turns out to have a run after all.
    */
-  async #recordFailure(hook: Authenticated, error: unknown): Promise<FireAnswer> {
+  async #recordFailure(
+    hook: Authenticated,
+    push: Push | undefined,
+    error: unknown,
+  ): Promise<FireAnswer> {
     const detail = errorMessage(error);
     this.#warn(`a delivery for trigger ${hook.trigger.name} started no run: ${detail}`);
     const withheld = { reason: 'failed', detail } as const;
-    const answer = await this.#fire(hook, { withheld }).catch(() => undefined);
+    const answer = await this.#fire(hook, push, { withheld }).catch(() => undefined);
     if (answer?.outcome === 'duplicate') return answer;
     throw error;
   }

@@ -1,7 +1,18 @@
 /** Declares notifications and their receivers. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { ADDRESS_LENGTH_MAX, NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
-import { choice, flag, optional, struct, text, values, whole, type Infer } from '../shape.ts';
+import {
+  added,
+  choice,
+  flag,
+  optional,
+  struct,
+  text,
+  values,
+  whole,
+  type Infer,
+} from '../shape.ts';
+import { subject } from './trigger.ts';
 
 /** The events of a run. A pipeline may subscribe to these. */
 export const runEventNames = ['failure', 'success', 'recovery', 'approval', 'unplaceable'] as const;
@@ -43,6 +54,10 @@ export const receiverValue = struct({
   by: text(AUDIT_TEXT_LENGTH_MAX),
 });
 
+/** Why an occasion has no result: a skip reason, or `replaced` if its runs are replaced each time. */
+const unstartedCause = choice('refused', 'failed', 'late', 'overlap', 'full', 'replaced');
+export type UnstartedCause = Infer<typeof unstartedCause>;
+
 /** What happened. A text that does not apply is ''. */
 export const occurrence = struct({
   /**
@@ -78,7 +93,7 @@ export const occurrence = struct({
   error: optional(struct({ code: name, message: detail })),
   /** The last lines of the failed module's log. */
   lastLines: detail,
-  /** For `failure` and `recovery`, the number of consecutive failed runs. Otherwise 0. */
+  /** For `failure` and `recovery`, the number of consecutive failures. Otherwise 0. */
   failures: count,
   /** For `replaced`, the ID of the run that holds the concurrency group. */
   holder: name,
@@ -90,8 +105,16 @@ export const occurrence = struct({
       pipeline: name,
       /** The kind and ID of the occasion, such as `webhook 42`. */
       occasion: detail,
+      cause: added(6, unstartedCause),
+      /** The times of the first and the last occasion that the notification stands for. */
+      since: added(6, count),
+      time: added(6, count),
     }),
   ),
+  /** What the run or the occasion works on. */
+  subject: added(6, subject),
+  /** The number of the trigger's failures within an hour, once they are too many to report each. */
+  burst: added(6, count),
 });
 export type Occurrence = Infer<typeof occurrence>;
 
@@ -111,6 +134,8 @@ export const streakValue = struct({
   failures: count,
   /** When a failure was last reported, in wall-clock ms. */
   reportedAt: count,
+  /** The time of the latest occasion that failed. The success of an earlier one is no recovery. */
+  time: added(6, count),
 });
 
 /** A row of the table `undelivered`: the latest delivery to a receiver did not succeed. */

@@ -14,6 +14,19 @@ export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
 export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */
 export const TRIGGER_HISTORY_MAX = 25;
+/** Deliveries of one trigger whose source files are being fetched. @limit triggers */
+export const FETCHING_PER_TRIGGER_MAX = 100;
+/** Time after which a delivery that is still being fetched is reported as failed. @limit triggers */
+export const FETCHING_MS_MAX = 15 * 60_000;
+/** A schedule is blocked once this many times in a row were skipped or replaced. */
+export const BLOCKED_AFTER_TIMES = 3;
+/** A schedule is also blocked if no run has finished for this long. One night is not enough. */
+export const BLOCKED_AFTER_MS = 36 * 3_600_000;
+/** Pushes often replace each other, so it takes this many in a row to block a trigger. */
+export const BLOCKED_AFTER_REPLACEMENTS = 10;
+/** Failures of one trigger that are reported separately in an hour. @limit triggers */
+export const BURST_REPORTS_MAX = 10;
+export const BURST_MS = 3_600_000;
 /** The shortest `catch-up` window. A takeover between two nodes must fit into it. @limit triggers */
 export const CATCH_UP_MIN_MS = 60_000;
 /** The longest `catch-up` window. @limit triggers */

@@ -20,6 +20,7 @@ import {
   CATCH_UP_MAX_MS,
   CATCH_UP_MIN_MS,
   CRON_LENGTH_MAX,
+  FETCHING_PER_TRIGGER_MAX,
   OCCASION_LENGTH_MAX,
   SCHEDULES_PER_TRIGGER_MAX,
   TRIGGER_HISTORY_MAX,
@@ -105,6 +106,30 @@ export const skipReasons = [
 ] as const;
 export type SkipReason = (typeof skipReasons)[number];
 
+const commit = text(64);
+
+/** The ref that a delivery reports as pushed. Either `branch` or `tag` is ''. */
+export const pushedRef = struct({ branch: name, tag: name, commit });
+export type PushedRef = Infer<typeof pushedRef>;
+
+/** What a run or an occasion works on. A text that does not apply is ''. */
+export const subject = struct({
+  /** The path of a file, relative to the watched directory. */
+  file: text(OCCASION_LENGTH_MAX),
+  ...pushedRef.fields,
+});
+export type Subject = Infer<typeof subject>;
+
+/** How a run of a trigger can end, from worst to best. A newer run has cancelled a `replaced` one. */
+export const runResults = ['replaced', 'cancelled', 'failed', 'succeeded'] as const;
+export type RunResult = (typeof runResults)[number];
+
+const ending = struct({
+  result: choice(...runResults),
+  /** How often a merge has made the result worse. The account with more corrections is newer. */
+  corrections: whole(0, Number.MAX_SAFE_INTEGER),
+});
+
 /** An entry in the history of a trigger. */
 const occasion = struct({
   kind: triggerKind,
@@ -119,6 +144,12 @@ const occasion = struct({
   run: name,
   /** The message of a refusal, or ''. */
   detail: text(OCCASION_LENGTH_MAX),
+  /** Present once the run has finished. */
+  ending: added(6, ending),
+  /** Present for a delivery and a rerun. The ID of a file's occasion has its path. */
+  subject: added(6, subject),
+  /** The ID of the run that this one reruns or resumes. The kind of such an entry is `manual`. */
+  rerunOf: added(6, name),
 });
 export type Occasion = Infer<typeof occasion>;
 
@@ -127,7 +158,9 @@ export const triggerProgress = struct({
   /** No scheduled time up to this one is still due. */
   firedUpTo: time,
   /** The latest occasions, newest first. */
-  history: list(occasion, 2 * TRIGGER_HISTORY_MAX),
+  history: list(occasion, 2 * TRIGGER_HISTORY_MAX + FETCHING_PER_TRIGGER_MAX),
+  /** When a run of the trigger last succeeded. */
+  succeededAt: added(6, time),
 });
 export type TriggerProgress = Infer<typeof triggerProgress>;
 
@@ -169,6 +202,22 @@ export const runTrigger = struct({
   /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
   queued: flag,
 });
+
+/** The occasion that a run belongs to. Only the reducer sets it. */
+export const runOccasion = struct({
+  /** The ID of the trigger. */
+  trigger: name,
+  /** The ID of the occasion. It is '' for a rerun whose occasion is not known. */
+  id: text(OCCASION_LENGTH_MAX),
+  subject,
+  /** Tells separate work of one trigger apart (`core/cell/triggers/subject.ts`). */
+  work: name,
+  /** Whether the run waits for earlier runs of its trigger. It overrides `queued` of the trigger. */
+  queued: flag,
+  /** The ID of the run that this one reruns or resumes, or '' if none is known. */
+  rerunOf: name,
+});
+export type RunOccasion = Infer<typeof runOccasion>;
 
 /** The fields that the request and the log command `trigger` share. */
 export const triggerWriteFields = {

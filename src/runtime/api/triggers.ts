@@ -1,9 +1,11 @@
 /** The operations on triggers, and their answers. Times are in Unix milliseconds. */
-import type { RunSpec } from '../../core/cell/spec/types.ts';
+import type { RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { SeenFile } from '../../records/automation/files.ts';
 import type {
   Occasion,
+  PushedRef,
+  RunResult,
   SkipReason,
   FileTimes,
   TriggerKind,
@@ -18,6 +20,8 @@ export type TriggerDefinition = Omit<TriggerValue, 'spec'> & { readonly spec: Ru
 export interface TriggerOccasion extends Occasion {
   /** Says why the occasion was skipped, as one clause. It is '' if the occasion fired. */
   readonly message: string;
+  /** The phase of the occasion's run, or its recorded result after the run has expired. */
+  readonly result?: RunPhase | RunResult;
 }
 
 /** The state of a trigger's `on.files`. */
@@ -48,6 +52,8 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   readonly lastFired: TriggerOccasion | null;
   /** The latest occasion, whether it fired or not. */
   readonly last: TriggerOccasion | null;
+  /** When a run of the trigger last succeeded. */
+  readonly succeededAt?: number;
   /** The unfinished runs, oldest first. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;
@@ -81,6 +87,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly file?: SeenFile;
   /** In Unix milliseconds. After a restore, they decide whether the file's run is held. */
   readonly fileTimes?: FileTimes;
+  /** The ref that a delivery reports as pushed. */
+  readonly push?: PushedRef;
   /** Records in the history why there is no run, instead of starting one. */
   readonly withheld?: Withheld;
 }

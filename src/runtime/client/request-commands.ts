@@ -19,7 +19,7 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     case 'trigger':
       return [{ ...request, now, wall: leader.wall() }];
     case 'fire': {
-      const { fileTimes: _, ...released } = request;
+      const { fileTimes: _, push: _push, ...released } = request;
       const fields = supports(leader.level, 'fileTimes') ? request : released;
       return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader) }];
     }

@@ -13,6 +13,7 @@ import { dueAt, isScheduled, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';
 import { triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
 import { periodsOver } from '../../core/cell/triggers/withdrawals.ts';
+import { AbandonedDeliveries } from './abandoned-deliveries.ts';
 
 /** The most triggers that one tick plans or fires, because each takes up to a few milliseconds. */
 const TRIGGERS_PER_TICK_MAX = 50;
@@ -46,6 +47,7 @@ interface Plan {
 
 export class Scheduler {
   readonly #init: SchedulerInit;
+  readonly #abandoned: AbandonedDeliveries;
   #plans = new Map<string, Plan>();
   /** For each trigger with a proposal, the monotonic time before which no other is made. */
   readonly #proposed = new Map<string, number>();
@@ -63,6 +65,7 @@ export class Scheduler {
 
   constructor(init: SchedulerInit) {
     this.#init = init;
+    this.#abandoned = new AbandonedDeliveries(init);
     this.#unsureSince = init.context.now();
     this.#offset = init.wall() - this.#unsureSince;
   }
@@ -78,6 +81,7 @@ export class Scheduler {
     if (this.#init.context.now() >= this.#searchAt) this.withdrawUnscheduled();
     if (!this.#isClockSettled(state, wall)) return;
     if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
+    this.#abandoned.tick();
     const isYielding = leavesSchedules(state);
     const isChanged = state.sharedRevision !== this.#revision || isYielding !== this.#isYielding;
     if (wall < this.#earliest && !isChanged) return;

@@ -8,6 +8,7 @@ import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { scheduleProblem } from '../../core/schedule/cron.ts';
+import { fitWords } from '../../core/text/phrase.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
@@ -111,7 +112,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   async fire(request: FireRequest): Promise<FireAnswer> {
-    const { trigger, version, occasion, spec, file, fileTimes, withheld, by } = request;
+    const { trigger, version, occasion, spec, file, fileTimes, withheld, push, by } = request;
     if (occasion.kind !== 'manual' && this.#runtime.context.init.isRehearsal === true)
       throw new SkeinError(
         'REQUEST_INVALID',
@@ -133,10 +134,11 @@ export class RuntimeTriggerApi implements TriggerApi {
       spec: encoded,
       ...(file && { file }),
       ...(withheld && {
-        withheld: { ...withheld, detail: shortened(withheld.detail, OCCASION_LENGTH_MAX) },
+        withheld: { ...withheld, detail: fitWords(withheld.detail, OCCASION_LENGTH_MAX) },
       }),
       ...(by && { by }),
       ...(fileTimes && { fileTimes }),
+      ...(push && { push }),
     };
     const reply = await this.#request(fire, request, spec);
     if (reply.type === 'run')

@@ -1,5 +1,6 @@
 /** Answers the queries `triggers` and `trigger`. */
 import { parseRunId } from '../../core/cell/spec/run-id.ts';
+import { findRun } from '../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
@@ -79,7 +80,7 @@ function liveRuns({ runs }: CellState): LiveRuns {
 function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): TriggerSummary {
   const [version, ...conflicts] = row.versions;
   const { spec: _spec, ...value } = triggerValueOf(version);
-  const { firedUpTo, history } = progressOf(state, row.id);
+  const { firedUpTo, history, succeededAt } = progressOf(state, row.id);
   const pause = state.tables.triggerPauses.rows.get(row.id)?.[0];
   const view = (entry: Occasion | undefined): TriggerOccasion | null =>
     entry === undefined ? null : occasionView(state, row, entry);
@@ -97,15 +98,21 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
     firedUpTo,
     lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
     last: view(history[0]),
+    ...(succeededAt !== undefined && { succeededAt }),
     liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
   };
 }
 
 function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccasion {
-  const { kind, id, outcome, run, detail } = entry;
+  const { kind, id, outcome, run, detail, ending } = entry;
   if (outcome !== 'fired') return { ...entry, message: skipMessage(outcome, run || detail) };
   // If two cells made duplicate runs, the request key points to the one that continued.
   const kept = state.requests.get(occasionKey(row.id, kind, id));
-  return { ...entry, run: kept?.runId ?? run, message: '' };
+  const runId = kept?.runId ?? run;
+  const found = findRun(state, runId);
+  // A recorded result also says that a run was replaced, and covers its duplicates.
+  const result =
+    found === undefined || isRunFinal(found.phase) ? (ending?.result ?? found?.phase) : found.phase;
+  return { ...entry, run: runId, message: '', ...(result && { result }) };
 }

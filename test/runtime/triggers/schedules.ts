@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { nextTime } from '../../../src/core/schedule/cron.ts';
-import type { TriggerSettings, Withheld } from '../../../src/records/automation/trigger.ts';
+import type {
+  PushedRef,
+  TriggerSettings,
+  Withheld,
+} from '../../../src/records/automation/trigger.ts';
 import type { TriggerView } from '../../../src/runtime/api.ts';
 import { Scheduler, type SchedulerInit } from '../../../src/runtime/triggers/scheduler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
@@ -107,7 +111,9 @@ export class Schedules {
     occasion: string,
     more: {
       name?: string;
-      kind?: 'manual';
+      kind?: 'manual' | 'files';
+      spec?: string;
+      push?: PushedRef;
       version?: string;
       legacyKeys?: true;
       withheld?: Withheld;
@@ -116,6 +122,12 @@ export class Schedules {
     const { name, id: row, version } = this.view(more.name);
     const command = { wall: this.wall, name, row, version, occasion, spec: '' };
     return this.cell.apply({ type: 'fire', kind: 'webhook', ...command, ...more });
+  }
+
+  rerun(run: number): Reply {
+    const { cell } = this;
+    const requestKey = `rerun ${cell.index}`;
+    return cell.apply({ type: 'rerun', requestKey, run, failedOnly: false, modules: [] });
   }
 
   view(name = 't'): TriggerView {

@@ -10,7 +10,7 @@ const directory = path.join(import.meta.dirname, '../../../sim/checkers');
 const ALLOWED = {
   encodings: `Hasher beginsAs valuesIn keyIdOf openText parseKey specAtLevel stateHash valueOf
     decodeValue triggerValueOf isSkeinError`,
-  ids: 'holderOf isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
+  ids: 'holderOf isFired isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
   records: `ancestorsOf cancelledFor countOf findRun isFinal isRejected isRunFinal moduleName
     producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
   files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',

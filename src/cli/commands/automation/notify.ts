@@ -2,6 +2,10 @@
 import { InvalidArgumentError } from 'commander';
 import { SkeinError } from '../../../errors.ts';
 import { eventNames, notifyFormats } from '../../../pipeline/text/notify-address.ts';
+import { didYouMean, quote } from '../../../pipeline/text/problems.ts';
+import { suggest } from '../../../pipeline/text/suggest.ts';
+import type { Client } from '../../client/client.ts';
+import { line } from '../../io.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { readSecretValue } from './read-secret.ts';
 import { defineCommand } from '../../command.ts';
@@ -37,7 +41,7 @@ const add = defineCommand({
     },
     ...writeOptions,
   },
-  async run({ io, write, flags, print }, name, address) {
+  async run({ io, client, write, flags, print }, name, address) {
     if (name.includes('://'))
       throw new SkeinError(
         'OPTION_INVALID',
@@ -50,11 +54,32 @@ const add = defineCommand({
     const added = await write('POST /api/v1/receivers', {
       body: { name, url: url.trim(), on, format, pipeline },
     });
+    // The receiver is stored, so a failed check must not fail the command.
+    const doubt = pipeline && (await pipelineDoubt(client, pipeline).catch(() => undefined));
+    if (doubt) line(io.stderr, `warning: ${doubt}`);
     const text = `Added ${name} (${added.format}, ${added.address}) for ${added.on.join(', ')}\nTest it: skein notify test ${name}`;
     print(added, name, text);
     return exitCodes.ok;
   },
 });
+
+/** Says why `--pipeline` may be a mistake. A pipeline that has yet to run is no error. */
+async function pipelineDoubt(client: Client, pipeline: string): Promise<string | undefined> {
+  const { runs } = await client.call('GET /api/v1/runs', { query: { name: pipeline } });
+  if (runs.some(({ name }) => name === pipeline)) return undefined;
+  const { triggers } = await client.call('GET /api/v1/triggers');
+  const trigger = triggers.find(({ name }) => name === pipeline);
+  if (trigger !== undefined) {
+    const found = await client.call('GET /api/v1/triggers/{trigger}', { trigger: trigger.id });
+    if (found.pipeline === pipeline) return undefined;
+    return `${quote(pipeline)} is a trigger, and its pipeline is named ${quote(found.pipeline)}`;
+  }
+  const recent = await client.call('GET /api/v1/runs', { query: {} });
+  const names = [...triggers, ...recent.runs].map(({ name }) => name);
+  const hint =
+    didYouMean(suggest(pipeline, names)) ?? 'the receiver gets no events of other pipelines';
+  return `no run or trigger is named ${quote(pipeline)}; ${hint}`;
+}
 
 const list = defineCommand({
   usage: 'list',

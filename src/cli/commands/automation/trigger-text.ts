@@ -1,5 +1,6 @@
 /** Describes triggers for people. Times are shown in the local time zone. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
+import { pathOfOccasion } from '../../../core/cell/triggers/subject.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
 import type {
   OccasionJson,
@@ -11,6 +12,7 @@ import { localTime, oneLine, shortLine } from '../../output/format.ts';
 import { table, type Column } from '../../output/table.ts';
 
 const HEAD_WIDTH = 12;
+const CAUSE_WIDTH = 80;
 const VALUE_WIDTH = 200;
 
 /** Returns one phrase for each thing that starts the trigger. */
@@ -46,6 +48,14 @@ function minuteText(time: string | null | undefined): string {
   return time == null ? '' : localTime(time).slice(0, 16);
 }
 
+/** Names the last run and its result, followed by the reason if a later occasion was skipped. */
+function lastRunText({ last, lastRun = last ?? undefined }: TriggerSummaryJson): string {
+  const { runId, result = '' } = lastRun ?? {};
+  const run = runId === undefined ? [] : [`${shortId(runId)} ${result}`.trim()];
+  const skip = last === null || last.runId !== undefined ? [] : [`skipped (${last.outcome})`];
+  return [...run, ...skip].join(', then ');
+}
+
 export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<TriggerSummaryJson>[] {
   return [
     { head: 'NAME', cell: ({ name }) => oneLine(name) },
@@ -53,15 +63,7 @@ export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<Trigg
     { head: 'STATE', cell: stateOf },
     { head: 'NEXT', cell: ({ next }) => minuteText(next[0]) },
     { head: 'LAST', cell: ({ last }) => minuteText(last?.time) },
-    {
-      head: 'LAST RUN',
-      cell: ({ last }) =>
-        last === null
-          ? ''
-          : last.runId === undefined
-            ? `skipped (${last.outcome})`
-            : shortId(last.runId),
-    },
+    { head: 'LAST RUN', cell: lastRunText },
     { head: 'UPDATED BY', cell: ({ updatedBy }) => oneLine(updatedBy), wide: true },
     { head: 'ID', cell: ({ id }) => id, wide: all.every(({ sameName }) => sameName.length === 0) },
   ];
@@ -78,7 +80,7 @@ export function nextSentence(trigger: TriggerJson): string {
     : `It waits for: ${causes}.`;
 }
 
-/** @param runs The recent runs of the trigger's pipeline. */
+/** @param runs The recent runs of the trigger's pipeline, for a node that reports no results. */
 export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs']): string {
   const { name, id, on, paused, params, history, watch } = trigger;
   const isScheduled = on.schedule.length > 0;
@@ -102,6 +104,7 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['Problem', watch?.problems ?? []],
     ['Overlap', [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
+    ['Succeeded', trigger.lastSuccessAt === undefined ? [] : [localTime(trigger.lastSuccessAt)]],
     ['Next', trigger.next.map(minuteText)],
   ];
   const head = rows.flatMap(([label, lines]) =>
@@ -124,9 +127,10 @@ function conflictLines({ conflicts, sameName }: TriggerJson): string[] {
   ];
 }
 
-/** Removes the digest that follows the path in the occasion of a file. */
-function withoutDigest(occasion: string): string {
-  return occasion.replace(/#[0-9a-f]{16}$/, '');
+function causeText({ kind, id, subject, rerunOf }: OccasionJson): string {
+  if (rerunOf !== undefined) return `rerun of ${shortId(rerunOf)}${subject ? `, ${subject}` : ''}`;
+  if (kind === 'schedule' || kind === 'manual') return kind;
+  return kind === 'files' ? `files ${pathOfOccasion(id)}` : `${kind} ${subject ?? id}`;
 }
 
 function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
@@ -137,18 +141,14 @@ function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
       cell: ({ since, time }) =>
         since === undefined ? localTime(time) : `${minuteText(since)} to ${minuteText(time)}`,
     },
-    {
-      head: 'CAUSE',
-      cell: ({ kind, id }) =>
-        kind === 'schedule' || kind === 'manual'
-          ? kind
-          : shortLine(`${kind} ${withoutDigest(id)}`, 60),
-    },
+    { head: 'CAUSE', cell: (occasion) => shortLine(causeText(occasion), CAUSE_WIDTH) },
     { head: 'RUN', cell: ({ runId = '' }) => shortId(runId) },
     {
       head: 'RESULT',
-      cell: ({ runId, reason = '' }) =>
-        runId === undefined ? `skipped: ${oneLine(reason)}` : (phases.get(runId) ?? 'started'),
+      cell: ({ runId, result, reason = '' }) =>
+        runId === undefined
+          ? `skipped: ${oneLine(reason)}`
+          : (result ?? phases.get(runId) ?? 'unknown'),
     },
   ];
 }

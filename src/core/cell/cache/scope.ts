@@ -63,6 +63,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'notify',
   'keepFailed',
   'job',
+  'occasion',
   'unplaceable',
   'given',
   'noCache',

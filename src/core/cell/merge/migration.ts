@@ -24,6 +24,7 @@ import { recordCancel } from '../state/requests/facts.ts';
 import { resolveKey, settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
 import { recordRerun } from '../rules/requests/reruns.ts';
 import { originOf } from '../state/lineage.ts';
+import { recordEarlierResults } from '../triggers/results.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { migrateRemovedRuns } from './released/removed-runs.ts';
 
@@ -31,9 +32,10 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
   state.level = Math.max(before, level);
   if (!supports(before, 'tables') && supports(level, 'tables')) migrateToTables(state);
-  return !supports(before, 'mergeFacts') && supports(level, 'mergeFacts')
-    ? migrateToFacts(state)
-    : [];
+  const hasNewFacts = !supports(before, 'mergeFacts') && supports(level, 'mergeFacts');
+  const events = hasNewFacts ? migrateToFacts(state) : [];
+  if (!supports(before, 'triggerResults')) recordEarlierResults(state);
+  return events;
 }
 
 function migrateToFacts(state: CellState): CellEvent[] {

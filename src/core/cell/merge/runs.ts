@@ -24,6 +24,7 @@ import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { awaitsCancelledRun } from '../state/requests/facts.ts';
 import { keepSource } from '../state/stored-specs.ts';
+import { recordResult } from '../triggers/results.ts';
 import { waitsOf } from '../waits/status.ts';
 import { settleRequest } from '../rules/requests/duplicates.ts';
 import { isComplete, type Fate } from './fate.ts';
@@ -134,6 +135,7 @@ function announceEnding(
     else events.splice(at, 1);
     hasEnded = true;
   }
+  if (summary) recordResult(state, run);
   if (summary && (hasEnded || !known.includes(phase))) notifyRunEnded(state, run);
 }
 

@@ -7,6 +7,7 @@ import { isFault } from '../state/conditions.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { clip } from '../state/mutate.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { subjectOf, subjectText } from '../triggers/subject.ts';
 
 const LAST_LINES_MAX = 10;
 
@@ -18,9 +19,11 @@ export type Details = Partial<Omit<Occurrence, 'event' | 'at' | 'run'>>;
 export function describe(
   event: Occurrence['event'],
   at: number,
-  { module, step, node, reason, error, lastLines, failures = 0, holder, unstarted }: Details,
+  details: Details,
   run?: RunRecord,
 ): Occurrence {
+  const { module, step, node, reason, error, lastLines, failures = 0, holder, unstarted } = details;
+  const { subject = run && subjectOf(run.spec), burst } = details;
   return {
     event,
     at,
@@ -50,6 +53,8 @@ export function describe(
         occasion: detail(unstarted.occasion),
       },
     }),
+    ...(subject && subjectText(subject) !== '' && { subject }),
+    ...(burst !== undefined && { burst }),
   };
 }
 

@@ -3,7 +3,12 @@
  * command `notified` deletes it. The row's ID depends only on the notification's ID, so its
  * tombstone keeps a merge from bringing a delivered notification back.
  */
-import type { Occurrence, Owed } from '../../../records/automation/notifications.ts';
+import {
+  occurrence as occurrenceShape,
+  type Occurrence,
+  type Owed,
+} from '../../../records/automation/notifications.ts';
+import { atLevel } from '../../../records/level.ts';
 import {
   NOTIFICATION_TEXT_LENGTH_MAX,
   OWED_MAX,
@@ -50,7 +55,8 @@ export function owe(
   const id = notificationId(occasion + salt, to.receiver);
   const key = `${to.receiver} ${id}`;
   if (rows.has(key)) return;
-  write(state, 'outbox', key, { ...to, occurrence }, id);
+  const known = atLevel(occurrenceShape, state.level)(occurrence);
+  write(state, 'outbox', key, { ...to, occurrence: known }, id);
   if (rows.size <= OWED_PER_RECEIVER_MAX) return;
   for (const oldest of owedTo(state, to.receiver).slice(0, -OWED_PER_RECEIVER_MAX))
     drop(state, oldest);

@@ -55,6 +55,7 @@ import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
+import { recordResult } from '../triggers/results.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
 
@@ -641,6 +642,7 @@ function endRun(
   writable.reason = clip(reason, REASON_LENGTH_MAX);
   Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
   writable.waves = null;
+  if (state.merging?.number !== run.number) recordResult(state, run);
   if (state.merging !== run) notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);
   run.unconfirmed.clear();

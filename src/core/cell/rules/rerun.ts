@@ -37,6 +37,7 @@ import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
+import { withOccasion } from '../triggers/results.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -77,7 +78,10 @@ export function* prepareRerun(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: withAlignedValues(specOfRerun(spec, before, command), state.level),
+      spec: withAlignedValues(
+        withOccasion(state, specOfRerun(spec, before, command), before),
+        state.level,
+      ),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
       revision: index,

@@ -44,6 +44,8 @@ import { recordRerun } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
+import { findRun } from '../state/accessors.ts';
+import { recordRepeat, withOccasion } from '../triggers/results.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -105,11 +107,12 @@ function* prepareSpec(
   if ('code' in checked) return checked;
   if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
     return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
+  const before = spec.trigger && spec.resumes && findRun(state, spec.resumes.run);
   return yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: withAlignedValues(spec, state.level),
+      spec: withAlignedValues(withOccasion(state, spec, before), state.level),
       requestKey,
       at: timeAfter(state, now),
       revision: index,
@@ -190,6 +193,7 @@ export function submit(
   noteReusedKey(state, run);
   if (command.type === 'rerun' || command.awaitsFiles !== true) supersedeUpload(state, requestKey);
   touchPipeline(state, run.spec.name);
+  recordRepeat(state, run);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },
     ...takenOver(state, run),

@@ -14,6 +14,7 @@ import {
   fileTimes,
   fireFields,
   missedTimes,
+  pushedRef,
   triggerWriteFields,
 } from '../../../records/automation/trigger.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
@@ -583,8 +584,12 @@ export const commands = {
       /** Withdraws the scheduled time instead, because this version's schedule lacks it. */
       withdraws: added(6, flag),
       fileTimes: added(6, fileTimes),
+      push: added(6, pushedRef),
     },
-    request: { position: 15, fields: { ...fireFields, by, fileTimes: added(6, fileTimes) } },
+    request: {
+      position: 15,
+      fields: { ...fireFields, by, fileTimes: added(6, fileTimes), push: added(6, pushedRef) },
+    },
   },
   /** Makes a trigger forget files that a node has found to be deleted. */
   forgetFiles: {

@@ -48,6 +48,8 @@
  *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
  *    - Runs have `cancelCode` and `earlierRuns`, and there are the tables `runCancels`, `runPauses` and `runReruns`.
  *    - The table `triggerHolds` and the `fileTimes` of `fire` hold effects after a restore.
+ *    - Runs have an `occasion`, and `fire` has `push`. The progress of a trigger has results and its
+ *      last success, and notifications have a `subject`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
@@ -200,6 +202,8 @@ export const featureLevels = {
   placement: 6,
   /** A list may have more than 10,000 items, and a message may be split into parts. */
   longLists: 6,
+  /** Triggers keep results and count reruns, and notifications tell separate work apart. */
+  triggerResults: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

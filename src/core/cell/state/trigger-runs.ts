@@ -1,4 +1,4 @@
-/** Finds the runs of a trigger by their request keys, and orders them for `overlap: queue`. */
+/** Finds the runs of a trigger, and orders them for `overlap: queue`. */
 import { HELD_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../lib/hash.ts';
@@ -18,10 +18,21 @@ export function occasionKey(id: string, kind: TriggerKind, occasion: string): st
   return `${PREFIX}${id}/${kind}/${kind === 'schedule' ? occasion : new Hasher().text(occasion).hex()}`;
 }
 
-/** Returns the ID of the trigger that fired a run, or '' if none did. A rerun has none. */
-export function triggerIdOf({ requestKey, spec }: RunRecord): string {
-  if (spec.trigger === undefined || !requestKey.startsWith(PREFIX)) return '';
+/** Whether a trigger made this run for an occasion, as opposed to a user who repeats such a run. */
+export function isFired({ requestKey, spec }: RunRecord): boolean {
+  return spec.trigger !== undefined && requestKey.startsWith(PREFIX);
+}
+
+/** Returns the ID of a run's trigger, or '' if it has none. A rerun and a resumed run inherit it. */
+export function triggerIdOf(run: RunRecord): string {
+  const { requestKey, spec } = run;
+  if (!isFired(run)) return spec.occasion?.trigger ?? '';
   return requestKey.slice(PREFIX.length, requestKey.indexOf('/', PREFIX.length));
+}
+
+/** Whether a run waits for the earlier runs of its trigger. */
+function isQueued({ spec }: RunRecord): boolean {
+  return (spec.occasion ?? spec.trigger)?.queued === true;
 }
 
 /**
@@ -32,6 +43,7 @@ export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
   return (
     run.paused?.at === run.submittedAt &&
     run.startedAt === 0 &&
+    isFired(run) &&
     state.tables.triggerHolds.rows.has(triggerIdOf(run)) &&
     !mutant(state.hooks, 'restored-run-blocks-trigger')
   );
@@ -60,7 +72,7 @@ const lastAhead = new WeakMap<RunRecord, RunRecord>();
 
 /** Returns a run of the same trigger that must end before `run` may start. */
 export function queuedBehind(state: CellState, run: RunRecord): RunRecord | undefined {
-  if (run.spec.trigger?.queued !== true || run.startedAt !== 0) return undefined;
+  if (!isQueued(run) || run.startedAt !== 0) return undefined;
   if (state.held.has(run.number)) return undefined;
   const known = lastAhead.get(run);
   const blocks = ({ phase, number }: RunRecord): boolean =>
@@ -74,9 +86,7 @@ export function queuedBehind(state: CellState, run: RunRecord): RunRecord | unde
   const ahead = liveRunsOf(state, id).findLast(
     (other) =>
       blocks(other) &&
-      (other.number < run.number ||
-        other.startedAt !== 0 ||
-        (hasHold && !other.spec.trigger!.queued)) &&
+      (other.number < run.number || other.startedAt !== 0 || (hasHold && !isQueued(other))) &&
       (run.group === null || other.group !== run.group),
   );
   if (ahead !== undefined) lastAhead.set(run, ahead);
@@ -89,7 +99,7 @@ export function announceQueued(state: CellState, ended: RunRecord, events: CellE
   if (id === '') return;
   for (const run of liveRunsOf(state, id))
     if (
-      run.spec.trigger!.queued &&
+      isQueued(run) &&
       run.startedAt === 0 &&
       !state.held.has(run.number) &&
       queuedBehind(state, run) === undefined

@@ -5,16 +5,18 @@
 import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
 import {
   CATCH_UP_DEFAULT_MS,
+  FETCHING_PER_TRIGGER_MAX,
   HELD_RUNS_PER_TRIGGER_MAX,
   LIVE_RUNS_PER_TRIGGER_MAX,
   OCCASION_LENGTH_MAX,
   TRIGGER_TIME_MAX,
 } from '../../../records/automation/trigger-limits.ts';
-import type { Occasion, SkipReason } from '../../../records/automation/trigger.ts';
+import type { Occasion, SkipReason, Subject } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { notifyUnstarted } from '../notifications/causes.ts';
+import { fitWords } from '../../text/phrase.ts';
+import { notifySkipped } from '../notifications/unstarted.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { runPause } from '../rules/pause.ts';
 import { submit } from '../rules/submit.ts';
@@ -37,9 +39,10 @@ import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts'
 import type { Row } from '../tables/table.ts';
 import { holdReason } from './holds.ts';
 import { advance, isTrusted, progressOf, record } from './progress.ts';
-import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './rows.ts';
+import { isTriggerPaused, leavesSchedules, overlapOf, triggerRow, triggerValueOf } from './rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
+import { workOfOccasion } from './subject.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
 
@@ -117,14 +120,16 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
   if (time <= doneUpTo) return only(ok);
   const reason = scheduleSkip(state, row, command);
+  const earlier = earlierRun(state, command);
   if (missed !== undefined && missed.last > doneUpTo && missed.first <= missed.last) {
     const outcome = reason === 'paused' || reason === 'elsewhere' ? reason : 'late';
     const range = { id: String(missed.last), time: missed.last, since: missed.first };
-    record(state, row.id, { ...entryOf(command), ...range, outcome });
+    // If this time is late too, one notification covers all of them.
+    const isCovered = reason === 'late' && earlier === undefined;
+    recordSkip(state, command, { ...entryOf(state, command), ...range, outcome }, !isCovered);
   }
   // A time that is left to another cell stays due, because that cell may not fire it either.
   if (reason !== 'elsewhere') advance(state, row.id, time, wall);
-  const earlier = earlierRun(state, command);
   if (earlier !== undefined && reason !== 'elsewhere') return only(earlier);
   return reason === undefined ? start(state, row, command) : skip(state, command, reason);
 }
@@ -156,10 +161,13 @@ function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
   });
 }
 
-function entryOf(command: Fire): Occasion {
-  const { kind, occasion: id } = command;
+function entryOf(state: CellState, command: Fire, known?: Subject): Occasion {
+  const { kind, occasion: id, push } = command;
   const time = timeOf(command);
-  return { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' };
+  const hasSubject = kind === 'webhook' && supports(state.level, 'triggerResults');
+  const subject = hasSubject ? (known ?? (push && { file: '', ...push })) : undefined;
+  const entry = { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' } as const;
+  return { ...entry, ...(subject && { subject }) };
 }
 
 function skip(
@@ -168,26 +176,22 @@ function skip(
   reason: SkipReason,
   { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
 ): Applied {
-  const entry = { outcome: reason, run, detail: clip(detail, OCCASION_LENGTH_MAX) };
-  if (isFailure(reason)) reportFailure(state, command, detail);
-  record(state, command.row, { ...entryOf(command), ...entry });
+  recordSkip(state, command, { ...entryOf(state, command), outcome: reason, run, detail });
   return only({ type: 'skipped', reason, detail: run || detail });
 }
 
-function isFailure(outcome: Occasion['outcome']): boolean {
-  return outcome === 'refused' || outcome === 'failed';
+function recordSkip(state: CellState, command: Fire, entry: Occasion, notifies = true): void {
+  const { history } = progressOf(state, command.row);
+  const shorten = supports(state.level, 'triggerResults') ? fitWords : clip;
+  record(state, command.row, { ...entry, detail: shorten(entry.detail, OCCASION_LENGTH_MAX) });
+  if (notifies) notifySkipped(state, command, entry, history);
 }
 
-/** Notifies the receivers, unless the history shows that this occasion has failed before. */
-function reportFailure(state: CellState, command: Fire, detail: string): void {
-  const { name, row, kind, occasion } = command;
-  const isRepeated = progressOf(state, row).history.some(
-    (entry) => isFailure(entry.outcome) && entry.kind === kind && entry.id === occasion,
-  );
-  if (isRepeated || mutant(state.hooks, 'refused-run-not-notified')) return;
-  const stored = decodeStoredRun(triggerValueOf(triggerRow(state, name, row)!.versions[0]).spec);
-  const isValid = stored !== undefined && specProblem(stored) === undefined;
-  notifyUnstarted(state, command, { spec: isValid ? stored : { name: '' } }, detail);
+/** Whether the history has room for another open delivery, which it must not forget. */
+function canFetch(state: CellState, { row, occasion }: Fire): boolean {
+  const { history } = progressOf(state, row);
+  const others = history.filter(({ outcome, id }) => outcome === 'fetching' && id !== occasion);
+  return others.length < FETCHING_PER_TRIGGER_MAX;
 }
 
 function start(state: CellState, row: Row, command: Fire): Applied {
@@ -195,7 +199,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
-  const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
+  const overlap = overlapOf(on, kind);
   const given = decodeStoredRun(command.spec || stored);
   const held = holdReason(state, command, given);
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
@@ -209,7 +213,10 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const staying = overlap === 'replace' ? live.length - current.length : live.length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
-  if (withheld !== undefined) return skip(state, command, withheld.reason, withheld);
+  if (withheld !== undefined)
+    return canFetch(state, command)
+      ? skip(state, command, withheld.reason, withheld)
+      : skip(state, command, 'full', { detail: String(FETCHING_PER_TRIGGER_MAX) });
 
   // An older node would run the module without the trigger's name and time.
   if (legacyKeys === true && USES_TRIGGER.test(command.spec || stored))
@@ -221,8 +228,13 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
+  const { occasion: _ignored, ...own } = given;
+  const work = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
   const spec = {
-    ...given,
+    ...own,
+    ...(supports(state.level, 'triggerResults') && {
+      occasion: { trigger: row.id, id: occasion, ...work, queued, rerunOf: '' },
+    }),
     ...(hasNames && { given: names }),
     trigger: { name, kind, time: timeOf(command), queued },
   };
@@ -248,7 +260,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     setOrigins(state, number, []);
     return skip(state, command, 'refused', { detail: reply.message });
   }
-  record(state, row.id, { ...entryOf(command), run: run.runId });
+  record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
   // A pause that was ended by a clock far ahead must not cover the times that fire after it.
   if (kind === 'schedule') endPauses(state, row.id, timeOf(command) - 1);
   if (held !== undefined) {

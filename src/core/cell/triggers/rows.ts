@@ -1,5 +1,9 @@
 /** Reads triggers and their pauses from the replicated tables. */
-import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import type {
+  TriggerKind,
+  TriggerSettings,
+  TriggerValue,
+} from '../../../records/automation/trigger.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { CellState } from '../state/state.ts';
 import type { Row, Version } from '../tables/table.ts';
@@ -18,6 +22,15 @@ export function triggerRow({ tables }: CellState, name: string, id: string): Row
 
 export function triggerIds({ tables }: CellState): Set<string> {
   return new Set([...tables.triggers.rows.values()].flat().map(({ id }) => id));
+}
+
+/** Returns the `overlap` that applies to an occasion of this kind. */
+export function overlapOf(
+  { overlap }: TriggerSettings,
+  kind: TriggerKind,
+): Exclude<TriggerSettings['overlap'], 'default'> {
+  if (overlap !== 'default') return overlap;
+  return kind === 'schedule' ? 'skip' : 'allow';
 }
 
 export function isTriggerPaused({ tables }: CellState, id: string): boolean {

@@ -14,7 +14,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isWanted } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { liveRunsOf, triggerIdOf } from '../state/trigger-runs.ts';
+import { isFired, liveRunsOf, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 import { isTriggerPaused } from './rows.ts';
 
@@ -83,7 +83,7 @@ export function withdrawTime(state: CellState, trigger: string, time: number): A
 /** Returns the periods that cover a run, if it was started automatically and is still wanted. */
 export function periodsOver(state: CellState, run: RunRecord): Withdrawal[] {
   const { trigger } = run.spec;
-  if (trigger === undefined || trigger.kind === 'manual') return [];
+  if (trigger === undefined || trigger.kind === 'manual' || !isFired(run)) return [];
   if (!isWanted(run)) return [];
   return withdrawalsOf(state, triggerIdOf(run)).filter(
     ({ after, until }) => after < trigger.time && trigger.time <= until,

@@ -85,6 +85,16 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     assert.equal(params['word'], 'kept');
   });
 
+  await t.test('`notify add --pipeline` warns of a name that no pipeline has', async () => {
+    const add = 'notify add ops http://127.0.0.1:9/ --on failure --pipeline';
+    assert.doesNotMatch(await skein(`${add} report`), /warning/);
+    assert.match(
+      await skein(`${add} reprot`),
+      /warning: no run or trigger .*did you mean `report`/,
+    );
+    await skein('notify rm ops');
+  });
+
   await t.test('a rerun keeps the values of `trigger.*`', async () => {
     const run = await lastRun();
     const { trigger } = await json<RunJson>(`runs view ${run}`);

@@ -17,6 +17,7 @@ import { suggest } from '../../../text/suggest.ts';
 import * as types from '../../value-types.ts';
 import { readSecretName } from '../remote-source.ts';
 import { defineTriggerKind, type TriggerReading } from './kind.ts';
+import { knownEvents } from './webhook-events.ts';
 
 export interface WebhookTrigger {
   readonly webhook?: WebhookSettings;
@@ -144,8 +145,10 @@ function readWebhook(
   else if (filtersRefs && !events.includes('push'))
     refuseEvents('lacks `push`', '`branches` and `tags` filter only pushes');
   if (events.includes('tag_push')) refuseEvents('has `tag_push`', 'use `push` with `tags`');
+  const provider = readProvider(map) ?? 'standard';
+  warnOfUnknownEvents(map, provider, listed, problems);
   return {
-    provider: readProvider(map) ?? 'standard',
+    provider,
     secret: readSecretName(map, problems) ?? '',
     events,
     branches,
@@ -157,6 +160,22 @@ function readWebhook(
       map.integer('max-runs', { min: 1, max: LIVE_RUNS_PER_TRIGGER_MAX }) ??
       LIVE_RUNS_PER_TRIGGER_MAX,
   };
+}
+
+/** An unknown event is no error, because forges add events. */
+function warnOfUnknownEvents(
+  map: Fields,
+  provider: WebhookProvider,
+  events: readonly string[],
+  problems: Problems,
+): void {
+  const known = knownEvents[provider];
+  if (known === undefined) return;
+  for (const event of events.filter((one) => !known.includes(one))) {
+    const hint = didYouMean(suggest(event, known)) ?? 'it may never start a run';
+    const says = `${quote(event)} is not a known event of ${provider}; ${hint}`;
+    problems.warn(map.keySpan('events'), `${map.label('events')}: ${says}`);
+  }
 }
 
 function readProvider(map: Fields): WebhookProvider | undefined {

@@ -1,0 +1,146 @@
+/**
+ * Notifies the receivers of the occasions of a trigger that will have no result: they were missed,
+ * skipped or refused, or their runs are replaced each time. All of them are the event `failure`.
+ */
+import type { UnstartedCause } from '../../../records/automation/notifications.ts';
+import type { Occasion } from '../../../records/automation/trigger.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { formatCount } from '../../text/count.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { supports } from '../spec/level.ts';
+import { parseRunId } from '../spec/run-id.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
+import { isFired, triggerIdOf } from '../state/trigger-runs.ts';
+import { blockedOccasions } from '../triggers/blocked.ts';
+import { progressOf } from '../triggers/progress.ts';
+import { entryOfRun } from '../triggers/results.ts';
+import { triggerRow, triggerValueOf } from '../triggers/rows.ts';
+import { decodeStoredRun } from '../triggers/stored-run.ts';
+import { workOf, workOfOccasion, type Work } from '../triggers/subject.ts';
+import { describe } from './occurrences.ts';
+import { owe } from './outbox.ts';
+import { receiversOf, type Subject } from './receivers.ts';
+import { extendStreak, type Fault } from './streaks.ts';
+
+const faults: Readonly<Partial<Record<Occasion['outcome'] | UnstartedCause, Fault>>> = {
+  refused: 'failed',
+  failed: 'failed',
+  late: 'late',
+  overlap: 'blocked',
+  full: 'blocked',
+  replaced: 'blocked',
+};
+
+/** One occasion without a result, or several scheduled times. */
+interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Work {
+  readonly trigger: string;
+  readonly triggerId: string;
+  readonly cause: UnstartedCause;
+  readonly reason: string;
+}
+
+/**
+ * Reports an occasion that has started no run, unless a user chose that or it will be tried again.
+ * @param entry The entry that was just added to the history, with its full `detail`.
+ * @param before The history without it.
+ */
+export function notifySkipped(
+  state: CellState,
+  command: CommandOf<'fire'>,
+  entry: Occasion,
+  before: readonly Occasion[],
+): void {
+  const { name: trigger, row: triggerId } = command;
+  const { kind, id, outcome } = entry;
+  const fault = faults[outcome];
+  if (fault === undefined || isMuted(state, fault)) return;
+  if (fault !== 'failed' && !supports(state.level, 'triggerResults')) return;
+  // A watcher offers a file again, and a user sees the answer to a manual request.
+  if (fault === 'blocked' && (kind === 'files' || kind === 'manual')) return;
+  if (before.some((one) => faults[one.outcome] === fault && one.kind === kind && one.id === id))
+    return;
+  const isTime = outcome === 'overlap' && kind === 'schedule';
+  const lost = isTime ? blockedOccasions(progressOf(state, triggerId).history, kind) : [entry];
+  if (lost.length === 0) return;
+  const text = triggerValueOf(triggerRow(state, trigger, triggerId)!.versions[0]).spec;
+  const stored = decodeStoredRun(text);
+  const given = command.spec === '' ? stored : decodeStoredRun(command.spec);
+  const isValid = stored !== undefined && specProblem(stored) === undefined;
+  const cause = outcome as UnstartedCause;
+  report(
+    state,
+    { spec: isValid ? stored : { name: '' } },
+    {
+      ...entry,
+      ...workOfOccasion(command, given, stored),
+      since: Math.min(lost.at(-1)!.since, (cause === 'late' && command.missed?.first) || Infinity),
+      trigger,
+      triggerId,
+      cause,
+      reason: reasonOf(entry, lost.length),
+    },
+  );
+}
+
+function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): string {
+  const what = kind === 'schedule' ? formatCount(count, 'scheduled time') : 'a delivery';
+  switch (outcome) {
+    case 'late':
+      return 'the cluster was off, asleep or without a leader; only the last missed time is made up, and only within the catch-up window';
+    case 'overlap':
+      return `${what} ${count === 1 ? 'was' : 'were'} skipped, because run ${parseRunId(run).short} has not finished`;
+    case 'full':
+      return `${what} was skipped, because the trigger has reached its limit of ${detail} unfinished runs`;
+    default:
+      return detail;
+  }
+}
+
+/** Reports a run that a newer one has replaced, if the runs before it were replaced too. */
+export function notifyAlwaysReplaced(state: CellState, run: RunRecord): void {
+  if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
+    return;
+  const entry = entryOfRun(state, run);
+  if (entry === undefined || entry.kind === 'manual') return;
+  const triggerId = triggerIdOf(run);
+  const lost = blockedOccasions(progressOf(state, triggerId).history, entry.kind);
+  if (!lost.includes(entry)) return;
+  report(state, run, {
+    ...entry,
+    ...workOf(run.spec),
+    since: lost.at(-1)!.since,
+    trigger: run.spec.trigger!.name,
+    triggerId,
+    cause: 'replaced',
+    reason: `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`,
+  });
+}
+
+function isMuted({ hooks }: CellState, fault: Fault): boolean | undefined {
+  if (fault === 'failed') return mutant(hooks, 'refused-run-not-notified');
+  if (fault === 'late') return mutant(hooks, 'missed-time-not-notified');
+  return mutant(hooks, 'blocked-schedule-not-notified');
+}
+
+function report(state: CellState, run: Subject, what: Unstarted): void {
+  const { trigger, triggerId, kind, id, cause, since, time, subject, work, reason } = what;
+  const hasResults = supports(state.level, 'triggerResults');
+  const pipeline = run.spec.name;
+  const fault = faults[cause]!;
+  const streak = hasResults
+    ? { pipeline, trigger, branch: subject.branch, work, fault }
+    : { pipeline, trigger, branch: '', work: '', fault };
+  const named = { trigger, triggerId, pipeline, occasion: `${kind} ${id}` };
+  const details = hasResults
+    ? { reason, subject, unstarted: { ...named, cause, since, time } }
+    : { reason, unstarted: named };
+  const ending = fault === 'failed' ? 'unstarted' : fault;
+  const occasion = JSON.stringify([triggerId, named.occasion, ending]);
+  const failure = { time, isAutomatic: kind !== 'manual' };
+  for (const receiver of receiversOf(state, run)) {
+    const counts = extendStreak(state, streak, receiver, failure);
+    if (counts === undefined || !receiver.on.includes('failure')) continue;
+    owe(state, receiver, occasion, describe('failure', state.now, { ...details, ...counts }));
+  }
+}

@@ -1,0 +1,294 @@
+/** Tests what receivers learn about the times, deliveries and files of a trigger. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { read } from '../../../../src/core/cell/notifications/rows.ts';
+import type { Outcome, Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
+import { encodeStoredRun } from '../../../../src/core/cell/triggers/stored-run.ts';
+import { webhookBody } from '../../../../src/io/notify/bodies.ts';
+import { messageOf } from '../../../../src/io/notify/message.ts';
+import type { Notification } from '../../../../src/ports/notifier.ts';
+import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
+import { cron, DAY, HOUR, MINUTE, Schedules } from '../../../runtime/triggers/schedules.ts';
+import { failed, module, spec, succeeded } from '../support/cells.ts';
+import { isWhole } from '../support/halves.ts';
+
+const COMMIT = 'c0ffee'.padEnd(40, '0');
+const fetching = { reason: 'fetching', detail: 'anser was fetching c0ffee' } as const;
+const branch = (name: string) => ({ push: { branch: name, tag: '', commit: COMMIT } });
+const tag = (name: string) => ({ push: { branch: '', tag: name, commit: COMMIT } });
+const withParams = (params: RunSpec['params']) => ({
+  spec: encodeStoredRun({ ...spec([module('a')]), params }),
+});
+
+/** A trigger with a receiver of failures and recoveries, at 02:50. */
+class Watched extends Schedules {
+  #files = 0;
+
+  constructor(on: Partial<TriggerSettings> = {}, level = 6) {
+    super('2026-05-01T02:50');
+    this.endsRuns = false;
+    this.cell.apply({ type: 'level', level });
+    const value = encodeValue('receivers', {
+      sealed: 'x',
+      display: '',
+      format: 'json',
+      on: ['failure', 'recovery'],
+      pipeline: '',
+      by: '',
+    });
+    this.cell.apply({ type: 'put', table: 'receivers', key: 'ops', row: '', value });
+    this.put(on);
+  }
+
+  deliver(id: string, more: Parameters<Schedules['fire']>[1] = {}): Reply {
+    this.wall += 1000;
+    return this.fire(id, more);
+  }
+
+  file(path: string): Reply {
+    return this.deliver(`${path}#${String(++this.#files).padStart(16, '0')}`, { kind: 'files' });
+  }
+
+  /** Ends a run, by default the newest. */
+  end(outcome: Outcome, reply?: Reply): void {
+    const { cell } = this;
+    const run = reply?.type === 'run' ? reply.run : [...cell.state.runs.keys()].at(-1)!;
+    cell.result(run, 0, cell.claim(run, 0, cell.open('a')), outcome);
+  }
+
+  /** Delivers the outbox. */
+  take(): Notification[] {
+    const { cell } = this;
+    return [...cell.state.tables.outbox.rows.keys()].map((key) => {
+      const { occurrence } = read(cell.state, 'outbox', key)!;
+      cell.apply({ type: 'notified', key, result: 'delivered', error: '' });
+      return { ...occurrence, id: key, cluster: 'skein' };
+    });
+  }
+
+  titles(): string[] {
+    return this.take().map((one) => messageOf(one).title.replace(', commit c0ffee000000', ''));
+  }
+}
+
+test('reports missed times in one notification, and the next success as a recovery', () => {
+  const clock = new Watched(cron('0 3 * * *'));
+  clock.pass(2 * DAY + 5 * HOUR);
+  const [missed, ...others] = clock.take();
+  assert.deepEqual(others, []);
+  assert.equal(messageOf(missed!).title, 'Trigger t missed scheduled times');
+  assert.match(
+    messageOf(missed!).details,
+    /Scheduled: 2026-05-01 03:00:00 UTC to 2026-05-03 03:00/,
+  );
+  assert.partialDeepStrictEqual(webhookBody(missed!), {
+    event: 'failure',
+    trigger: 't',
+    cause: 'late',
+  });
+  clock.pass(19 * HOUR + 10 * MINUTE);
+  clock.end(succeeded());
+  assert.deepEqual(clock.titles(), ['pipeline recovered after missed runs']);
+  isWhole(clock.cell);
+});
+
+test('reports the times before one that is made up', () => {
+  const clock = new Watched(cron('0 3 * * *'));
+  clock.pass(DAY + 20 * MINUTE);
+  assert.equal(clock.fired.length, 1);
+  assert.deepEqual(clock.titles(), ['Trigger t missed a scheduled time']);
+});
+
+test('reports nothing for a paused trigger, and no missed time at level 5', () => {
+  const paused = new Watched(cron('0 3 * * *'));
+  paused.change('pause');
+  paused.deliver('1');
+  for (const clock of [paused, new Watched(cron('0 3 * * *'), 5)]) {
+    clock.pass(3 * DAY);
+    assert.deepEqual(clock.titles(), []);
+  }
+});
+
+for (const [overlap, title] of [
+  ['skip', 'Trigger t is blocked'],
+  ['replace', 'Trigger t keeps replacing runs before they finish'],
+] as const) {
+  test(`a hanging job with \`overlap: ${overlap}\` is reported at the third lost time in a row`, () => {
+    const clock = new Watched({ ...cron('* * * * *'), overlap });
+    for (let round = 0; round < 2; round++) {
+      clock.pass(3 * MINUTE, MINUTE);
+      clock.end(succeeded());
+    }
+    clock.pass(3 * MINUTE, MINUTE);
+    assert.deepEqual(clock.titles(), []);
+    clock.pass(MINUTE);
+    assert.deepEqual(clock.titles(), [title]);
+    clock.pass(40 * MINUTE, MINUTE);
+    assert.deepEqual(clock.titles(), []);
+    clock.cell.now += 12 * HOUR;
+    clock.pass(MINUTE);
+    assert.deepEqual(clock.titles(), [title]);
+    isWhole(clock.cell);
+  });
+
+  test(`a weekly job with \`overlap: ${overlap}\` is reported at the first lost time, and a nightly one at the second`, () => {
+    for (const [text, quietDays] of [
+      ['0 3 * * 5', 6],
+      ['0 3 * * *', 1],
+    ] as const) {
+      const clock = new Watched({ ...cron(text), overlap });
+      clock.pass(10 * MINUTE);
+      clock.pass(quietDays * DAY, DAY);
+      assert.deepEqual(clock.titles(), []);
+      clock.pass(DAY);
+      assert.deepEqual(clock.titles(), [title]);
+    }
+  });
+}
+
+test('a job that is always too slow is reported once, and recovers when it keeps up', () => {
+  const clock = new Watched(cron('* * * * *'));
+  for (let round = 0; round < 3; round++) {
+    clock.pass(5 * MINUTE, MINUTE);
+    clock.end(succeeded());
+  }
+  assert.deepEqual(clock.titles(), ['Trigger t is blocked']);
+  clock.pass(MINUTE);
+  clock.end(succeeded());
+  assert.deepEqual(clock.titles(), ['pipeline recovered after missed runs']);
+});
+
+test('a recent failure does not hide a full queue', () => {
+  const clock = new Watched({ ...cron('* * * * *'), overlap: 'queue' });
+  clock.pass(MINUTE);
+  clock.end(failed());
+  clock.pass(105 * MINUTE, MINUTE);
+  assert.deepEqual(clock.titles(), ['pipeline failed', 'Trigger t is blocked']);
+});
+
+test('reports a skipped delivery, but not a file or a manual request, which are not lost', () => {
+  const clock = new Watched({ overlap: 'skip' });
+  const first = clock.deliver('1', branch('main'));
+  clock.file('a.csv');
+  clock.deliver('by hand', { kind: 'manual' });
+  clock.deliver('2', branch('main'));
+  clock.deliver('2', branch('main'));
+  clock.deliver('3', tag('v1'));
+  clock.end(succeeded(), first);
+  assert.deepEqual(clock.titles(), [
+    'Trigger t skipped a delivery (branch main)',
+    'Trigger t skipped a delivery (tag v1)',
+  ]);
+});
+
+test('reports a delivery that stays `fetching`, however many are skipped after it', () => {
+  const clock = new Watched();
+  clock.deliver('lost', { ...tag('v1'), withheld: fetching });
+  clock.deliver('slow', { ...branch('main'), withheld: fetching });
+  clock.change('pause');
+  for (let id = 0; id < 30; id++) clock.deliver(String(id));
+  clock.change('resume');
+  clock.deliver('29', { ...tag('v2'), withheld: fetching });
+  clock.pass(14 * MINUTE, MINUTE);
+  clock.deliver('slow', branch('main'));
+  assert.deepEqual(clock.titles(), []);
+  clock.pass(5 * MINUTE, MINUTE);
+  assert.deepEqual(clock.titles().toSorted(), [
+    'Trigger t could not start its run (tag v1)',
+    'Trigger t could not start its run (tag v2)',
+  ]);
+  clock.end(succeeded(), clock.deliver('lost', tag('v1')));
+  assert.deepEqual(clock.titles(), ['pipeline recovered after 1 failed run (tag v1)']);
+});
+
+test('only the same branch, tag or parameters are a repeat or a recovery', () => {
+  const works = [
+    branch('main'),
+    branch('typo'),
+    tag('v1'),
+    tag('v2'),
+    withParams({ customer: 'a' }),
+    withParams({ customer: 'b' }),
+    {},
+  ];
+  const clock = new Watched();
+  let id = 0;
+  const events = (outcome: Outcome, work: object): string[] => {
+    clock.end(outcome, clock.deliver(String(id++), work));
+    return clock.take().map(({ event }) => event);
+  };
+  for (const work of works) assert.deepEqual(events(failed(), work), ['failure']);
+  for (const work of works) assert.deepEqual(events(failed(), work), []);
+  assert.deepEqual(events(succeeded(), branch('other')), []);
+  for (const work of works) assert.deepEqual(events(succeeded(), work), ['recovery']);
+});
+
+test('the late success of an earlier push is no recovery', () => {
+  const clock = new Watched();
+  const earlier = clock.deliver('1', branch('main'));
+  clock.end(failed(), clock.deliver('2', branch('main')));
+  clock.end(succeeded(), earlier);
+  assert.deepEqual(clock.titles(), ['pipeline failed (branch main)']);
+});
+
+test('reports each failed file, and a recovery only for the same path', () => {
+  const clock = new Watched();
+  for (const path of ['a/x.csv', 'b/x.csv', 'a/x.csv']) clock.end(failed(), clock.file(path));
+  for (const path of ['good.csv', 'b/x.csv']) clock.end(succeeded(), clock.file(path));
+  const all = clock.take();
+  assert.deepEqual(
+    all.map((one) => messageOf(one).title),
+    [
+      'pipeline failed (file a/x.csv)',
+      'pipeline failed (file b/x.csv)',
+      'pipeline failed 2 times in a row (file a/x.csv)',
+      'pipeline recovered after 1 failed run (file b/x.csv)',
+    ],
+  );
+  assert.partialDeepStrictEqual(webhookBody(all[0]!), { subject: { file: 'a/x.csv', tag: null } });
+});
+
+test('a burst of failing files is reported as its first failures and its size', () => {
+  const clock = new Watched();
+  for (let file = 1; file <= 120; file++) clock.end(failed(), clock.file(`${file}.csv`));
+  assert.deepEqual(clock.titles().slice(9), [
+    'pipeline failed (file 10.csv)',
+    'Trigger t failed 11 times within an hour',
+    'Trigger t failed 100 times within an hour',
+  ]);
+  clock.cell.now += HOUR;
+  clock.end(succeeded(), clock.file('50.csv'));
+  clock.end(failed(), clock.file('next.csv'));
+  assert.deepEqual(clock.titles(), ['pipeline failed (file next.csv)']);
+});
+
+test('a rerun recovers the work that it repeats', () => {
+  const clock = new Watched();
+  const reply = clock.file('a.csv');
+  assert.ok(reply.type === 'run');
+  clock.end(failed());
+  clock.end(failed(), clock.file('b.csv'));
+  clock.take();
+  clock.end(succeeded(), clock.rerun(reply.run));
+  assert.deepEqual(clock.titles(), ['pipeline recovered after 1 failed run (file a.csv)']);
+});
+
+test('a submitted run with other parameters is no recovery', () => {
+  const clock = new Watched();
+  for (const [outcome, env] of [
+    [failed(), 'prod'],
+    [succeeded(), 'test'],
+    [succeeded(), 'prod'],
+  ] as const) {
+    const run = { ...spec([module('a')]), params: { env } };
+    clock.end(
+      outcome,
+      clock.cell.apply({ type: 'submit', requestKey: `${clock.cell.index}`, spec: run }),
+    );
+  }
+  assert.deepEqual(
+    clock.take().map(({ event, run }) => `${event} ${run!.params}`),
+    ['failure env=prod', 'recovery env=prod'],
+  );
+});
