@@ -12,6 +12,7 @@ import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { originsOf } from '../../../src/core/cell/state/lineage.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
+import { isFired } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Occurrence } from '../../../src/records/automation/notifications.ts';
 import { isAccepted, type Arrival } from '../../ports/notifier.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
@@ -27,13 +28,23 @@ const phases: Partial<Record<Occurrence['event'], RunPhase>> = {
   recovery: 'succeeded',
 };
 
+/** The causes that share an ending share a notification. */
+const endings: Readonly<Record<string, string>> = {
+  refused: 'unstarted',
+  failed: 'unstarted',
+  late: 'late',
+  overlap: 'blocked',
+  full: 'blocked',
+  replaced: 'blocked',
+};
+
 /**
- * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION unstarted` for a run that could not
- * start, and undefined for any other event.
+ * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION ENDING` for an occasion without a
+ * result, and undefined for any other event.
  */
 function outcomeOf({ event, run, unstarted }: Occurrence): string | undefined {
   if (event === 'failure' && run === undefined && unstarted !== undefined)
-    return `${unstarted.triggerId} ${unstarted.occasion} unstarted`;
+    return `${unstarted.triggerId} ${unstarted.occasion} ${endings[unstarted.cause ?? 'failed']}`;
   return phases[event] && `${run?.id} ${phases[event]}`;
 }
 
@@ -63,6 +74,7 @@ export class NotificationChecker implements Checker {
       this.#know(state, run);
       // A merge can change the outcome of a run that has already ended.
       this.#outcomes.add(`${run.runId} ${run.phase}`);
+      this.#noteReplaced(run);
     }
     // A takeover applies the end of the old log without being observed.
     if (inherited !== undefined && command?.type !== 'adopt')
@@ -74,9 +86,12 @@ export class NotificationChecker implements Checker {
       const run = state.runs.get(event.run);
       if (run !== undefined) this.#ended(state, run);
     }
-    const skipped = reply?.type === 'skipped' ? reply.reason : undefined;
-    if (command?.type === 'fire' && (skipped === 'refused' || skipped === 'failed'))
-      this.#outcomes.add(`${command.row} ${command.kind} ${command.occasion} unstarted`);
+    if (command?.type === 'fire') {
+      const { row, kind, occasion, missed } = command;
+      const ending = reply?.type === 'skipped' ? endings[reply.reason] : undefined;
+      if (ending !== undefined) this.#outcomes.add(`${row} ${kind} ${occasion} ${ending}`);
+      if (missed !== undefined) this.#outcomes.add(`${row} ${kind} ${missed.last} late`);
+    }
     if (command?.type === 'notified') this.#recorded(state, command, entry.index);
   }
 
@@ -87,12 +102,19 @@ export class NotificationChecker implements Checker {
     }
   }
 
+  #noteReplaced({ spec: { occasion, trigger }, phase, cancelCode }: RunRecord): void {
+    if (phase === 'cancelled' && cancelCode === 'replaced' && occasion !== undefined)
+      this.#outcomes.add(`${occasion.trigger} ${trigger!.kind} ${occasion.id} blocked`);
+  }
+
   #ended(state: CellState, run: RunRecord): void {
+    this.#noteReplaced(run);
     const { runId, phase, spec } = run;
     if (spec.notify === undefined && state.tables.receivers.rows.size === 0) return;
     this.#know(state, run);
-    // Repeated failures of a trigger are deliberately not reported.
-    if (phase === 'cancelled' || (phase === 'failed' && spec.trigger !== undefined)) return;
+    // Repeated failures of a trigger are deliberately not reported, unless a person started the run.
+    const isAutomatic = isFired(run) && spec.trigger!.kind !== 'manual';
+    if (phase === 'cancelled' || (phase === 'failed' && isAutomatic)) return;
     const event = phase === 'failed' ? 'failure' : 'success';
     for (const { url, on } of spec.notify ?? [])
       if (on.includes(event)) this.#expected.set(`${url} ${runId} ${phase}`, '');

@@ -163,7 +163,8 @@ export class TriggerChecker implements Checker, LogListener {
 
   #claimed(state: CellState, module: ModuleRecord): void {
     const { run } = module;
-    const { kind, queued } = run.spec.trigger!;
+    const { kind } = run.spec.trigger!;
+    const { queued } = run.spec.occasion ?? run.spec.trigger!;
     // A run that shares its trigger with another cell may have started there first.
     const isFirstClaim =
       run.startedAt === state.now && run.modules.every(({ attempt }) => attempt <= 1);
