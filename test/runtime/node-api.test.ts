@@ -216,6 +216,36 @@ test('a submission fails without a quorum, and a later retry results in exactly 
   assert.equal((await within(cluster, api.runs())).length, 1);
 });
 
+test('a node that has been offline for long keeps its last known details [full]', () => {
+  const cluster = steadyCluster({ seed: 'long-offline', nodes: 3 });
+  const leader = leaderOf(cluster);
+  const lost = cluster.nodes.find((node) => node !== leader)!;
+  const details = () => {
+    const { addresses, version, capabilities } = apiOf(leader)
+      .nodes()
+      .find(({ nodeId }) => nodeId === lost.id)!;
+    return { addresses, version, capabilities };
+  };
+  const online = details();
+  cluster.crashNode(lost, 'power');
+  const isSilent = (): boolean => leader.runtime!.discovery.node(lost.id) === undefined;
+  assert.ok(cluster.runUntil(isSilent, 700_000));
+  assert.deepEqual(details(), online);
+});
+
+test('runs are found by branch, tag and commit', async () => {
+  const cluster = steadyCluster({ seed: 'find-git', nodes: 1 });
+  cluster.run(LEVEL_MS);
+  const api = apiOf(cluster.nodes[0]!);
+  const git = { branch: 'fix/Login', tag: 'v2.4', commit: `${'feed'.repeat(9)}beef`, dirty: false };
+  await within(cluster, api.submit({ ...takes(1), git }));
+  await within(cluster, api.submit(takes(1)));
+  const counts = [];
+  for (const find of ['x/login', 'v2.4', 'FEEDfee', 'beef', 'main'])
+    counts.push((await within(cluster, api.runList({ find, limit: 5 }))).count);
+  assert.deepEqual(counts, [1, 1, 1, 0, 0]);
+});
+
 test('a member that was removed while offline does not answer from its stale state', async () => {
   const cluster = steadyCluster({ seed: 'left-out', nodes: 9 });
   const leader = leaderOf(cluster);

@@ -435,7 +435,7 @@ export const runsQuerySchema = z.strictObject({
     .meta({ description: 'Pipeline name; `*` matches any characters' }),
   find: z.string().min(1).max(NAME_LENGTH_MAX).optional().meta({
     description:
-      'Part of the name (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
+      'Part of the name, branch or tag (case-insensitive), a prefix of the run ID or commit, or `key=value` to search `paramSummary`',
   }),
   trigger: z.enum(['schedule', 'webhook', 'files', 'manual']).optional().meta({
     description: 'The kind of trigger that started the run; `manual` includes runs without one',

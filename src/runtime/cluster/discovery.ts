@@ -38,6 +38,8 @@ const SEEKING_BEACON_MS = 500;
  * connect at the same time.
  */
 const GREETING_KEPT_MS = 100;
+/** The number of long-silent nodes whose last beacon is kept. */
+const LAST_BEACONS_MAX = 256;
 
 /** A node gossips one of this many beacons while it is idle, or reaches all others directly. */
 const BEACONS_PER_GOSSIPED = 15;
@@ -94,6 +96,7 @@ export interface DiscoveryHooks {
 export class Discovery {
   readonly #context: NodeContext;
   readonly #hooks: DiscoveryHooks;
+  readonly #lastBeacons = new Map<NodeId, Beacon>();
   readonly #nodes = new Map<NodeId, KnownNode>();
   /** The few nodes whose beacons name a leader, in the order of `#nodes`. */
   readonly #namingLeader = new Map<NodeId, KnownNode>();
@@ -441,11 +444,20 @@ export class Discovery {
    */
   forgetOld(): void {
     const oldest = this.#context.now() - this.#context.timing.memberForgottenMs;
-    for (const [node, { seenAt }] of this.#nodes) {
+    for (const [node, { seenAt, beacon }] of this.#nodes) {
       if (seenAt >= oldest) return;
       this.#drop(node);
       this.#context.ports.transport.forget(node);
+      this.#lastBeacons.delete(node);
+      this.#lastBeacons.set(node, beacon);
+      if (this.#lastBeacons.size > LAST_BEACONS_MAX)
+        this.#lastBeacons.delete(this.#lastBeacons.keys().next().value!);
     }
+  }
+
+  /** Returns the last beacon of a node that `forgetOld` has dropped. It is only for display. */
+  lastBeacon(node: NodeId): Beacon | undefined {
+    return this.#lastBeacons.get(node);
   }
 
   /** The number of other known nodes. */

@@ -137,6 +137,7 @@ function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
       isJob: ({ spec }: RunRecord) => spec.job !== undefined,
       paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
       triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,
+      gitOf: ({ spec }: RunRecord) => spec.git,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
     return listOfRuns(runsNewestFirst(state), reader, list);

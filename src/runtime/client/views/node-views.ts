@@ -118,10 +118,11 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
     .map((node) => joinedNode(state, node)!);
 }
 
-/** Describes an offline node by its row, which has only the basic capabilities. */
+/** Describes an offline node by its last beacon, or else by its row, which has only the basics. */
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
   const { nodeId, name, os, arch, slots, seenAt, stopped, asleep, roaming } = joined;
   const remembered = runtime.shown && sleeperOf(runtime.shown.state, nodeId)?.wakeable;
+  const last = runtime.discovery.lastBeacon(nodeId);
   return {
     nodeId,
     name,
@@ -131,23 +132,25 @@ function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
     ...(roaming && !asleep && { away: true }),
     role: roleOf(runtime, nodeId),
     self: false,
-    addresses: [],
-    capabilities: remembered?.capabilities ?? {
-      os,
-      arch,
-      slots,
-      memory: 0,
-      gpus: [],
-      tools: {},
-      labels: {},
-      functions: [],
-      ...(roaming && { roaming }),
-    },
+    addresses: last?.addresses ?? [],
+    capabilities: remembered?.capabilities ??
+      last?.capabilities ?? {
+        os,
+        arch,
+        slots,
+        memory: 0,
+        gpus: [],
+        tools: {},
+        labels: {},
+        functions: [],
+        ...(roaming && { roaming }),
+      },
     slotsUsed: 0,
     load: 0,
+    ...last?.room,
     receiveBytesPerSecond: 0,
     lastSeenMs: Math.max(0, Math.round(runtime.context.ports.clock.wall() - seenAt)),
-    version: '',
+    ...(last ? buildOf(runtime, last) : { version: '' }),
   };
 }
 

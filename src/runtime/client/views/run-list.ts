@@ -15,11 +15,14 @@ type Listed = Pick<
   'runId' | 'shortId' | 'phase' | 'submittedAt' | 'startedAt' | 'finishedAt'
 >;
 
+type GitNames = Readonly<Record<'branch' | 'tag' | 'commit', string>>;
+
 interface Reader<R> {
   readonly nameOf: (run: R) => string;
   readonly isJob: (run: R) => boolean;
   readonly paramsOf: (run: R) => string;
   readonly triggerKindOf: (run: R) => string | undefined;
+  readonly gitOf: (run: R) => GitNames | undefined;
   readonly summaryOf: (run: R) => RunSummary;
 }
 
@@ -75,6 +78,7 @@ export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions)
     isJob: ({ job }) => job !== undefined,
     paramsOf: ({ paramSummary }) => paramSummary ?? '',
     triggerKindOf: ({ trigger }) => trigger?.kind,
+    gitOf: ({ git }) => git,
     summaryOf: (run) => run,
   };
   const found = listOfRuns(runs, reader, options);
@@ -89,7 +93,7 @@ function filterOf<R extends Listed>(
     trigger,
     submittedMin = 0,
   }: Pick<RunListOptions, 'name' | 'find' | 'trigger' | 'submittedMin'>,
-  { paramsOf, triggerKindOf }: Reader<R>,
+  { paramsOf, triggerKindOf, gitOf }: Reader<R>,
 ): (run: R, name: string) => boolean {
   const wanted = find.toLowerCase();
   const isParam = wanted.includes('=');
@@ -100,7 +104,14 @@ function filterOf<R extends Listed>(
     (wanted === '' ||
       own.toLowerCase().includes(wanted) ||
       run.runId.startsWith(wanted) ||
+      fitsGit(gitOf(run), wanted) ||
       (isParam && paramsOf(run).toLowerCase().includes(wanted)));
+}
+
+function fitsGit(git: GitNames | undefined, wanted: string): boolean {
+  if (git === undefined) return false;
+  const names = [git.branch, git.tag];
+  return git.commit.startsWith(wanted) || names.some((name) => name.toLowerCase().includes(wanted));
 }
 
 /** Matches a `*` pattern without a regular expression, which could backtrack for a long time. */
