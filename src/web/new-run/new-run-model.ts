@@ -63,6 +63,12 @@ type Purpose = 'run' | 'new trigger' | 'stored trigger';
 const purpose = signal<Purpose>('run');
 const drafts = new Map<Purpose, Draft>();
 
+/** The purposes whose drafts the user has typed and not submitted. Drafts are only in memory. */
+const unsaved = new Set<Purpose>();
+addEventListener('beforeunload', (event) => {
+  if (unsaved.size > 0) event.preventDefault();
+});
+
 interface Draft {
   readonly text: string;
   readonly file: string;
@@ -147,6 +153,7 @@ export async function prefillFromRun(run: string): Promise<void> {
       return;
     }
     const kept = formValues(keptParams(known));
+    unsaved.delete('run');
     fill({ text: known.text, file: known.file ?? '', values: kept, from: known.runId });
   } catch (error) {
     formError.value = error instanceof ApiError ? error.message : 'The node did not respond.';
@@ -184,6 +191,17 @@ function valueOf(value: RunPipelineJson['params'][string]): Value | undefined {
   return typeof value === 'number' ? String(value) : value;
 }
 
+/** Sets the text that the user has typed or pasted, of which there may be no other copy. */
+export function typeText(typed: string): void {
+  setText(typed);
+  if (typed.trim() !== '') unsaved.add(purpose.value);
+}
+
+/** Called when the form for a stored trigger closes, because its draft is not kept. */
+export function discardEdit(): void {
+  unsaved.delete('stored trigger');
+}
+
 export function setText(given: string, name = file.value): void {
   batch(() => {
     text.value = given;
@@ -194,6 +212,7 @@ export function setText(given: string, name = file.value): void {
     if (given.trim() === '') {
       check.value = undefined;
       filesFrom.value = '';
+      unsaved.delete(purpose.value);
     }
   });
   askFor(TYPING_MS);
@@ -386,7 +405,9 @@ export async function start(
     const selected = selectedSource.value as Exclude<typeof selectedSource.value, string>;
     const local = await project.value?.upload(selected, (bytes) => (sourceSent.value = bytes));
     sourceSent.value = undefined;
+    const sent = purpose.value;
     await send({ ...body, ...(local && { local }) });
+    unsaved.delete(sent);
   } catch (error) {
     if (error instanceof ApiError) {
       const problems = error.problems as readonly PipelineProblemJson[];

@@ -16,6 +16,13 @@ import { withoutSystemFiles, type FileUpload } from './file-upload.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { FileButton } from './file-button.tsx';
 
+const ROWS_MAX = 8;
+
+interface Common {
+  readonly id: string;
+  readonly 'aria-describedby': string;
+}
+
 export function ParamField({ param }: { param: PipelineParamJson }) {
   const { name, description, required, type, default: usual, computed } = param;
   const problem = paramErrors.value.get(name);
@@ -96,17 +103,12 @@ function Control({ param, about }: { param: PipelineParamJson; about: string }) 
         ))}
       </select>
     );
-  const given = {
-    value: String(value),
-    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
-      setValue(name, currentTarget.value),
-  };
-  return type === 'string' ? (
-    <input {...common} {...given} type="text" />
-  ) : (
+  if (type === 'string') return <TextControl name={name} text={String(value)} common={common} />;
+  return (
     <input
       {...common}
-      {...given}
+      value={String(value)}
+      onInput={({ currentTarget }) => setValue(name, currentTarget.value)}
       type="number"
       step={type === 'integer' ? 1 : 'any'}
       min={min ?? undefined}
@@ -115,13 +117,31 @@ function Control({ param, about }: { param: PipelineParamJson; about: string }) 
   );
 }
 
-function FileControl({
-  param,
-  common,
-}: {
-  param: PipelineParamJson;
-  common: { readonly id: string; readonly 'aria-describedby': string };
-}) {
+/** A text area, because a one-line input would join the lines of a stored or pasted value. */
+function TextControl({ name, text, common }: { name: string; text: string; common: Common }) {
+  // A text area reports every line break as LF.
+  const lines = text.split(/\r\n?|\n/);
+  const lineBreak = text.includes('\r\n') ? '\r\n' : '\n';
+  return (
+    <textarea
+      {...common}
+      rows={Math.min(lines.length, ROWS_MAX)}
+      spellcheck={false}
+      value={lines.join('\n')}
+      onInput={({ currentTarget }) =>
+        setValue(name, currentTarget.value.replaceAll('\n', lineBreak))
+      }
+      onKeyDown={(event) => {
+        if (event.key !== 'Enter' || event.shiftKey || event.isComposing || lines.length > 1)
+          return;
+        event.preventDefault();
+        event.currentTarget.form?.requestSubmit();
+      }}
+    />
+  );
+}
+
+function FileControl({ param, common }: { param: PipelineParamJson; common: Common }) {
   const value = values.value[param.name];
   const choose = (files: readonly File[]): void => chooseFiles(param, withoutSystemFiles(files));
   const isMany = param.type === 'files';

@@ -18,6 +18,7 @@ import {
   setProject,
   setText,
   text,
+  typeText,
 } from './new-run-model.ts';
 import { ParamField } from './param-field.tsx';
 
@@ -52,7 +53,7 @@ export function PipelineCard({ example }: { example: string }) {
   );
   return (
     <Card title="Pipeline" note={file.value} actions={actions}>
-      <Editor text={text.value} problems={problems} changed={(typed) => setText(typed)} />
+      <Editor text={text.value} problems={problems} changed={typeText} />
       {problemsCount > problems.length ? (
         <p class="card-foot">and {groupedCount(problemsCount - problems.length, 'more error')}</p>
       ) : null}

@@ -10,6 +10,7 @@ import { can, whyNot } from '../api/viewer.ts';
 import { example } from '../new-run/example.ts';
 import {
   check,
+  discardEdit,
   fill,
   formValues,
   keptParams,
@@ -126,7 +127,10 @@ function useEdited(edit: string): { edited?: TriggerJson; problem: string } {
         },
         (error: unknown) => (state.value = { problem: errorText(error) }),
       );
-    return () => void (isOpen = false);
+    return () => {
+      isOpen = false;
+      discardEdit();
+    };
   }, [edit]);
   return state.value;
 }
