@@ -51,7 +51,7 @@ export const fileOperations = [
       if (layout === 'final') {
         const spec = await api.spec(run.runId);
         const selected = new Set(modules);
-        return sendArchive(reply, blobs, root, async (signal) => {
+        return sendArchive(reply, blobs, `${root}-results`, async (signal) => {
           const artifacts = [];
           for (const artifact of finalArtifacts(spec, run.moduleList))
             artifacts.push({ ...artifact, ...(await treeOfRef(artifact.ref, blobs, signal)) });
