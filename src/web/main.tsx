@@ -24,6 +24,7 @@ const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
 const SchedulesPart = lazy(() => import('./schedules/schedules.tsx'));
 const SettingsPart = lazy(() => import('./settings/settings.tsx'));
+const AuditPart = lazy(() => import('./settings/audit.tsx'));
 const SimulatorPart = lazy(() => import('./simulator/simulator-page.tsx'));
 
 const staleBanner = <StaleBanner />;
@@ -59,6 +60,7 @@ function View() {
   if (room === 'schedules')
     return <SchedulesPart>{({ Schedules }) => <Schedules />}</SchedulesPart>;
   if (room === 'settings') return <SettingsPart>{({ Settings }) => <Settings />}</SettingsPart>;
+  if (room === 'audit') return <AuditPart>{({ AuditLog }) => <AuditLog />}</AuditPart>;
   if (room === 'api') return <ApiPart>{({ ApiPage }) => <ApiPage />}</ApiPart>;
   if (room === 'new') return <NewRunPart>{({ NewRun }) => <NewRun />}</NewRunPart>;
   if (room === 'machines')

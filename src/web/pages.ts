@@ -9,6 +9,7 @@ export const mainPages = [
 ] as const;
 
 export const toolPages = [
+  ['/audit', 'Audit log', 'file'],
   ['/simulator', 'Simulator', 'flask'],
   ['/api', 'API reference', 'code'],
 ] as const;

@@ -34,6 +34,8 @@ test('all web UI routes serve the same document without a token, under a strict 
     '/queue',
     '/schedules',
     '/settings',
+    '/audit',
+    '/pipelines/nightly%2Fbuild',
     '/api',
     '/runs/7f01?state=failed',
   ]) {

@@ -14,8 +14,10 @@ import { webFolder } from '../../programs.ts';
 const views = [
   '/',
   '/api',
+  '/audit',
   '/machines',
   '/new',
+  '/pipelines/:name',
   '/queue',
   '/runs',
   '/runs/:target',

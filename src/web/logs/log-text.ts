@@ -24,6 +24,13 @@ export function linesOf(text: string): Line[] {
   return lines.map(lineOf);
 }
 
+/** Returns the last `count` lines that have content. Blank lines and rules such as `-----` do not. */
+export function excerptOf(text: string, count: number): Line[] {
+  return linesOf(text)
+    .filter((line) => !/^\s*(?:[-=_]{4,}\s*)?$/.test(line.map((span) => span.text).join('')))
+    .slice(-count);
+}
+
 /** Whether a line begins in red, which is how most tools mark an error. */
 export function isErrorLine(line: Line): boolean {
   const first = line.find(({ text }) => text.trim() !== '');

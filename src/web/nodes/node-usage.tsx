@@ -14,7 +14,11 @@ export function NodeUsage({ node }: { node: NodeJson }) {
   const { memory } = capabilities;
   return (
     <div class="usage">
-      <Chart name="Load" value={`${Math.round(load * 100)}%`} shares={history?.load ?? []} />
+      <Chart
+        name="Load average"
+        value={`${load.toFixed(2)} per core`}
+        shares={history?.load ?? []}
+      />
       {memoryUsed === undefined ? null : (
         <Chart
           name="Memory"

@@ -5,7 +5,7 @@ import type { RunGroupJson } from '../../http/views/run-lists.ts';
 import { now } from '../api/cluster.ts';
 import { follow } from '../route.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
-import { ago } from '../ui/format.ts';
+import { ago, percentText } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { elapsedMs } from './run-facts.ts';
 
@@ -23,7 +23,7 @@ export function Pipelines({ groups }: { groups: readonly RunGroupJson[] }) {
           </Link>
           <span class="sub">
             {groupedCount(count, 'run')}
-            {failed > 0 && ` · ${Math.round((100 * failed) / count) || 'under 1'}% failed`}
+            {failed > 0 && ` · ${percentText(failed, succeeded + failed)} failed`}
             {succeeded > 0 && ` · ${shortDuration(succeededMs / succeeded)} on average`}
           </span>
           <Bars name={name} runs={runs.toReversed()} />

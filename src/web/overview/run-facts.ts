@@ -49,6 +49,18 @@ export function queueReason(
   return new Set(texts).size === 1 ? texts[0]! : '';
 }
 
+/** Returns why no node can run the queued modules of a run that is doing nothing else, or ''. */
+export function blockerOf(
+  { runId, modules }: Pick<RunSummaryJson, 'runId' | 'modules'>,
+  waits: QueueExplanationJson | undefined,
+): string {
+  if (modules.claimed > 0 || modules.ready === 0) return '';
+  const group = waits?.groups.find(
+    ({ stuck, runs }) => stuck === true && runs.some((run) => run.runId === runId),
+  );
+  return group?.summary.replaceAll('`', '') ?? '';
+}
+
 type Group = QueueExplanationJson['groups'][number];
 
 /** Whether only an offline node could run the modules of a group. */

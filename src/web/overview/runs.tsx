@@ -5,29 +5,26 @@ import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { type Fields } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Bar, countsOf, Link, Params } from '../ui/components.tsx';
+import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, statuses, StatusIcon, type IconName } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
-import { causeOf, elapsedMs, paramsOf } from './run-facts.ts';
+import { blockerOf, causeOf, elapsedMs, paramsOf } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
 import { useRunList } from './use-run-list.tsx';
 
 const PAGE_SIZE = 50;
 const PIPELINES_MAX = 200;
 const PARAMS_SHOWN = 2;
+const WAITS_EVERY_MS = 5000;
 
 const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
-const periods = new Map<string, readonly [text: string, ms: number]>([
-  ['10min', ['Last 10 minutes', 600_000]],
-  ['1h', ['Last hour', 3_600_000]],
-  ['1d', ['Last 24 hours', 86_400_000]],
-  ['7d', ['Last 7 days', 7 * 86_400_000]],
-]);
 const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
   ['schedule', ['Schedule', 'calendar']],
   ['webhook', ['Webhook', 'hook']],
@@ -37,10 +34,6 @@ const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
 
 /** The cursor of the page before each visited page. The API only pages forwards. */
 const previousCursors = new Map<string, string>();
-
-function setFilter(parts: Partial<typeof noFilter>, isStep = true): void {
-  setQuery({ ...parts, cursor: '' }, isStep);
-}
 
 export function Runs() {
   const [name, cursor] = [query('name'), query('cursor')];
@@ -128,59 +121,11 @@ function Filters({
           .filter((one) => (counts?.[one] ?? 0) > 0 || one === phase)
           .map((one) => segment(one, statuses[one][2], counts?.[one] ?? 0))}
       </div>
-      <label class="field search push">
-        <Icon name="search" />
-        <input
-          type="search"
-          aria-label="Search runs"
-          placeholder="Name, ID or key=value"
-          value={query('find')}
-          onInput={(event) => setFilter({ find: event.currentTarget.value.trimStart() }, false)}
-        />
-      </label>
-      <Choice
-        name="name"
-        label="Pipeline"
-        any="All pipelines"
-        options={[...new Set([...names, query('name')])]
-          .filter(Boolean)
-          .toSorted()
-          .map((name) => [name, [name]])}
-      />
+      <SearchField label="Search runs" hint="Name, ID, branch, commit, key=value" />
+      <Choice name="name" label="Pipeline" any="All pipelines" options={optionsOf('name', names)} />
       <Choice name="trigger" label="Trigger" any="All triggers" options={[...triggerKinds]} />
       <Choice name="since" label="Time range" any="Any time" options={[...periods]} />
     </div>
-  );
-}
-
-function Choice({
-  name,
-  label,
-  any,
-  options,
-}: {
-  name: keyof typeof noFilter;
-  label: string;
-  any: string;
-  options: readonly (readonly [value: string, readonly [text: string, ...unknown[]]])[];
-}) {
-  return (
-    <span class="run-filter">
-      <select
-        class="button"
-        aria-label={label}
-        value={query(name)}
-        onChange={(event) => setFilter({ [name]: event.currentTarget.value })}
-      >
-        <option value="">{any}</option>
-        {options.map(([value, [text]]) => (
-          <option key={value} value={value}>
-            {text}
-          </option>
-        ))}
-      </select>
-      <Icon name="down" />
-    </span>
   );
 }
 
@@ -191,6 +136,8 @@ function Table({
   list: RunListJson;
   cursor: string;
 }) {
+  const isAnyIdle = runs.some(({ modules }) => modules.ready > 0 && modules.claimed === 0);
+  const waits = useQuery('queue/explain', isAnyIdle && {}, { everyMs: WAITS_EVERY_MS }).value;
   const turnTo = (to: string): void => {
     setQuery({ cursor: to }, true);
     document.querySelector('.page')?.scrollTo(0, 0);
@@ -220,7 +167,7 @@ function Table({
           </thead>
           <tbody>
             {runs.map((run) => (
-              <Row key={run.runId} run={run} />
+              <Row key={run.runId} run={run} blocker={blockerOf(run, waits)} />
             ))}
           </tbody>
         </table>
@@ -247,17 +194,19 @@ function Table({
   );
 }
 
-function Row({ run }: { run: RunSummaryJson }) {
+function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
   const { modules, submittedAt, git } = run;
   const state = statusOf(run);
-  const note = causeOf(run) || (git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}` : '');
+  const isBlocked = blocker !== '' && (state === 'running' || state === 'ready');
+  const commit = git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}` : '';
+  const note = isBlocked ? blocker : causeOf(run) || commit;
   const started = when(submittedAt, now.value);
   return (
     <tr>
       <td class="of-status">
         <span class="row">
-          <StatusIcon state={state} label="" />
-          <span>{statuses[state][2]}</span>
+          <StatusIcon state={isBlocked ? 'warning' : state} label="" />
+          <span>{isBlocked ? 'Blocked' : statuses[state][2]}</span>
         </span>
       </td>
       <td class="of-name">

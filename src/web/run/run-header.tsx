@@ -76,8 +76,7 @@ export function RunHeader({
             {run.phase === 'running' && !isAsking ? <Estimate run={run.runId} /> : null}
             <Fact name="Progress">
               <Bar class="short" counts={counts} />
-              {grouped(size - counts.running - counts.ready - counts.waiting)} of{' '}
-              {groupedCount(size, 'module')}
+              {grouped(counts.done + counts.skipped)} of {grouped(size)} done
             </Fact>
           </>
         ) : (

@@ -61,6 +61,8 @@ function outcomeOf(occasion: OccasionJson, run: RunSummaryJson | undefined): Out
   const { outcome, reason = '', kind, time } = occasion;
   if (outcome === 'failed' || outcome === 'refused')
     return { occasion, state: 'failed', tone: 'bad', word: 'Not started', detail: reason };
+  if (outcome === 'paused')
+    return { occasion, state: 'skipped', tone: 'idle', word: 'Skipped', detail: reason };
   if (outcome !== 'fired')
     return { occasion, state: 'skipped', tone: 'warn', word: 'Skipped', detail: reason };
   // The run is no longer stored, or is not among the pipeline's latest runs.

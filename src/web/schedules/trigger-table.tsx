@@ -61,7 +61,9 @@ interface CellProps {
 }
 
 function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean }) {
-  const { detail, outcomes } = useHistory(trigger);
+  const { detail, outcomes: all } = useHistory(trigger);
+  // The user chose to skip these times, and the row already says that the trigger is paused.
+  const outcomes = all?.filter(({ occasion }) => occasion.outcome !== 'paused');
   const { name, id, sameName } = trigger;
   const key = sameName.length === 0 ? name : id;
   const params = Object.entries(paramTexts(detail)).map((pair) => pair.join('='));

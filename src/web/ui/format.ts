@@ -38,3 +38,10 @@ export function termsText(
     ...(terms.continueOnError === true ? ['allowed to fail'] : []),
   ].join(' · ');
 }
+
+/** Formats a share in whole percent. It is `0%` or `100%` only if that is exact. */
+export function percentText(part: number, whole: number): string {
+  const percent = Math.round((100 * part) / whole);
+  if (percent === 0 && part > 0) return '<1%';
+  return percent === 100 && part < whole ? '>99%' : `${percent}%`;
+}

@@ -1,7 +1,7 @@
 /** Tests that module output is rendered as text with ANSI colours, and never as markup. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { linesOf } from '../../../src/web/logs/log-text.ts';
+import { excerptOf, linesOf } from '../../../src/web/logs/log-text.ts';
 
 const texts = (text: string): string[] =>
   linesOf(text).map((line) => line.map((span) => span.text).join(''));
@@ -38,4 +38,12 @@ test('the log viewer strips all escape sequences except colours', () => {
     '\u001b[4:3m7 tests\u001bP+q544e\u001b\\ passed',
   ])
     assert.deepEqual(texts(printed), ['7 tests passed'], JSON.stringify(printed));
+});
+
+test('an excerpt spends no lines on blanks and rules', () => {
+  const unittest = `Traceback\nAssertionError: 1 != 2\n- 1\n\n${'-'.repeat(70)}\nRan 1 test\n \nFAILED\n`;
+  assert.deepEqual(
+    excerptOf(unittest, 4).map(([span]) => span!.text),
+    ['AssertionError: 1 != 2', '- 1', 'Ran 1 test', 'FAILED'],
+  );
 });

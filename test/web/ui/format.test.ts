@@ -3,7 +3,7 @@ import test from 'node:test';
 import { groupedCount } from '../../../src/core/text/count.ts';
 import { roughDuration, shortDuration } from '../../../src/core/text/duration.ts';
 import { shortSize } from '../../../src/core/text/size.ts';
-import { ago, when } from '../../../src/web/ui/format.ts';
+import { ago, percentText, when } from '../../../src/web/ui/format.ts';
 
 test('durations are formatted with at most two units', () => {
   const cases: readonly (readonly [number, string])[] = [
@@ -66,4 +66,11 @@ test('numbers are formatted with thousands separators', () => {
 
 test('the estimated time left is rounded', () => {
   assert.deepEqual([12_345, 372_000].map(roughDuration), ['12 s', '6 min']);
+});
+
+test('a share is 0% or 100% only if that is exact', () => {
+  assert.deepEqual(
+    [0, 1, 500, 999, 1000].map((part) => percentText(part, 1000)),
+    ['0%', '<1%', '50%', '>99%', '100%'],
+  );
 });

@@ -65,10 +65,11 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
   switch (shape.kind) {
     case 'module': {
       const text = model.titles[step.members[0]!]!.length * PX.letter;
-      const widthMin = model.termsOf(step.members[0]!) === undefined ? 148 : 190;
+      const terms = termsText(model.termsOf(step.members[0]!));
+      const widthMin = terms === '' ? 148 : 190;
       return widthMax === undefined
         ? { width: clamped(widthMin, text + 54, 260), height: 52 }
-        : { width: clamped(110, text + 104, 260), height: 34 };
+        : { width: clamped(110, text + 116 + terms.length * PX.code, widthMax), height: 34 };
     }
     case 'totals':
       return { width: fitted(clamped(250, step.name.length * PX.letter + 170, 340)), height: 92 };

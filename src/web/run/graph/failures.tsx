@@ -4,7 +4,7 @@ import { useRef } from 'preact/hooks';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
 import { capitalized } from '../../../core/text/phrase.ts';
 import { Lines } from '../../logs/log-lines.tsx';
-import { linesOf } from '../../logs/log-text.ts';
+import { excerptOf } from '../../logs/log-text.ts';
 import { Button } from '../../ui/button.tsx';
 import { Link } from '../../ui/components.tsx';
 import { copyText } from '../../ui/copy.ts';
@@ -13,7 +13,7 @@ import type { RunModel } from '../run-model.ts';
 import { failureGroups, type FailureGroup } from './failure-groups.ts';
 import { ModuleLink } from './module-link.tsx';
 
-const LINES_SHOWN = 8;
+const LINES_SHOWN = 12;
 const GROUPS_SHOWN = 3;
 /** The number of other modules with the same error that are named. */
 const OTHERS_SHOWN = 3;
@@ -116,7 +116,7 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
       </header>
       {first.tail === '' ? null : (
         <div ref={log}>
-          <Lines lines={linesOf(first.tail).slice(-LINES_SHOWN)} />
+          <Lines lines={excerptOf(first.tail, LINES_SHOWN)} />
         </div>
       )}
     </section>

@@ -75,11 +75,11 @@ export function Matrix({
                 const number = numberIn(metric, row);
                 const { status, word, percent } = statusOf(items, row);
                 const tone = status === 'running' ? 'run' : status === 'failed' ? 'bad' : 'none';
+                const progress = percent === undefined ? '' : `${percent}%`;
+                // A value such as `nan` is shown as it is, because a tick would suggest a good result.
                 const text =
                   number === undefined
-                    ? percent === undefined
-                      ? ''
-                      : `${percent}%`
+                    ? progress || metric.cell(row).trim()
                     : cellText(metric.cell(row), number);
                 const label = `${labelOf([across, ...others], row)}: ${text || word}`;
                 return (
@@ -92,7 +92,11 @@ export function Matrix({
                       title={label}
                       onClick={() => setQuery({ item: row.name })}
                     >
-                      {text || <ItemIcon row={row} items={items} />}
+                      {text ? (
+                        <span class="clip">{text}</span>
+                      ) : (
+                        <ItemIcon row={row} items={items} />
+                      )}
                     </button>
                   </td>
                 );
