@@ -243,3 +243,56 @@ tests:
             exp_annotations:
               summary: a is cut off from the majority
               description: Schedules and earlier runs wait on its side. Run `skein status` there.
+
+  - interval: 1m
+    input_series:
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="a",trigger="late"}
+        values: 60x70
+      - series: skein_trigger_expect_seconds{job="skein",instance="a",trigger="late"}
+        values: 1200x70
+      - series: skein_trigger_paused{job="skein",instance="a",trigger="late"}
+        values: 0x70
+      # A node that lags behind does not make a trigger overdue.
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="a",trigger="fine"}
+        values: 60+60x70
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="b",trigger="fine"}
+        values: 60x70
+      - series: skein_trigger_expect_seconds{job="skein",instance="a",trigger="fine"}
+        values: 1200x70
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="a",trigger="paused"}
+        values: 60x70
+      - series: skein_trigger_expect_seconds{job="skein",instance="a",trigger="paused"}
+        values: 1200x70
+      - series: skein_trigger_paused{job="skein",instance="a",trigger="paused"}
+        values: 1x70
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="a",trigger="new"}
+        values: 0x70
+      - series: skein_trigger_expect_seconds{job="skein",instance="a",trigger="new"}
+        values: 1200x70
+      - series: skein_trigger_last_success_timestamp_seconds{job="skein",instance="a",trigger="rare"}
+        values: 60x70
+    alert_rule_test:
+      - { alertname: SkeinTriggerOverdue, eval_time: 20m }
+      - alertname: SkeinTriggerOverdue
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { job: skein, trigger: late, severity: critical }
+            exp_annotations:
+              summary: Trigger late has not succeeded within its expected time
+              description: Run `skein trigger view late`.
+
+  - interval: 1m
+    input_series:
+      - series: skein_trigger_problem{job="skein",instance="a",trigger="inbox",code="unwatched"}
+        values: _x10 1x60
+      - series: skein_trigger_problem{job="skein",instance="b",trigger="inbox",code="unwatched"}
+        values: _x10 1x60
+    alert_rule_test:
+      - { alertname: SkeinTriggerProblem, eval_time: 10m }
+      - alertname: SkeinTriggerProblem
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { job: skein, trigger: inbox, code: unwatched, severity: warning }
+            exp_annotations:
+              summary: Trigger inbox has the problem unwatched
+              description: Run `skein trigger view inbox`.

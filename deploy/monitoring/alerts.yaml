@@ -118,3 +118,24 @@ groups:
         annotations:
           summary: A run failed in the last hour
           description: Run `skein runs list --phase failed`.
+
+      # Unlike the problem `overdue`, this also fires while the cluster has no leader. It lasts until
+      # a run succeeds, also after `skein trigger dismiss`.
+      - alert: SkeinTriggerOverdue
+        expr: |
+          time() - (max by (job, trigger) (skein_trigger_last_success_timestamp_seconds) > 0)
+          > max by (job, trigger) (skein_trigger_expect_seconds)
+          unless max by (job, trigger) (skein_trigger_paused) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Trigger {{ $labels.trigger }} has not succeeded within its expected time
+          description: Run `skein trigger view {{ $labels.trigger }}`.
+
+      - alert: SkeinTriggerProblem
+        expr: max by (job, trigger, code) (skein_trigger_problem) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Trigger {{ $labels.trigger }} has the problem {{ $labels.code }}
+          description: Run `skein trigger view {{ $labels.trigger }}`.

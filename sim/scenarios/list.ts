@@ -52,6 +52,7 @@ import { nodesSleep } from './membership/nodes-sleep.ts';
 import { sleepApart } from './partitions/sleep-apart.ts';
 import { noInbound } from './consensus/no-inbound.ts';
 import { notifiedAgain } from './automation/notified-again.ts';
+import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
 import { pinsApart } from './merged-runs/pins-apart.ts';
 import { gpusApart } from './merged-runs/gpus-apart.ts';
@@ -204,6 +205,7 @@ export const scenarios: readonly Scenario[] = [
   sleepApart,
   notifiedAgain,
   notifiedApart,
+  triggersInTrouble,
   cancelResent,
   publishedApart,
   groupApart,

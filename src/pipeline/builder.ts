@@ -293,6 +293,8 @@ export interface TriggersDefinition {
    * @default '1h'
    */
   readonly 'catch-up'?: Duration;
+  /** The longest time without a successful run, after which the trigger is reported as overdue. */
+  readonly expect?: Duration;
 }
 
 /**

@@ -52,6 +52,10 @@ import {
 } from './limits.ts';
 import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
+import {
+  listedProblem,
+  TRIGGER_PROBLEMS_LISTED_MAX,
+} from '../records/automation/trigger-problems.ts';
 import { deliveryProblem, PROBLEMS_SENT_MAX } from '../records/automation/notifications.ts';
 import {
   backlogFacts,
@@ -246,6 +250,8 @@ export const workMessage = union({
      * they are unchanged.
      */
     idle: added(5, flag),
+    /** The oldest problems of triggers, if any. Only nodes without a log receive it. */
+    triggerProblems: added(6, list(listedProblem, TRIGGER_PROBLEMS_LISTED_MAX)),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for

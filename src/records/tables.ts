@@ -24,6 +24,7 @@ import {
   undeliveredValue,
 } from './automation/notifications.ts';
 import { TRIGGERS_MAX } from './automation/trigger-limits.ts';
+import { problemCodes, triggerAlert, triggerMark } from './automation/trigger-problems.ts';
 import {
   triggerHold,
   triggerPause,
@@ -287,6 +288,22 @@ export const tables = {
     key: 'request key',
     value: uploadValue,
     keysMax: REQUEST_FACTS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/alerts.ts`). */
+  triggerAlerts: {
+    kind: 'object',
+    key: 'trigger id and code',
+    value: triggerAlert,
+    keysMax: problemCodes.length * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/marks.ts`). */
+  triggerMarks: {
+    kind: 'object',
+    key: 'trigger id and kind of mark',
+    value: triggerMark,
+    keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -38,6 +38,8 @@ export type ConditionCode =
   | 'watch-failed'
   /** A merge found secrets that were set on both sides. The leader reports it. */
   | 'secret-conflict'
+  /** Secrets are encrypted with a cluster key that the leader lacks. */
+  | 'secret-unreadable'
   /** The node's cluster key was replaced, and it is waiting for a member with the same key. */
   | 'key-unconfirmed'
   /** The node's data directory was written by `skein restore --rehearse`. */

@@ -64,7 +64,7 @@ import { WatchClient, WatchServer } from './client/events/watch.ts';
 import { UsageHistory } from './cluster/usage-history.ts';
 import { reportedConditions } from './cluster/reported-conditions.ts';
 import { Worker } from './worker/worker.ts';
-import { ConflictWatch } from './secrets/conflict-watch.ts';
+import { SecretWatch } from './secrets/secret-watch.ts';
 import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from './http-workers/http-workers.ts';
 import { Elastic } from './elastic/elastic.ts';
@@ -129,7 +129,7 @@ export class NodeRuntime {
   #cutOffFeedState: CellState | undefined;
   readonly mergeSource: MergeSource;
   readonly resealer: Resealer = new Resealer(this);
-  readonly #secretConflicts: ConflictWatch;
+  readonly #secretWatch: SecretWatch;
   readonly history = new UsageHistory();
   readonly leaderReport = new LeaderReport();
   /** Receives the revision of the file triggers from each keepalive reply. */
@@ -139,7 +139,7 @@ export class NodeRuntime {
 
   constructor(init: NodeRuntimeInit) {
     this.context = new NodeContext(init);
-    this.#secretConflicts = new ConflictWatch(this.context.troubles);
+    this.#secretWatch = new SecretWatch(this.context);
     this.feed = new EventFeed({
       later: (callback) => void this.context.after(0, callback),
       stepsPerTurn: stepsPerTurn(this.context),
@@ -785,7 +785,7 @@ export class NodeRuntime {
     this.#elastic.tick();
     this.mergeSource.tick();
     this.resealer.check();
-    this.#secretConflicts.check(this.host.leader && this.replica?.state);
+    this.#secretWatch.check(this.host.leader && this.replica?.state);
   }
 
   #suspended(sleptMs: number): void {

@@ -413,6 +413,16 @@ export const commands: Command[] = [
   },
   { type: 'forgetFiles', now: 3, row: 'r', place: '0123abcd', digests: ['0123456789abcdef'] },
   { type: 'watcher', now: 3, name: 'scans', row: 'r', node: 'n', problem: 'gone', write: 'w' },
+  {
+    type: 'triggerAlert',
+    now: 3,
+    wall: 4,
+    name: 'scans',
+    row: 'r',
+    code: 'overdue',
+    message: 'late',
+  },
+  { type: 'triggerMark', now: 3, wall: 4, name: 'scans', row: 'r', mark: 'rejected', write: 'w' },
   { type: 'workerClaim', now: 3, run: 5, module: 2, worker: 'encoder-1', key: 'k' },
   {
     type: 'pack',
@@ -651,6 +661,7 @@ export const workMessages: WorkMessage[] = [
         dropped: 0,
       },
     ],
+    triggerProblems: [{ trigger: 'scans', code: 'overdue', message: 'late', since: 9 }],
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

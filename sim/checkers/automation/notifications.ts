@@ -42,7 +42,8 @@ const endings: Readonly<Record<string, string>> = {
  * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION ENDING` for an occasion without a
  * result, and undefined for any other event.
  */
-function outcomeOf({ event, run, unstarted }: Occurrence): string | undefined {
+function outcomeOf({ event, run, unstarted, problem }: Occurrence): string | undefined {
+  if (problem !== undefined) return undefined;
   if (event === 'failure' && run === undefined && unstarted !== undefined)
     return `${unstarted.triggerId} ${unstarted.occasion} ${endings[unstarted.cause ?? 'failed']}`;
   return phases[event] && `${run?.id} ${phases[event]}`;

@@ -142,6 +142,21 @@ export const cellMutants = [
     breaks: 'The failure of one file, tag or delivery suppresses that of another.',
   },
   {
+    name: 'drained-node-fits',
+    rule: 'notifications',
+    breaks: 'A module that only drained nodes could run is not reported.',
+  },
+  {
+    name: 'unwatched-not-notified',
+    rule: 'notifications',
+    breaks: 'A directory that no node watches causes no notification.',
+  },
+  {
+    name: 'trigger-alert-repeated',
+    rule: 'notifications',
+    breaks: 'Each record of a problem of a trigger counts as a new problem.',
+  },
+  {
     name: 'offline-nodes-forgotten',
     rule: 'merges: tables',
     breaks: 'A node is no longer listed once its session has ended.',

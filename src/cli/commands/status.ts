@@ -18,7 +18,7 @@ export const statusCommand = defineCommand({
   summary: 'Show cluster health and how many nodes can fail',
   details: [
     'The output begins with what is wrong, what still works and what to do. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
-    'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition or unavailable files.',
+    'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition, a problem of a trigger or unavailable files.',
   ],
   examples: [
     ['Show the status through a local node', 'skein status'],
@@ -145,6 +145,8 @@ function describeStatus(
       'Condition',
       paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${nodeConditionText(trouble)}`),
     ]);
+  for (const { trigger, message } of status.triggerProblems ?? [])
+    rows.push(['Trigger', paint('yellow', oneLine(`${trigger}: ${message}`))]);
   for (const problem of status.undelivered ?? [])
     rows.push(['Notify', paint('yellow', undeliveredText(problem, now))]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);

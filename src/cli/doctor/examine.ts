@@ -15,6 +15,7 @@ import { Client } from '../client/client.ts';
 import { findEndpoints } from '../client/endpoints.ts';
 import { runningNodeKey } from '../client/node-key.ts';
 import type { CliIo } from '../io.ts';
+import { automationChecks } from './automation-checks.ts';
 import { fail, pass, skip, type Check } from './check.ts';
 import {
   diskCheck,
@@ -88,6 +89,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     keyCheck,
     ...host.flat(),
     disk,
+    ...(node === undefined ? [] : automationChecks(node.status)),
     ...links,
   ];
 }

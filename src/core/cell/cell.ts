@@ -37,6 +37,8 @@ import type { Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
 import { fire } from './triggers/fire.ts';
 import { forgetFiles } from './triggers/seen-files.ts';
+import { recordAlert } from './triggers/alerts.ts';
+import { markTrigger } from './triggers/marks.ts';
 import { reportWatcher } from './triggers/watchers.ts';
 import { writeTrigger } from './triggers/write.ts';
 import { advanceWaits } from './answers/advance.ts';
@@ -169,6 +171,8 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   fire,
   forgetFiles,
   watcher: reportWatcher,
+  triggerAlert: recordAlert,
+  triggerMark: markTrigger,
   notified,
   alert,
   waits: advanceWaits,

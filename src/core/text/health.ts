@@ -14,8 +14,8 @@ import { formatList } from './list.ts';
  * - `cut-off`: this node is on the smaller side of a partition, and accepts only new runs.
  * - `taken-over`: this side has continued all runs without nodes that may still be running.
  * - `node-offline`: the cluster has a quorum, but a node is offline.
- * - `degraded`: all nodes are online, but there is a node condition, a blocked merge or a file
- *   that is unavailable.
+ * - `degraded`: all nodes are online, but there is a node condition, a problem of a trigger, a
+ *   blocked merge or a file that is unavailable.
  */
 export const healthCodes = [
   'healthy',

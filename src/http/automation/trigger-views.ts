@@ -6,7 +6,14 @@ import { registeredParams } from '../../pipeline/compile/origin.ts';
 import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts';
 import { skipReasons } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../../runtime/api.ts';
-import { count, time, timeText, values, warningShape } from '../views/common.ts';
+import {
+  count,
+  time,
+  timeText,
+  triggerProblemShape,
+  values,
+  warningShape,
+} from '../views/common.ts';
 import { presenter, declaredFields } from '../../api/view.ts';
 
 /** The number of upcoming times that the view of one trigger shows. */
@@ -50,6 +57,7 @@ const summaryShape = {
       schedule: z.array(z.strictObject({ cron: z.string(), timezone: z.string() })),
       overlap: z.string(),
       catchUpMs: count,
+      expectMs: count.exactOptional(),
     })
     .meta({ description: 'The settings under `on`' }),
   paused: z.strictObject({ reason: z.string(), by: z.string(), at: time }).nullable(),
@@ -72,6 +80,14 @@ const summaryShape = {
     })
     .exactOptional()
     .meta({ description: 'The state of `on.files`' }),
+  problems: z
+    .array(z.strictObject(triggerProblemShape))
+    .exactOptional()
+    .meta({ description: 'What keeps the trigger from doing its work' }),
+  rejected: z.strictObject({ count, time }).exactOptional().meta({
+    description:
+      'The deliveries with a bad signature since the last valid one. At most three are counted',
+  }),
 };
 
 const summarySchema = z.strictObject(summaryShape);

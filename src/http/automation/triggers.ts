@@ -166,6 +166,14 @@ export const triggerOperations = [
     handle: async ({ api }, { params, write }) =>
       presentTrigger(await triggersOf(api).resume(params.trigger, write), Date.now()),
   }),
+  operation('POST /api/v1/triggers/{trigger}:dismiss', {
+    ...writing,
+    summary: 'Dismiss the past problems of a trigger',
+    description:
+      'It ends `missed`, `replaced`, `bad-signatures` and `overdue`. Other problems last until their cause ends.',
+    handle: async ({ api }, { params, write }) =>
+      presentTrigger(await triggersOf(api).dismiss!(params.trigger, write), Date.now()),
+  }),
   operation('POST /api/v1/triggers/{trigger}:run', {
     ...writing,
     summary: 'Start a run of a trigger now',

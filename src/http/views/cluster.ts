@@ -4,7 +4,7 @@ import { healthCodes } from '../../core/text/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../records/capabilities.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import type { ClusterStatus, NodeView } from '../../runtime/api.ts';
-import { count, itemTitle, json, pauseSchema, time } from './common.ts';
+import { count, itemTitle, json, pauseSchema, time, triggerProblemShape } from './common.ts';
 import { executionState } from './runs.ts';
 import { presenter } from '../../api/view.ts';
 
@@ -293,6 +293,10 @@ export const statusSchema = z
       )
       .exactOptional()
       .meta({ description: 'Receivers of notifications whose latest delivery did not succeed' }),
+    triggerProblems: z
+      .array(z.strictObject({ trigger: z.string(), ...triggerProblemShape }))
+      .exactOptional()
+      .meta({ description: 'The ten oldest problems of triggers' }),
     commitIndex: count,
     appliedIndex: count,
     nodes: count,

@@ -83,3 +83,9 @@ export const warningShape = { warning: warningSchema.exactOptional() };
 export interface WarningJson {
   readonly warning?: z.infer<typeof warningSchema>;
 }
+
+export const triggerProblemShape = {
+  code: z.string().meta({ description: 'The kind of problem, such as `missed` or `overdue`' }),
+  message: z.string(),
+  since: time,
+};

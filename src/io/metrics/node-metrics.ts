@@ -9,6 +9,7 @@ import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
 import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
+import { triggerGauges, type Sample } from './trigger-gauges.ts';
 
 /**
  * The maximum number of distinct pipeline names in labels. The cluster remembers module durations
@@ -132,7 +133,7 @@ export class NodeMetrics {
     this.#set('skein_blob_bytes', 'Total size of the blobs on this node', [
       [{}, blobs.list().reduce((sum, { size }) => sum + size, 0)],
     ]);
-    await this.#runs();
+    await Promise.all([this.#runs(), this.#triggers()]);
     return this.#registry.metrics();
   }
 
@@ -303,6 +304,17 @@ export class NodeMetrics {
     }
   }
 
+  /** Updates the trigger gauges. If the cell is unreachable, they keep their last values. */
+  async #triggers(): Promise<void> {
+    const listed = this.#init.api.triggers?.list({
+      consistency: 'local',
+      signal: AbortSignal.timeout(2000),
+    });
+    const triggers = await listed?.catch(() => undefined);
+    for (const { name, help, samples, labelNames } of triggers ? triggerGauges(triggers) : [])
+      this.#set(name, help, samples, labelNames);
+  }
+
   /** @param labelNames Needed for a gauge that may have no samples. */
   #set(
     name: string,
@@ -366,6 +378,5 @@ export class NodeMetrics {
   }
 }
 
-type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 /** The labels of `cicd_pipeline_run_active`, the only gauge that may start without samples. */
 const activeLabels = { cicd_pipeline_name: '', cicd_pipeline_run_state: '' };

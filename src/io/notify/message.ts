@@ -5,6 +5,7 @@ import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { secondsText } from '../../core/text/duration.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
+import { problemPhrase } from '../../core/text/trigger-problem.ts';
 import { bytesOf } from '../../pipeline/text/map-reader.ts';
 import type { Notification } from '../../ports/notifier.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
@@ -51,7 +52,7 @@ function headline(notification: Notification): [string, ...string[]] {
       }
       if (unstarted !== undefined)
         return [
-          `Trigger ${unstarted.trigger} ${unstartedPhrase(unstarted)}${about}`,
+          `Trigger ${unstarted.trigger} ${unstartedPhrase(unstarted, notification.problem)}${about}`,
           `skein trigger view ${shellQuote(unstarted.trigger)}`,
         ];
       const title = `${pipeline} failed${failures > 1 ? ` ${failures} times in a row` : ''}${about}`;
@@ -93,7 +94,8 @@ function headline(notification: Notification): [string, ...string[]] {
   }
 }
 
-function unstartedPhrase({ cause, occasion, since, time }: Unstarted): string {
+function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: string): string {
+  if (problem !== undefined) return problemPhrase(problem);
   switch (cause) {
     case 'late':
       return since === time ? 'missed a scheduled time' : 'missed scheduled times';

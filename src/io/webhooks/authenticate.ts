@@ -13,6 +13,8 @@ export interface AuthenticateInit {
   readonly secretOf: (name: string) => Promise<string>;
   /** Receives a problem that only the node's operator may see. */
   readonly onProblem: (message: string) => void;
+  /** Receives the verdict on a signature that was checked against the trigger's own secret. */
+  readonly onVerdict: (trigger: TriggerView, isValid: boolean) => void;
 }
 
 export interface Authenticated {
@@ -26,7 +28,7 @@ export interface Authenticated {
 
 /** @throws SkeinError UNAUTHORISED, or an error of the cluster such as NO_LEADER */
 export async function authenticate(
-  { triggers, secretOf, onProblem }: AuthenticateInit,
+  { triggers, secretOf, onProblem, onVerdict }: AuthenticateInit,
   name: string,
   delivery: Delivery,
   receivedAtMs: number,
@@ -41,9 +43,12 @@ export async function authenticate(
   const secret = await secretOf(settings?.secret ?? '').catch((error: unknown) => {
     if (!isSkeinError(error, 'SECRET_UNAVAILABLE')) throw error;
     if (settings !== undefined) onProblem(`trigger ${name}: ${error.message}`);
-    return randomBytes(32).toString('base64');
+    return undefined;
   });
-  const verdict = verify(settings?.provider ?? 'github', secret, delivery, receivedAtMs);
+  const key = secret ?? randomBytes(32).toString('base64');
+  const verdict = verify(settings?.provider ?? 'github', key, delivery, receivedAtMs);
+  if (trigger !== undefined && settings !== undefined && secret !== undefined)
+    onVerdict(trigger, verdict.type === 'valid');
   if (trigger === undefined || settings === undefined || verdict.type === 'invalid')
     throw notAuthenticated();
   if (verdict.type === 'valid')

@@ -9,10 +9,16 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
-import { authenticate, notAuthenticated, type Authenticated } from './authenticate.ts';
+import {
+  authenticate,
+  notAuthenticated,
+  type Authenticated,
+  type AuthenticateInit,
+} from './authenticate.ts';
 import type { Delivery } from './delivery.ts';
 import { DELIVERIES_PENDING_MAX, DELIVERY_ANSWER_MS, DELIVERY_RETRY_MS_MAX } from './limits.ts';
 import { pushedRefOf, readDelivery, type Push, type WantedDelivery } from './read-delivery.ts';
+import { SignatureRecord } from './signature-record.ts';
 
 export interface ReceiverInit {
   readonly triggers: TriggerApi;
@@ -44,10 +50,12 @@ export class WebhookReceiver {
   readonly #closing = new AbortController();
   /** The queues by trigger ID. */
   readonly #queues = new Map<string, Queue>();
+  readonly #signatures: SignatureRecord;
   #warnedAtMs = -Infinity;
 
   constructor(init: ReceiverInit) {
     this.#init = init;
+    this.#signatures = new SignatureRecord(init.triggers);
   }
 
   /** @throws SkeinError UNAUTHORISED, LIMIT_EXCEEDED, or the reason why the run could not start. */
@@ -77,7 +85,17 @@ export class WebhookReceiver {
     onRecorded: () => void,
   ): Promise<DeliveryAnswer> {
     const receivedAtMs = Date.now();
-    const init = { ...this.#init, onProblem: (message: string) => this.#warnRarely(message) };
+    const init: AuthenticateInit = {
+      ...this.#init,
+      onProblem: (message) => this.#warnRarely(message),
+      onVerdict: (trigger, isValid) => {
+        if (!isValid)
+          this.#warnRarely(
+            `a delivery for trigger ${trigger.name} from ${delivery.address ?? 'this host'} had a bad signature`,
+          );
+        this.#signatures.note(trigger, isValid);
+      },
+    };
     for (let restarts = 0; ; restarts++) {
       const hook = await this.#retried(() => authenticate(init, name, delivery, receivedAtMs));
       let answer: FireAnswer;

@@ -115,6 +115,8 @@ export const occurrence = struct({
   subject: added(6, subject),
   /** The number of the trigger's failures within an hour, once they are too many to report each. */
   burst: added(6, count),
+  /** Set if the `failure` reports a problem of the trigger in `unstarted`. It is the problem's code. */
+  problem: added(6, name),
 });
 export type Occurrence = Infer<typeof occurrence>;
 

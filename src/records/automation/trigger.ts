@@ -28,6 +28,7 @@ import {
   TRIGGER_TIME_MAX,
   WITHDRAWALS_MAX,
 } from './trigger-limits.ts';
+import { EXPECT_MAX_MS, EXPECT_MIN_MS } from './trigger-problems.ts';
 import { webhookSettings } from './webhook.ts';
 
 /** A wall-clock time in Unix milliseconds. */
@@ -59,6 +60,8 @@ export const triggerSettings = struct({
   files: optional(filesTrigger),
   webhook: optional(webhookSettings),
   jobs: added(5, jobTypes),
+  /** The longest time without a successful run, after which the trigger is overdue. */
+  expectMs: added(6, whole(EXPECT_MIN_MS, EXPECT_MAX_MS)),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 

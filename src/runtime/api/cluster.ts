@@ -8,6 +8,7 @@ import type { LeadLoss, Voter } from '../../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../../core/plan/explain/loss.ts';
 import type { ExecutionEndShown } from './runs.ts';
 import type { DeliveryProblem } from './notifications.ts';
+import type { TriggerProblem } from './triggers.ts';
 
 /**
  * The reachability of a node. `suspect`: it has been silent for a while, or its connection was
@@ -210,6 +211,8 @@ export interface ClusterStatus {
   };
   /** The receivers of notifications whose latest delivery did not succeed. @default none */
   readonly undelivered?: readonly DeliveryProblem[];
+  /** The ten oldest problems of triggers. @default none */
+  readonly triggerProblems?: readonly (TriggerProblem & { readonly trigger: string })[];
   /** Merges of this cell with others that are in progress or blocked. @default none */
   readonly merges?: readonly MergeView[];
   /** The index of the last log entry stored by a quorum. */

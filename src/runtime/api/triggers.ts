@@ -34,6 +34,16 @@ export interface WatchView {
   readonly problems: readonly string[];
 }
 
+/** Something that keeps a trigger from doing its work. */
+export interface TriggerProblem {
+  /** The kind of problem, such as `overdue`. Newer nodes may have further codes. */
+  readonly code: string;
+  /** Says what is wrong and what to do, without a full stop. */
+  readonly message: string;
+  /** When the problem was found. */
+  readonly since: number;
+}
+
 export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   readonly name: string;
   /** Distinguishes triggers that share a name because two cells each created one. */
@@ -57,6 +67,10 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   /** The unfinished runs, oldest first. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;
+  /** @default none */
+  readonly problems?: readonly TriggerProblem[];
+  /** The deliveries with a bad signature since the last valid one. At most three are counted. */
+  readonly rejected?: { readonly count: number; readonly time: number };
 }
 
 export interface TriggerView extends TriggerSummary {
@@ -126,6 +140,10 @@ export interface TriggerApi {
     options?: WriteOptions & { readonly reason?: string; readonly by?: string },
   ): Promise<TriggerView>;
   resume(trigger: string, options?: WriteOptions): Promise<TriggerView>;
+  /** Ends the problems that lie in the past, such as a missed time, and restarts `expect`. */
+  dismiss?(trigger: string, options?: WriteOptions): Promise<TriggerView>;
+  /** Counts a delivery with a bad signature, or resets the count after a valid one. */
+  noteSignature?(trigger: Pick<TriggerView, 'name' | 'id'>, isValid: boolean): Promise<void>;
   /** Removes a trigger permanently. Its runs continue. */
   remove(trigger: string, options?: WriteOptions): Promise<void>;
   /** Fires one occasion. Resolves once a quorum has stored the outcome. */

@@ -57,6 +57,10 @@ export class LeaderReport {
     return this.#of(cell)?.undelivered ?? [];
   }
 
+  triggerProblems(cell: CellId | ''): NonNullable<Answer['triggerProblems']> {
+    return this.#of(cell)?.triggerProblems ?? [];
+  }
+
   #of(cell: CellId | ''): Answer | undefined {
     return this.#answer?.cell === cell ? this.#answer : undefined;
   }

@@ -17,6 +17,7 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
   const now = leader.stamp();
   switch (request.type) {
     case 'trigger':
+    case 'triggerMark':
       return [{ ...request, now, wall: leader.wall() }];
     case 'fire': {
       const { fileTimes: _, push: _push, ...released } = request;

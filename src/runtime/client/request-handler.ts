@@ -254,6 +254,7 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   if (request.type !== 'trigger' || request.action !== 'put') return request;
   const value = decodeValue('triggers', request.value);
   if (value === undefined) return request;
+  if (value.on.expectMs !== undefined && level < featureLevels.triggerProblems) return undefined;
   const spec = storedRunAt(level, value.spec);
   if (spec === undefined) return undefined;
   return { ...request, value: encodeValue('triggers', { ...value, spec }) };

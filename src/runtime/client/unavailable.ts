@@ -8,6 +8,7 @@ const subjects = {
   secrets: 'secrets',
   notifications: 'notifications',
   triggers: 'triggers',
+  triggerProblems: '`expect` and the problems of triggers',
   placement: 'placement policies',
 } satisfies Partial<Record<Feature, string>>;
 

@@ -22,6 +22,7 @@ import type { NodeContext } from '../context.ts';
 import { LeaderSessions, type SoftSession } from './leader-sessions.ts';
 import { PROBLEMS_SENT_MAX } from '../../records/automation/notifications.ts';
 import { deliveryProblems } from '../notifications/views.ts';
+import { listProblems } from '../triggers/problem-views.ts';
 import { answerPinRequest } from '../pins/answer.ts';
 import { Planning } from './planning.ts';
 import { attributeExhaustion } from './exhausted.ts';
@@ -477,6 +478,7 @@ export class Leader {
     const revision = watchRevision(this.#state);
     const sleep = known ? this.#scaler.sleep.takeAnswer(from) : undefined;
     const undelivered = storesLog ? [] : deliveryProblems(this.#state, PROBLEMS_SENT_MAX);
+    const triggerProblems = storesLog ? [] : listProblems(this.#state);
     const idle = known && this.#context.idle.leadsIdleCell;
     const omitsContacts = idle && message.sequence % IDLE_REPLIES_PER_CONTACTS !== 0;
     this.#context.sendWork(from, {
@@ -498,6 +500,7 @@ export class Leader {
       ...(undelivered.length > 0 && { undelivered }),
       ...(sleep && { sleep }),
       ...(idle && { idle }),
+      ...(triggerProblems.length > 0 && { triggerProblems }),
     });
   }
 

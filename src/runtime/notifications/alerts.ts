@@ -6,19 +6,13 @@
 import { hasReceivers, receiversOf } from '../../core/cell/notifications/receivers.ts';
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
-import { isForWorkers, specOf } from '../../core/cell/state/accessors.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import { sessionFits } from '../../core/cell/state/node-capacity.ts';
-import {
-  countOf,
-  type ModuleRecord,
-  type RunRecord,
-  type SessionRecord,
-} from '../../core/cell/state/state.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { unplaceable } from '../../core/plan/explain/unplaceable.ts';
+import { PlacementCheck } from '../../core/plan/problems/placement-check.ts';
+import { keyAdvice } from '../../core/text/health.ts';
 import type { EventName } from '../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import type { Discovery } from '../cluster/discovery.ts';
@@ -27,10 +21,7 @@ import type { NodeContext } from '../context.ts';
 import { baseStalledMs } from '../init.ts';
 import type { Replica } from '../member/replica.ts';
 import { OWED_MS_MAX } from './limits.ts';
-import { unfitWorkersReason } from '../../core/plan/explain/workers.ts';
-import { allSleepers } from '../../core/cell/tables/sleepers.ts';
-import { fits } from '../../core/cell/spec/matching.ts';
-import { WAKES_MAX } from '../../core/elastic/wake.ts';
+import { refusingNodes } from './refusing-nodes.ts';
 import { yieldsToPredecessor } from './yielding.ts';
 
 type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
@@ -113,9 +104,12 @@ export class Alerts {
 
   *#offline(): Generator<Sighting> {
     const { state } = this.#replica;
+    // These nodes are running. `StallWatch` reports that this one lacks their key.
+    const refusing = refusingNodes(this.#context, state);
     for (const { nodeId, name, stopped, asleep, seenAt } of offlineNodes(state)) {
       // The outbox does not remember for ever what it has delivered, so old losses are left out.
       if (stopped || asleep || state.now - seenAt > OWED_MS_MAX) continue;
+      if (refusing.includes(nodeId)) continue;
       const isAway = isRoaming(state, nodeId, this.#discovery.node(nodeId));
       if (isAway && !mutant(this.#context.init, 'roaming-reported')) continue;
       // A returning node gets a new row, unless it kept its session by taking over. Each departure
@@ -123,7 +117,10 @@ export class Alerts {
       const { id, versions } = state.tables.nodes.rows.get(nodeId)!.at(-1)!;
       const departures = versions[0].count - 1;
       const key = departures > 1 ? `${nodeId} ${id} ${departures}` : `${nodeId} ${id}`;
-      const reason = 'it stopped responding without shutting down';
+      const isRejecting = this.#context.ports.isRejectedBy?.(nodeId) === true;
+      const reason = isRejecting
+        ? keyAdvice([name])
+        : 'it stopped responding without shutting down';
       yield { key, alert: () => ({ event: 'offline', node: name, reason }) };
     }
   }
@@ -147,45 +144,17 @@ export class Alerts {
 
   *#unplaceable(): Generator<Sighting> {
     const { state } = this.#replica;
-    const sessions = [...state.sessions.values()];
-    // A node that is outside its hours counts, because it is woken once they begin.
-    const wakeable = allSleepers(state).flatMap(([node, row]) =>
-      row.wakeable?.onBattery === false && row.wakes <= WAKES_MAX && !state.drained.has(node)
-        ? [row.wakeable.capabilities]
-        : [],
-    );
-    const placeable = new Map<string, boolean>();
+    const placement = new PlacementCheck(state);
     for (const run of state.runs.values()) {
-      if (countOf(run, 'ready') === 0 || !hasReceivers(state, run)) continue;
-      const module = run.modules.find(({ phase, requirement }) => {
-        if (phase !== 'ready') return false;
-        const { key } = requirement;
-        if (!placeable.has(key))
-          placeable.set(
-            key,
-            requirement.workerType === ''
-              ? sessions.some((session) => sessionFits(session, requirement)) ||
-                  wakeable.some((capabilities) => fits(requirement, capabilities))
-              : unfitWorkersReason(state, requirement) === undefined,
-          );
-        return placeable.get(key) === false;
-      });
+      const module = hasReceivers(state, run) ? placement.unplaceableOf(run) : undefined;
       if (module === undefined || !this.#isWanted('unplaceable', run)) continue;
       const alert: Sighting['alert'] = () => ({
         event: 'unplaceable',
         run: run.number,
         module: moduleTitle(module),
-        reason: isForWorkers(module)
-          ? (unfitWorkersReason(state, module.requirement)?.text ?? '')
-          : whyUnplaceable(module, sessions),
+        reason: placement.reasonFor(module),
       });
       yield { key: run.runId, alert };
     }
   }
-}
-
-function whyUnplaceable(module: ModuleRecord, sessions: readonly SessionRecord[]): string {
-  const demand = { requires: module.requirement.requires, action: specOf(module).action };
-  const nodes = sessions.map((session) => ({ ...session, state: 'alive' as const }));
-  return unplaceable([demand], nodes)[0]?.text ?? '';
 }

@@ -7,6 +7,7 @@ import type { Replica } from '../member/replica.ts';
 import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
 import { StallWatch } from './stall-watch.ts';
+import { TriggerWatch } from './trigger-watch.ts';
 
 /** The parts of `NodeRuntime` that notifications need. */
 interface Node {
@@ -25,7 +26,9 @@ interface Node {
 export class Notifications {
   readonly stalls: StallWatch;
   readonly #node: Node;
-  #leading: { leader: Leader; delivery: Delivery; alerts: Alerts } | undefined;
+  #leading:
+    | { leader: Leader; delivery: Delivery; alerts: Alerts; triggers: TriggerWatch }
+    | undefined;
 
   constructor(node: Node) {
     this.#node = node;
@@ -47,9 +50,11 @@ export class Notifications {
           leader: host.leader,
           delivery: new Delivery(context, replica),
           alerts: new Alerts(context, replica, discovery),
+          triggers: new TriggerWatch(context, replica),
         };
     }
     this.#leading?.alerts.tick();
+    this.#leading?.triggers.tick();
     this.#leading?.delivery.tick();
     this.stalls.tick();
   }

@@ -8,6 +8,7 @@ import { displayAddress } from '../../core/cell/notifications/receivers.ts';
 import { valueOf } from '../../core/cell/notifications/rows.ts';
 import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
+import { leavesSchedules } from '../../core/cell/triggers/rows.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { keyAdvice, scheduleAdvice } from '../../core/text/health.ts';
@@ -16,6 +17,7 @@ import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, clusterTarget, retryDelayMs, type Failure } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX } from './limits.ts';
+import { refusingNodes } from './refusing-nodes.ts';
 import { yieldsToPredecessor } from './yielding.ts';
 
 /** How long a stall must last, in multiples of `stalledMs`. A takeover ends most stalls sooner. */
@@ -100,8 +102,12 @@ export class StallWatch {
     const isCutOff = this.#hooks.isCutOff();
     if (this.#hooks.lacksLeader() && !isCutOff)
       return 'no leader is reachable, so no module can start';
-    return isCutOff || (state !== undefined && yieldsToPredecessor(state))
-      ? 'most voters are unreachable, so the existing runs are suspended on this side'
+    if (isCutOff || (state !== undefined && yieldsToPredecessor(state)))
+      return 'most voters are unreachable, so the existing runs are suspended on this side';
+    if (state === undefined) return '';
+    if (leavesSchedules(state)) return 'the nodes that ran the cluster last are unreachable';
+    return refusingNodes(this.#context, state).length > 0
+      ? 'this node has taken over from nodes that are still running'
       : '';
   }
 

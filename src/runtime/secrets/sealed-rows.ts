@@ -1,10 +1,10 @@
 /** Finds the encrypted text in all replicated tables, by the key that it is sealed with. */
 import type { CellState } from '../../core/cell/state/state.ts';
-import type { Version } from '../../core/cell/tables/table.ts';
+import type { Row, Version } from '../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import type { Sealer } from '../../ports/sealer.ts';
 import { tableNames, tables, type TableDefinition, type TableName } from '../../records/tables.ts';
-import { keyIdOf, resealText } from './sealed-text.ts';
+import { keyIdOf, openText, resealText } from './sealed-text.ts';
 
 /** The total length of the values in one answer to the query `sealedWith`. */
 const BATCH_LENGTH_MAX = 256 * 1024;
@@ -50,6 +50,19 @@ function* sealedVersions(state: CellState): Generator<[TableName, string, Versio
 export function keyIdsInUse(state: CellState): string[] {
   const all = [...sealedVersions(state)].flatMap(([table, , version]) => keyIdsOf(table, version));
   return [...new Set(all)].sort();
+}
+
+/** Returns the names of the secrets whose current value is encrypted with a key that this node lacks. */
+export function unreadableSecrets(state: CellState, sealer: Sealer): string[] {
+  const held = new Set([sealer.keyId(), ...sealer.earlierKeyIds()]);
+  // The sealer also has the key of a pending rotation, which only an attempt reveals.
+  const isUnreadable = (key: string, { versions: [version] }: Row): boolean =>
+    keyIdsOf('secrets', version).some((id) => !held.has(id)) &&
+    openText(sealer, { table: 'secrets', key }, decodeValue('secrets', version.value)!.sealed) ===
+      undefined;
+  return [...state.tables.secrets.rows].flatMap(([name, rows]) =>
+    rows.some((row) => isUnreadable(name, row)) ? [name] : [],
+  );
 }
 
 /**

@@ -62,12 +62,17 @@ export class RuntimeTriggerApi implements TriggerApi {
       { type: 'trigger', action: 'put', name, row, value, write, ...condition },
       options,
       definition.spec,
-    );
+    ).catch((error: unknown) => {
+      const needsExpect = definition.on.expectMs !== undefined;
+      throw needsExpect && isSkeinError(error, 'VERSION_MISMATCH')
+        ? unavailable('triggerProblems')
+        : error;
+    });
     return this.get(row || name);
   }
 
-  list({ consistency = 'strong' }: ReadOptions = {}): Promise<TriggerSummary[]> {
-    return this.#client.read('triggers', null, { consistency });
+  list({ consistency = 'strong', ...options }: ReadOptions = {}): Promise<TriggerSummary[]> {
+    return this.#client.read('triggers', null, { ...options, consistency });
   }
 
   async get(trigger: string, { consistency = 'strong' }: ReadOptions = {}): Promise<TriggerView> {
@@ -97,6 +102,30 @@ export class RuntimeTriggerApi implements TriggerApi {
     const write = this.#writeId(options, [action, row]);
     await this.#request({ type: 'trigger', action, name, row, value, write }, options);
     return this.get(row);
+  }
+
+  async dismiss(trigger: string, options: WriteOptions = {}): Promise<TriggerView> {
+    const found = await this.get(trigger);
+    await this.#mark(found, 'dismissed', options);
+    return this.get(found.id);
+  }
+
+  noteSignature(trigger: Pick<TriggerView, 'name' | 'id'>, isValid: boolean): Promise<void> {
+    return this.#mark(trigger, isValid ? 'verified' : 'rejected', {});
+  }
+
+  #mark(
+    { name, id: row }: Pick<TriggerView, 'name' | 'id'>,
+    mark: Extract<ClientRequest, { type: 'triggerMark' }>['mark'],
+    options: WriteOptions,
+  ): Promise<void> {
+    const write = this.#writeId(options, [mark, row]);
+    const request = { type: 'triggerMark', name, row, mark, write } as const;
+    return promised<void>(undefined, (done) =>
+      this.#runtime.write(request, done, options.isAbandoned),
+    ).catch((error: unknown) => {
+      throw isSkeinError(error, 'VERSION_MISMATCH') ? unavailable('triggerProblems') : error;
+    });
   }
 
   async remove(trigger: string, options: WriteOptions = {}): Promise<void> {

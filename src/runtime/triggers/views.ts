@@ -11,6 +11,7 @@ import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
+import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
 
 /**
@@ -101,6 +102,7 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
     ...(succeededAt !== undefined && { succeededAt }),
     liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
+    ...problemView(state, row.id),
   };
 }
 

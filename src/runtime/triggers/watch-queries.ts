@@ -3,7 +3,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import { holdCapacity, liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
 import { isTriggerPaused, triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import { hasSeen, seenCount } from '../../core/cell/triggers/seen-files.ts';
-import { fileTriggers, selects, watcherProblemOf } from '../../core/cell/triggers/watchers.ts';
+import { fileTriggers, watcherProblemOf, watchersOf } from '../../core/cell/triggers/watchers.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { SEEN_FILES_MAX, type FilesTrigger } from '../../records/automation/files.ts';
@@ -80,24 +80,7 @@ export function fileAdmission(
 }
 
 export function watchView(state: CellState, id: string, files: FilesTrigger): WatchView {
-  const watchers: string[] = [];
-  const problems: string[] = [];
-  for (const { nodeId, name, capabilities } of state.sessions.values()) {
-    if (!selects(files, nodeId, capabilities)) continue;
-    if (state.drained.has(nodeId)) problems.push(`${name} does not watch, because it is drained`);
-    else if (capabilities.slots === 0)
-      problems.push(`${name} does not watch, because it runs no modules (--slots 0)`);
-    else {
-      watchers.push(name);
-      const problem = watcherProblemOf(state, id, nodeId);
-      if (problem !== '') problems.push(`${name}: ${problem}`);
-    }
-  }
-  if (watchers.length + problems.length === 0)
-    problems.push(
-      files.labels.length > 0
-        ? `no node watches, because none that is online has the labels ${files.labels.join(', ')}`
-        : `no node watches, because ${state.nodeNames.get(files.node as NodeId) ?? 'the node'}, on which the trigger was added, is offline`,
-    );
-  return { watchers: watchers.sort(), seen: seenCount(state, id), problems: problems.sort() };
+  const { watching, failures, absences } = watchersOf(state, id, files);
+  const problems = [...failures, ...absences].sort();
+  return { watchers: watching, seen: seenCount(state, id), problems };
 }

@@ -125,6 +125,22 @@ scenario('Prometheus', { size: 3, skip }, async (cluster, step, t) => {
       await holds(`ALERTS{alertstate="firing", alertname="${name}"}`);
   });
 
+  await step('a trigger that nobody watches fires an alert', async () => {
+    const file = join(cluster.root, 'inbox.yaml');
+    const on = { expect: '26h', files: { path: cluster.root, labels: 'absent' } };
+    const params = { order: { type: 'file' } };
+    writeFileSync(file, stringify({ name: 'inbox', params, on, modules: { a: { run: 'true' } } }));
+    const added = await runCli(cluster, [
+      'trigger',
+      'add',
+      file,
+      '--data-dir',
+      cluster.dataDir(cluster.alive[0]!.name),
+    ]);
+    assert.equal(added.code, 0, added.stderr);
+    await holds('ALERTS{alertstate="firing", alertname="SkeinTriggerProblem", trigger="inbox"}');
+  });
+
   await step('every series that a rule selects exists', async () => {
     for (const { expr } of rules.groups[0]!.rules)
       for (const [selector] of expr.matchAll(/\b(?:skein_\w+|up)(?:\{[^}]*\})?/g))

@@ -22,6 +22,10 @@ class Bench {
     triggers: {
       get: async () => this.trigger,
       fire: async (request) => this.fire(request),
+      noteSignature: async ({ name, id: row }, isValid) => {
+        const mark = isValid ? 'verified' : 'rejected';
+        this.cell.apply({ type: 'triggerMark', wall: this.cell.now, name, row, mark });
+      },
     } as Partial<TriggerApi> as TriggerApi,
     blobs: {} as NodeBlobs,
     observer: { notify: ({ message }) => void this.warnings.push(message) },
@@ -71,8 +75,8 @@ class Bench {
     return { outcome: 'skipped', reason: reply.reason, message: reply.reason };
   }
 
-  async deliver(text = '{}'): Promise<string> {
-    const signature = createHmac('sha256', 'secret').update(text).digest('hex');
+  async deliver(text = '{}', key = 'secret'): Promise<string> {
+    const signature = createHmac('sha256', key).update(text).digest('hex');
     const headers = { 'x-hub-signature-256': `sha256=${signature}`, 'x-github-event': 'issues' };
     return (await this.#receiver.receive('hook', { headers, body: Buffer.from(text) })).status;
   }
@@ -104,6 +108,18 @@ test('a missing webhook secret is logged, but the sender sees only a signature e
   for (let sent = 0; sent < 2; sent++)
     await assert.rejects(bench.deliver(), /no such webhook, or the signature is not valid$/);
   assert.deepEqual(bench.warnings, ['trigger hook: there is no secret LOST']);
+});
+
+test('a flood of bad signatures makes three log entries, and a valid delivery clears them', async () => {
+  const bench = new Bench();
+  const { index } = bench.cell;
+  const send = (): Promise<void> => assert.rejects(bench.deliver('{}', 'old'), /not valid$/);
+  await Promise.all(Array.from({ length: 50 }, send));
+  await send();
+  assert.deepEqual([bench.cell.index - index, bench.trigger.rejected?.count], [3, 3]);
+  assert.equal(bench.warnings.length, 1);
+  await bench.deliver();
+  assert.equal(bench.trigger.rejected, undefined);
 });
 
 test('trigger history keeps one entry per webhook delivery, with the furthest stage it reached', () => {

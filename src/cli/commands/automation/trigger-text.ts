@@ -8,6 +8,7 @@ import type {
   TriggerSummaryJson,
 } from '../../../http/automation/trigger-views.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
+import { REJECTIONS_MAX } from '../../../records/automation/trigger-problems.ts';
 import { localTime, oneLine, shortLine } from '../../output/format.ts';
 import { table, type Column } from '../../output/table.ts';
 
@@ -31,12 +32,13 @@ function causesOf({ name, on }: TriggerSummaryJson): string[] {
   return causes.length === 0 ? ['manual'] : causes.map(oneLine);
 }
 
-function stateOf({ paused, conflicts, sameName, liveRuns, watch }: TriggerSummaryJson): string {
+function stateOf(trigger: TriggerSummaryJson): string {
+  const { paused, conflicts, sameName, liveRuns } = trigger;
   const state = paused === null ? (liveRuns.length > 0 ? 'running' : 'active') : 'paused';
   return [
     state,
     ...(conflicts.length + sameName.length > 0 ? ['conflict'] : []),
-    ...(watch !== undefined && watch.problems.length > 0 ? ['problem'] : []),
+    ...(problemLines(trigger).length > 0 ? ['problem'] : []),
   ].join(', ');
 }
 
@@ -101,7 +103,9 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['On', causesOf(trigger)],
     ['Watchers', watch?.watchers ?? []],
     ['Seen files', watch === undefined ? [] : [String(watch.seen)]],
-    ['Problem', watch?.problems ?? []],
+    ['Problem', problemLines(trigger)],
+    ['Rejected', rejectedLines(trigger)],
+    ['Expect', on.expectMs === undefined ? [] : [`a success every ${formatDuration(on.expectMs)}`]],
     ['Overlap', [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
     ['Succeeded', trigger.lastSuccessAt === undefined ? [] : [localTime(trigger.lastSuccessAt)]],
@@ -113,6 +117,21 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
   const past =
     history.length === 0 ? 'It has not fired yet.' : table(history, historyColumns(runs), false);
   return `${head.join('\n')}\n\n${past}`;
+}
+
+/** What the watchers report is shown at once, before it has lasted long enough to be a problem. */
+function problemLines({ problems = [], watch }: TriggerSummaryJson): string[] {
+  const messages = problems.map(({ message }) => message);
+  const early = (watch?.problems ?? []).filter(
+    (text) => !messages.some((one) => one.includes(text)),
+  );
+  return [...messages, ...early];
+}
+
+function rejectedLines({ rejected }: TriggerJson): string[] {
+  if (rejected === undefined) return [];
+  const more = rejected.count < REJECTIONS_MAX ? '' : ' or more';
+  return [`${rejected.count}${more} with a bad signature, as of ${minuteText(rejected.time)}`];
 }
 
 function conflictLines({ conflicts, sameName }: TriggerJson): string[] {

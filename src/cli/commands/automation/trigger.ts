@@ -187,6 +187,26 @@ const resume = defineCommand({
   },
 });
 
+const dismiss = defineCommand({
+  usage: 'dismiss <trigger>',
+  summary: 'Dismiss missed times, bad signatures and other past problems of a trigger',
+  details: [
+    'The time allowed by `expect` starts again. A problem whose cause continues, such as an unwatched directory, stays until you fix it or pause the trigger.',
+  ],
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Accept that a time was missed', 'skein trigger dismiss backup']],
+  options: writeOptions,
+  async run({ write, print }, trigger) {
+    const found = await write('POST /api/v1/triggers/{trigger}:dismiss', { trigger });
+    const remaining = (found.problems ?? []).map(({ message }) => `Remaining: ${oneLine(message)}`);
+    print(
+      found,
+      found.name,
+      [`Dismissed the past problems of the trigger ${found.name}.`, ...remaining].join('\n'),
+    );
+  },
+});
+
 export const triggerCommand = defineCommand({
   usage: 'trigger',
   alias: 'schedule',
@@ -194,7 +214,7 @@ export const triggerCommand = defineCommand({
   details: [
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
   ],
-  subcommands: [add, remove, list, view, run, pause, resume],
+  subcommands: [add, remove, list, view, run, pause, resume, dismiss],
 });
 
 async function pipelineText(client: Client, trigger: string): Promise<string> {

@@ -23,7 +23,7 @@ export function describe(
   run?: RunRecord,
 ): Occurrence {
   const { module, step, node, reason, error, lastLines, failures = 0, holder, unstarted } = details;
-  const { subject = run && subjectOf(run.spec), burst } = details;
+  const { subject = run && subjectOf(run.spec), burst, problem } = details;
   return {
     event,
     at,
@@ -46,6 +46,7 @@ export function describe(
     lastLines: detail(lastLines),
     failures,
     holder: name(holder),
+    ...(problem !== undefined && { problem }),
     ...(unstarted && {
       unstarted: {
         ...unstarted,

@@ -168,6 +168,8 @@ const LEVEL_6_TABLES = [
   'removedRuns',
   'triggerWithdrawals',
   'triggerHolds',
+  'triggerAlerts',
+  'triggerMarks',
   'uploads',
 ];
 

@@ -10,6 +10,10 @@ import { actor, change } from '../../../records/access.ts';
 import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
+  triggerAlertFields,
+  triggerMarkFields,
+} from '../../../records/automation/trigger-problems.ts';
+import {
   expectedVersion,
   fileTimes,
   fireFields,
@@ -680,6 +684,15 @@ export const commands = {
   },
   /** Records that a node has started these claims from its queue. */
   start: { since: 6, ...anyTime, fields: { now, starts: queuedStarts } },
+  /** Records that the leader has found a problem with a trigger, or that the problem has ended. */
+  triggerAlert: { since: 6, ...newWork, fields: { now, wall, ...triggerAlertFields } },
+  /** Dismisses the problems of a trigger, or records the verdict on a delivery's signature. */
+  triggerMark: {
+    since: 6,
+    ...unlessClosed,
+    fields: { now, wall, ...triggerMarkFields, write },
+    request: { position: 20 },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -50,6 +50,8 @@
  *    - The table `triggerHolds` and the `fileTimes` of `fire` hold effects after a restore.
  *    - Runs have an `occasion`, and `fire` has `push`. The progress of a trigger has results and its
  *      last success, and notifications have a `subject`.
+ *    - Triggers have `expectMs`. Their problems are in the tables `triggerAlerts` and
+ *      `triggerMarks`, with the commands `triggerAlert` and `triggerMark`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
@@ -178,6 +180,8 @@ export const featureLevels = {
   noteCodes: 6,
   /** The command `fire` has `fileTimes`. */
   fileTimes: 6,
+  /** The problems of triggers are recorded, and a trigger may have `expect`. */
+  triggerProblems: 6,
   /** Values may be large, and results move to blobs instead of being dropped. */
   packs: 6,
   /** The leader computes cache keys, and the reducer only applies them. */

@@ -31,7 +31,7 @@ export function triggerIdOf(run: RunRecord): string {
 }
 
 /** Whether a run waits for the earlier runs of its trigger. */
-function isQueued({ spec }: RunRecord): boolean {
+export function isQueued({ spec }: RunRecord): boolean {
   return (spec.occasion ?? spec.trigger)?.queued === true;
 }
 

@@ -1,6 +1,8 @@
 /** Decides which nodes watch the directory of a file trigger, and keeps the problems they report. */
 import type { FilesTrigger } from '../../../records/automation/files.ts';
 import { tables } from '../../../records/tables.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { isUnlisted } from '../rules/joined-nodes.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { hasLabel } from '../spec/matching.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
@@ -37,6 +39,44 @@ export function watcherProblemOf(state: CellState, trigger: string, node: string
   return row === undefined ? '' : decodeValue('triggerWatchers', row.versions[0].value)!.problem;
 }
 
+export interface Watchers {
+  /** The names of the nodes that watch the directory. */
+  readonly watching: readonly string[];
+  /** What those nodes have reported, each as one clause. */
+  readonly failures: readonly string[];
+  /** Why the nodes that should watch do not, each as one clause. */
+  readonly absences: readonly string[];
+}
+
+export function watchersOf(state: CellState, id: string, files: FilesTrigger): Watchers {
+  const watching: string[] = [];
+  const failures: string[] = [];
+  const absences: string[] = [];
+  for (const { nodeId, name, capabilities } of state.sessions.values()) {
+    if (!selects(files, nodeId, capabilities)) continue;
+    if (state.drained.has(nodeId)) absences.push(`${name} does not watch, because it is drained`);
+    else if (capabilities.slots === 0)
+      absences.push(`${name} does not watch, because it runs no modules (--slots 0)`);
+    else {
+      watching.push(name);
+      const problem = watcherProblemOf(state, id, nodeId);
+      if (problem !== '') failures.push(`${name}: ${problem}`);
+    }
+  }
+  if (watching.length + absences.length === 0) absences.push(whyNoNode(state, files));
+  return { watching: watching.sort(), failures: failures.sort(), absences: absences.sort() };
+}
+
+function whyNoNode(state: CellState, { labels, node }: FilesTrigger): string {
+  if (labels.length > 0)
+    return `no node watches, because none that is online has the labels ${labels.join(', ')}`;
+  const name = state.nodeNames.get(node as NodeId) ?? 'the node';
+  const fate = isUnlisted(state, node as NodeId)
+    ? 'has left the cluster; add the trigger again on the node that has the directory'
+    : 'is offline';
+  return `no node watches, because ${name}, on which the trigger was added, ${fate}`;
+}
+
 /**
  * Applies the log command `watcher`. A merge may bring back an old problem, which its node then
  * corrects, so a cleared one leaves no tombstone.
@@ -61,11 +101,12 @@ export function reportWatcher(
 }
 
 /**
- * Drops the problems of removed triggers.
+ * Drops the problems and marks of removed triggers.
  * @param triggers The IDs of all triggers.
  */
 export function settleWatchers(state: CellState, triggers: ReadonlySet<string>): void {
-  const { rows } = state.tables.triggerWatchers;
-  for (const key of rows.keys())
-    if (!triggers.has(key.slice(0, key.indexOf('/')))) rows.delete(key);
+  const { triggerAlerts, triggerMarks, triggerWatchers } = state.tables;
+  for (const { rows } of [triggerAlerts, triggerMarks, triggerWatchers])
+    for (const key of rows.keys())
+      if (!triggers.has(key.slice(0, key.indexOf('/')))) rows.delete(key);
 }

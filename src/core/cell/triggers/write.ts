@@ -13,6 +13,8 @@ import { specProblem } from '../spec/run-spec.ts';
 import type { CellState } from '../state/state.ts';
 import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
+import { closeAlerts } from './alerts.ts';
+import { dismiss } from './marks.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
@@ -46,10 +48,14 @@ function perform(state: CellState, command: Write): Reply {
       const reply = putRow(triggerPauses, tables.triggerPauses, pause, state.now);
       const row = triggerPauses.rows.get(id)?.[0];
       if (row !== undefined) withdrawFrom(state, id, wall, 'pause', row.id);
+      if (row !== undefined) closeAlerts(state, id, wall);
       return reply;
     }
     case 'resume':
-      if (isTriggerPaused(state, id)) advance(state, id, wall, wall);
+      if (isTriggerPaused(state, id)) {
+        advance(state, id, wall, wall);
+        dismiss(state, id, wall);
+      }
       deleteRows(triggerPauses, id);
       endPauses(state, id, wall);
       return ok;
@@ -106,6 +112,9 @@ function put(state: CellState, command: Write): Reply {
   if (isNew && !(old && mutant(state.hooks, 'edit-fires-the-past')))
     advance(state, after.id, wall, wall);
   if (isNew && old !== undefined) withdrawFrom(state, after.id, wall, 'edit');
+  // A new `expect` counts from now, because earlier successes may not have been recorded.
+  if (value.on.expectMs !== undefined && old?.on.expectMs === undefined)
+    dismiss(state, after.id, wall);
   return ok;
 }
 

@@ -7,6 +7,7 @@ import { majorityOf } from '../../../core/raft/quorum.ts';
 import type { ClusterStatus, NodeTrouble, NodeView, Replication } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { deliveryProblems } from '../../notifications/views.ts';
+import { listProblems } from '../../triggers/problem-views.ts';
 import { healthView, isOffline, takeoverDelay } from './health-view.ts';
 import { mergeViews } from './merge-views.ts';
 import { nodeViews, ownBuild } from './node-views.ts';
@@ -82,9 +83,19 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
     queuePaused: shown?.state.queuePaused ?? null,
     ...(troubles.length === 0 ? {} : { troubles }),
     ...(undelivered.length === 0 ? {} : { undelivered }),
+    ...triggerProblemsOf(runtime),
     ...(replication && { replication }),
   };
   return { ...status, health: healthView(runtime, status, nodes) };
+}
+
+function triggerProblemsOf(runtime: NodeRuntime): Pick<ClusterStatus, 'triggerProblems'> {
+  const { context, shown, leaderReport, cell } = runtime;
+  // A rehearsal checks no triggers, so the problems in its backup would never end.
+  if (context.init.isRehearsal === true) return {};
+  const found =
+    shown === undefined ? leaderReport.triggerProblems(cell) : listProblems(shown.state);
+  return found.length === 0 ? {} : { triggerProblems: found };
 }
 
 function phaseOf(runtime: NodeRuntime): ClusterStatus['node']['phase'] {

@@ -2,6 +2,7 @@
 import { hasExclusiveDivergedCell } from '../../../core/cell/state/remote-executions.ts';
 import { healthOf } from '../../../core/text/health.ts';
 import { formatCount } from '../../../core/text/count.ts';
+import { problemPhrase } from '../../../core/text/trigger-problem.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { triggerConflicts } from '../../triggers/conflicts.ts';
@@ -90,10 +91,12 @@ function lacksKey(runtime: NodeRuntime, node: NodeView): boolean {
   return ports.clock.wall() - node.lastSeenMs - lateMs <= rotatedAt;
 }
 
-function problemsOf({ troubles = [], merges = [], replication }: ClusterStatus): string[] {
+function problemsOf(status: ClusterStatus): string[] {
+  const { troubles = [], merges = [], triggerProblems = [], replication } = status;
   const { offlineFiles = 0, outOfSpace = false, checking = false } = replication ?? {};
   return [
     ...troubles.filter((one) => !isNotice(one)).map(({ name, code }) => `${name} reports ${code}`),
+    ...triggerProblems.map(({ trigger, code }) => `trigger ${trigger} ${problemPhrase(code)}`),
     merges.some(({ blocked }) => blocked !== undefined) && 'a merge is blocked',
     offlineFiles > 0 &&
       !checking &&

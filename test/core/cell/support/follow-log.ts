@@ -149,6 +149,8 @@ function compare(
     case 'fire':
     case 'forgetFiles':
     case 'watcher':
+    case 'triggerAlert':
+    case 'triggerMark':
     case 'pin':
     case 'workerClaim':
     case 'workerReturn':

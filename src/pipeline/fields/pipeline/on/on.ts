@@ -10,6 +10,7 @@ import * as types from '../../value-types.ts';
 import { definePipelineField } from '../field.ts';
 import { paramsField } from '../params.ts';
 import { pipelineSourceField } from '../source.ts';
+import { expectKind } from './expect.ts';
 import { filesKind } from './files.ts';
 import { jobsKind } from './jobs.ts';
 import type { TriggerKind } from './kind.ts';
@@ -21,6 +22,7 @@ const triggerKinds = [
   webhookKind,
   filesKind,
   jobsKind,
+  expectKind,
   // A new kind is one more line here.
 ] as const;
 const kinds: readonly TriggerKind[] = triggerKinds;

@@ -1,0 +1,37 @@
+/** Keeps the few facts about a trigger's run that the leader checks often, without the whole run. */
+import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import type { RunSpec } from '../spec/types.ts';
+import type { Row, Version } from '../tables/table.ts';
+import { triggerValueOf } from './rows.ts';
+import { decodeStoredRun } from './stored-run.ts';
+
+export interface Outline {
+  readonly spec: Pick<RunSpec, 'name' | 'notify'>;
+  /** The secrets that the trigger uses, each with whether it must exist. */
+  readonly secrets: ReadonlyMap<string, boolean>;
+}
+
+const outlines = new WeakMap<Version, Outline>();
+
+export function outlineOf({ versions: [version] }: Row): Outline {
+  return getOrCreate(outlines, version, () => {
+    const { on, spec: text, sourceSecret } = triggerValueOf(version);
+    const stored = decodeStoredRun(text);
+    const spec = stored !== undefined && specProblem(stored) === undefined ? stored : undefined;
+    const secrets = new Map<string, boolean>();
+    for (const { secrets: names = [], variableSecrets = [], condition } of spec?.modules ?? [])
+      for (const name of condition?.under === 0 ? [] : names)
+        secrets.set(name, secrets.get(name) === true || !variableSecrets.includes(name));
+    const ofReceivers = (spec?.notify ?? []).flatMap(({ url }) =>
+      Array.from(url.matchAll(SECRET_REFERENCE), ([, name]) => name),
+    );
+    for (const name of [on.webhook?.secret, sourceSecret, ...ofReceivers])
+      if (name !== undefined && name !== '') secrets.set(name, true);
+    return {
+      spec: { name: spec?.name ?? '', ...(spec?.notify && { notify: spec.notify }) },
+      secrets,
+    };
+  });
+}

@@ -1,0 +1,21 @@
+/** Names the problems of triggers in a few words, for the health summary and for titles. */
+import type { ProblemCode } from '../../records/automation/trigger-problems.ts';
+
+const phrases: Readonly<Record<ProblemCode, string>> = {
+  missed: 'missed a scheduled time',
+  blocked: 'is blocked',
+  replaced: 'keeps replacing its runs',
+  unplaceable: 'has a run that no node can take',
+  stuck: 'has a stuck run',
+  'watch-failed': 'cannot process its files',
+  unwatched: 'has no node to watch its directory',
+  'bad-signatures': 'is rejecting deliveries',
+  'secret-unavailable': 'cannot use a secret',
+  overdue: 'is overdue',
+  elsewhere: 'waits for unreachable nodes',
+};
+
+/** Returns the words that follow the name of the trigger. A newer node may send an unknown code. */
+export function problemPhrase(code: string): string {
+  return Object.hasOwn(phrases, code) ? phrases[code as ProblemCode] : `has the problem ${code}`;
+}

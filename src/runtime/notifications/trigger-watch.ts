@@ -1,0 +1,79 @@
+/**
+ * Keeps the recorded problems of triggers equal to what `triggerProblems` finds, while this node
+ * leads. It proposes only the differences, so a lost proposal is made again at the next check.
+ */
+import { supports } from '../../core/cell/spec/level.ts';
+import type { Row } from '../../core/cell/tables/table.ts';
+import { dueNotification, openAlertsOf } from '../../core/cell/triggers/alerts.ts';
+import { triggerProblems, type Problem } from '../../core/plan/problems/trigger-problems.ts';
+import type { ProblemCode } from '../../records/automation/trigger-problems.ts';
+import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
+import type { Replica } from '../member/replica.ts';
+import { unreadableSecrets } from '../secrets/sealed-rows.ts';
+
+/** The number of checks per `baseStalledMs`. */
+const CHECKS = 3;
+/** A check proposes at most this many commands, and leaves the rest to the next one. */
+const PROPOSALS_MAX = 100;
+
+export class TriggerWatch {
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
+  /** The number of consecutive checks that found each problem that is not recorded yet. */
+  #seen = new Map<string, number>();
+  #dueAt = 0;
+  #pending = 0;
+
+  constructor(context: NodeContext, replica: Replica) {
+    this.#context = context;
+    this.#replica = replica;
+  }
+
+  tick(): void {
+    const { state } = this.#replica;
+    if (state.tables.triggers.rows.size === 0 || !supports(state.level, 'triggerProblems')) return;
+    const now = this.#context.now();
+    if (now < this.#dueAt || this.#pending > 0 || !this.#replica.mayPlan()) return;
+    if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
+    this.#dueAt = now + baseStalledMs(this.#context.timing) / CHECKS;
+    const found = triggerProblems(state, {
+      now: this.#replica.logNow,
+      wall: this.#replica.wall,
+      unreadableSecrets: new Set(unreadableSecrets(state, this.#context.ports.sealer)),
+    });
+    const before = this.#seen;
+    this.#seen = new Map();
+    for (const { name, row, problems } of found) this.#compare(name, row, problems, before);
+  }
+
+  #compare(
+    name: string,
+    row: Row,
+    problems: readonly Problem[],
+    before: ReadonlyMap<string, number>,
+  ): void {
+    const { state, wall } = this.#replica;
+    const recorded = openAlertsOf(state, row.id);
+    for (const { code } of recorded)
+      if (problems.every((problem) => problem.code !== code)) this.#propose(name, row, code, '');
+    for (const { code, message, delay } of problems) {
+      const alert = recorded.find((one) => one.code === code);
+      if (alert === undefined) {
+        const key = `${row.id} ${code}`;
+        const checks = before.get(key) ?? 0;
+        this.#seen.set(key, checks + 1);
+        if (checks >= delay * CHECKS) this.#propose(name, row, code, message);
+      } else if (alert.message !== message || dueNotification(state, row, alert, wall))
+        this.#propose(name, row, code, message);
+    }
+  }
+
+  #propose(name: string, { id: row }: Row, code: ProblemCode, message: string): void {
+    if (this.#pending >= PROPOSALS_MAX) return;
+    this.#pending++;
+    const times = { now: this.#replica.stamp(), wall: this.#replica.wall };
+    const command = { type: 'triggerAlert', ...times, name, row, code, message } as const;
+    this.#replica.propose(command, () => void this.#pending--);
+  }
+}
