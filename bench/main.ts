@@ -17,6 +17,7 @@ import { describePair, measurePair } from './blobs-pair.ts';
 import { describeBlobs, measureBlobs } from './blobs.bench.ts';
 import { describeFailover, measureFailover } from './failover.bench.ts';
 import { describeFiles, measureFiles } from './files.bench.ts';
+import { describeHistory, measureHistory } from './history.bench.ts';
 import { describeIdle, measureIdle } from './idle.bench.ts';
 import { describeLan, measureLan } from './lan.bench.ts';
 import { describeLatency, measureLatency } from './latency.bench.ts';
@@ -82,6 +83,7 @@ const alone: readonly Bench[] = [
     (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(15_000, 5000)),
     describeMemory,
   ),
+  bench('history', (full) => measureHistory(full ? 500_000 : 50_000, 7), describeHistory),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),
   bench('shell-run', (full) => measureShellRun(1000, full ? 7 : 2), describeShellRun),
   bench(

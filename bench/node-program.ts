@@ -62,6 +62,8 @@ export type ProgramCommand =
   | { readonly id: number; readonly op: 'submitIdle'; readonly modules: number }
   /** Replies with this process's resource usage since the previous request. */
   | { readonly id: number; readonly op: 'usage' }
+  /** Replies with this process's memory usage after a full collection. */
+  | { readonly id: number; readonly op: 'memory' }
   /** Submits a run without waiting for it. */
   | { readonly id: number; readonly op: 'submit'; readonly spec: RunSpec }
   /**
@@ -233,6 +235,11 @@ async function perform(command: ProgramCommand): Promise<unknown> {
       return node.api.status();
     case 'usage':
       return usage();
+    case 'memory':
+      profiler.connect();
+      await profiler.post('HeapProfiler.collectGarbage');
+      profiler.disconnect();
+      return process.memoryUsage();
     case 'profile':
       profiler.connect();
       await profiler.post('Profiler.enable');

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { describeHistory, measureHistory } from '../bench/history.bench.ts';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
 import { describeItems, measureItems } from '../bench/items.bench.ts';
 import { describeLoop, measureLoop, type LoopFigures } from '../bench/loop.bench.ts';
@@ -44,6 +45,15 @@ test('the planning benchmark covers every graph shape, and large graphs are plan
     describePlan(figures),
     /^plan of 300 modules, flat \(0 needs\)$[^]*^ {2}memory: -?\d+ bytes per module in the planner, -?\d+ in the state$/m,
   );
+});
+
+test('the history benchmark finds its runs on a restored node [full]', async () => {
+  const figures = await measureHistory(2000, 1);
+  assert.deepEqual(
+    figures.pages.map(({ found }) => found),
+    [50, 2, 50, 1, 1, 1, 0, 0],
+  );
+  assert.match(describeHistory(figures), /^history of 2000 runs: \d+ MB in 1 segments/);
 });
 
 test('the event loop benchmark measures how long each operation blocks [full]', async () => {

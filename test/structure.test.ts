@@ -16,6 +16,7 @@ const layers = {
     'spec',
     'tables',
     'state',
+    'history',
     'images',
     'secrets',
     'cache',

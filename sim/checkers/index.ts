@@ -35,6 +35,7 @@ import { RemovalChecker } from './merge/removals.ts';
 import { WithdrawnTimeChecker } from './merge/withdrawn-times.ts';
 import { MergeChecker } from './merges.ts';
 import { NotificationChecker } from './automation/notifications.ts';
+import { HistoryChecker } from './files/history.ts';
 import { PackChecker } from './files/packs.ts';
 import { PolicyChecker } from './scheduling/policies.ts';
 import { QuorumChecker } from './consensus/quorums.ts';
@@ -163,6 +164,7 @@ export class Checkers {
       this.triggers,
       this.partitionChecker,
       this.removals,
+      new HistoryChecker(report, (runId) => this.ages.expired.has(runId)),
       this.claims,
       this.copies,
       this.packs,

@@ -18,6 +18,7 @@ import { cacheOperations } from './routes/caches.ts';
 import { clusterOperations } from './routes/cluster.ts';
 import { fileOperations } from './routes/files.ts';
 import { healthOperations } from './routes/health.ts';
+import { historyOperations } from './routes/history.ts';
 import { keyOperations } from './routes/key.ts';
 import { linkOperations } from './routes/links.ts';
 import { logOperations } from './routes/logs.ts';
@@ -41,6 +42,7 @@ export const operations = [
   ...sessionOperations,
   ...logOperations,
   ...runOperations,
+  ...historyOperations,
   ...inScope((scope) => acceptUnread(scope, 'application/json'), submitOperations),
   ...blobOperations,
   ...uploadOperations,

@@ -121,3 +121,6 @@ export const UNPLACEABLE_TEXT_LENGTH_MAX = 400;
 
 /** The length of the list of effects that a rerun remembers of its original. */
 export const RERUN_EFFECTS_LENGTH_MAX = 2048;
+
+/** Number of runs in a page of the history. @limit http */
+export const HISTORY_PAGE_MAX = 500;

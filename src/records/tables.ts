@@ -6,6 +6,7 @@ import { tokenValue } from './access.ts';
 import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
+import { HISTORY_SEGMENTS_MAX, historyMark, historySegment } from './history.ts';
 import { WORKERS_MAX, workerValue } from './http-workers.ts';
 import {
   CPU_PER_MODULE_MAX,
@@ -306,6 +307,22 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
+  /** Only the reducer writes the next three, from level 6 on (`core/cell/history`). */
+  historySegments: {
+    kind: 'object',
+    key: 'CID',
+    value: historySegment,
+    keysMax: HISTORY_SEGMENTS_MAX,
+    isPrivate: true,
+  },
+  historyMarks: {
+    kind: 'object',
+    key: 'the word "mark"',
+    value: historyMark,
+    keysMax: 1,
+    isPrivate: true,
+  },
+  historyDeletions: { kind: 'flag', key: 'none', value: struct({}), keysMax: 0, isPrivate: true },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;

@@ -113,7 +113,7 @@ export interface NodeApi {
   remove(run: string): Promise<RunSummary>;
   /**
    * Deletes a finished run, using a request key. A repeated request returns only the run ID,
-   * because the run has already been deleted.
+   * because the run has already been deleted. So does the deletion of an expired run's summary.
    */
   remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
   /** Cancels a run and stops its running modules. */

@@ -41,7 +41,7 @@ function takeoverText(yields: boolean): string {
 }
 
 export interface CellHostHooks
-  extends Pick<LeaderHooks, 'requests' | 'inventory' | 'packs'>, AutopilotHooks {
+  extends Pick<LeaderHooks, 'requests' | 'inventory' | 'packs' | 'stateBlobs'>, AutopilotHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
   /**
    * Called when the state was replaced by a snapshot, from disk or from a leader, without any
@@ -666,6 +666,7 @@ export class CellHost {
       requests: this.#hooks.requests,
       inventory: this.#hooks.inventory,
       packs: this.#hooks.packs,
+      stateBlobs: this.#hooks.stateBlobs,
       hint: () => this.#hint(),
     });
     this.#autopilot = new Autopilot(this.#context, replica, this.#leader, this.#hooks);

@@ -33,6 +33,7 @@ export type RuntimeMutant =
   | 'code-not-awaited'
   | 'result-before-sync'
   | 'needs-ignored'
+  | 'retired-before-archived'
   | 'damage-forgotten'
   | 'reads-go-back'
   | 'number-outlives-cell'

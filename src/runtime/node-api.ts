@@ -4,6 +4,7 @@ import { ClusterClient } from './client/cluster-client.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { ReceiversApi } from './notifications/receivers-api.ts';
 import { clusterApi } from './resources/cluster.ts';
+import { historyApi } from './resources/history.ts';
 import { nodesApi } from './resources/nodes.ts';
 import { queueApi } from './resources/queue.ts';
 import { runReadsApi } from './resources/run-reads.ts';
@@ -19,6 +20,7 @@ function resources(runtime: NodeRuntime) {
     ...submissionsApi(client, runtime),
     ...runWritesApi(client),
     ...runReadsApi(client, runtime),
+    ...historyApi(client),
     ...streamsApi(client, runtime),
     ...queueApi(client),
     ...tablesApi(client, runtime),

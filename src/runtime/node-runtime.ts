@@ -69,6 +69,7 @@ import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from './http-workers/http-workers.ts';
 import { Elastic } from './elastic/elastic.ts';
 import { otherMembers } from './member/other-members.ts';
+import { StateBlobs } from './blobs/state-blobs.ts';
 import { PackStore } from './packs/pack-store.ts';
 import { CutOff } from './cluster/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
@@ -100,6 +101,7 @@ export class NodeRuntime {
   readonly followers: RunFollowers;
   readonly blobs: Blobs;
   readonly uploads: RunUploads;
+  readonly #stateBlobs: StateBlobs;
   readonly #packs: PackStore;
   readonly caches: Caches;
   readonly images: ClusterImages;
@@ -160,7 +162,8 @@ export class NodeRuntime {
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
       this.request(request, done),
     );
-    this.#packs = new PackStore(this.context, this.blobs);
+    this.#stateBlobs = new StateBlobs(this.context, this.blobs);
+    this.#packs = new PackStore(this.context, this.#stateBlobs);
     this.blobs.explain = (error, done) =>
       nameOfflineHolders(
         this.context,
@@ -296,6 +299,7 @@ export class NodeRuntime {
       requests: this.blobs.requests,
       inventory: this.blobs.inventories,
       packs: this.#packs,
+      stateBlobs: this.#stateBlobs,
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
@@ -373,6 +377,7 @@ export class NodeRuntime {
       }),
       cutOff: this.cutOff,
       packs: () => this.#packs,
+      stateBlobs: this.#stateBlobs,
       gateway: () => this.#gateway,
       replica: () => this.replica,
       current: () => this.current,

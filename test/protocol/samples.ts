@@ -439,6 +439,17 @@ export const commands: Command[] = [
   { type: 'start', now: 3, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
   { type: 'packLost', now: 3, run: 5, cid: 'b' as Cid },
   {
+    type: 'archive',
+    now: 3,
+    added: [{ cid: 'b' as Cid, size: 900, runs: 2, from: 1, to: 2, finishedAt: 3, version: 4 }],
+    removed: ['c' as Cid],
+    storedIndex: 7,
+    purgedIndex: 6,
+    dropped: { runs: 1, from: 1, to: 1 },
+    write: 'w',
+  },
+  { type: 'forgetSummary', now: 3, keys: ['0123456789abcdef'], submittedAt: 2, write: 'w' },
+  {
     type: 'upload',
     now: 3,
     key: 'k',

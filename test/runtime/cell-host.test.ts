@@ -9,7 +9,7 @@ import { CellHost } from '../../src/runtime/cell-host.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { FakeContext } from './fake-context.ts';
 import { noInventory } from './no-inventory.ts';
-import { noPacks } from './no-packs.ts';
+import { noPacks, noStateBlobs } from './no-packs.ts';
 
 class Fixture {
   readonly fake: FakeContext;
@@ -39,6 +39,7 @@ class Fixture {
       checkSuspended: () => undefined,
       requests: { ask: () => () => undefined },
       packs: noPacks,
+      stateBlobs: noStateBlobs,
       inventory: noInventory,
       worksFor: () => true,
     });

@@ -83,6 +83,7 @@ export class HousekeepingChecker implements Checker {
     const add = (cid: Cid, run: string): void =>
       void needed.set(cid, [...(needed.get(cid) ?? []), run]);
     for (const state of this.#newest.values()) {
+      for (const cid of state.tables.historySegments.rows.keys()) add(cid as Cid, 'history');
       for (const run of state.runs.values()) {
         // A finished run still needs its result packs.
         for (const cid of packsOf(run.modules).keys()) add(cid, run.runId);

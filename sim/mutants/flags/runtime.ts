@@ -166,6 +166,11 @@ export const runtimeMutants = [
     breaks: 'A result is reported before its artifacts are synced on the node that made them.',
   },
   {
+    name: 'retired-before-archived',
+    rule: 'history: storing summaries',
+    breaks: 'A run leaves the state before its summary is in a recorded segment.',
+  },
+  {
     name: 'needs-ignored',
     rule: 'claims: files',
     breaks: 'A sweep removes old blobs even if an unfinished run refers to them.',

@@ -1,5 +1,5 @@
 /**
- * `skein runs list|view|cancel|pause|resume|rerun|rm|wait|watch|download`, and the shortcuts `ps`
+ * `skein runs list|history|view|cancel|pause|resume|rerun|rm|wait|watch|download`, and the shortcuts `ps`
  * and `cancel`.
  */
 import type { RunSummaryJson } from '../../http/views/runs.ts';
@@ -15,6 +15,8 @@ import { summaryBlock } from '../output/render.ts';
 import { failureBlocks } from '../output/failures.ts';
 import { waitForRun } from './wait.ts';
 import { view } from './runs/view.ts';
+import { history } from './runs/history.ts';
+import { findExpiredRun } from '../client/history.ts';
 import { list } from './runs/list.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
@@ -107,6 +109,7 @@ const resume = defineCommand({
 const remove = defineCommand({
   usage: 'rm <run...>',
   summary: 'Delete finished runs and their module results',
+  details: ['Their summaries are deleted from the history too, even if the runs have expired.'],
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
   options: writeOptions,
   async run({ client, write, flags, print }, names) {
@@ -187,6 +190,7 @@ export const runsCommand = defineCommand({
   summary: 'List, inspect and control runs',
   subcommands: [
     list,
+    history,
     view,
     cancel,
     pause,
@@ -237,6 +241,8 @@ async function findRemovable(client: Client, name: string, hasKey: boolean): Pro
     } = await availableRun(client, name);
     return summary;
   } catch (error) {
+    const { run } = isSkeinError(error, 'RUN_NOT_FOUND') ? await findExpiredRun(client, name) : {};
+    if (run !== undefined) return { runId: run.runId, shortId: run.shortId, name: run.name };
     // An earlier request with the same key may have removed the run, which the node can tell.
     if (hasKey && isSkeinError(error, 'RUN_NOT_FOUND'))
       return { runId: name, shortId: name, name: '' };

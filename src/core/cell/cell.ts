@@ -6,6 +6,7 @@
 import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
+import { historyRules } from './history/rules.ts';
 import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
 import { alert } from './notifications/causes.ts';
@@ -145,6 +146,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...pauseRules,
   ...rowRules,
   ...uploadRules,
+  ...historyRules,
   ...divergedCellRules,
   sessionOpen: (state, command, index) => sessionOpen(state, index, command),
   sessionExpire,

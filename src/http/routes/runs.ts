@@ -37,7 +37,9 @@ const cancelledSchema = z
 
 const removedSchema = z.union([
   runView.runSummarySchema,
-  z.strictObject({ runId: z.string() }).meta({ description: 'The response to a repeated request' }),
+  z
+    .strictObject({ runId: z.string() })
+    .meta({ description: 'The response to a repeated request, or for an expired run' }),
 ]);
 
 /**
@@ -122,6 +124,7 @@ export const runOperations = [
   }),
   operation('DELETE /api/v1/runs/{run}', {
     summary: 'Delete a finished run from all nodes',
+    description: 'Also deletes its summary from the history, even if the run has expired.',
     role: 'admin',
     isWrite: true,
     answer: removedSchema,
@@ -248,6 +251,7 @@ async function listRuns(
   query: z.infer<typeof runsQuerySchema>,
 ): Promise<View<typeof runListSchema>> {
   const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
+  const { branch, tag, commit } = query;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
     throw new SkeinError(
@@ -263,6 +267,7 @@ async function listRuns(
     ...(name !== undefined && { name }),
     ...(find !== undefined && { find }),
     ...(trigger !== undefined && { trigger }),
+    ...((branch ?? tag ?? commit) !== undefined && { git: { branch, tag, commit } }),
     ...(since !== undefined && { submittedMin: Date.parse(since) }),
     ...(consistency !== undefined && { consistency }),
   });

@@ -41,6 +41,7 @@ import { runPhase, status } from '../views/runs.ts';
 import { bundleHashOf } from '../../records/actions.ts';
 import { stepsAction } from '../../records/steps.ts';
 import { workerAction } from '../../records/http-workers.ts';
+import { gitFilterShape } from '../views/history.ts';
 
 // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
 const printable = /^[^\u0000-\u001f\u007f]*$/;
@@ -444,6 +445,7 @@ export const runsQuerySchema = z.strictObject({
     .datetime({ offset: true })
     .optional()
     .meta({ description: 'Only runs submitted at or after this time' }),
+  ...gitFilterShape,
   group: z.literal('name').optional().meta({
     description: 'Return `groups`, one per pipeline with its newest runs, instead of `runs`',
   }),

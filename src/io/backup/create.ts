@@ -1,5 +1,7 @@
 /** Streams a backup from a running node: its copy of the state, then the files that it refers to. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { segmentsOf, type HistorySegment } from '../../core/cell/history/segments.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
@@ -31,8 +33,9 @@ export interface BackupSource {
 interface CapturedState {
   readonly sections: readonly Uint8Array[];
   readonly runs: number;
-  /** The blobs that runs and triggers refer to. The value is true for a file list. */
+  /** The blobs that runs, triggers and the history refer to. The value is true for a file list. */
   readonly refs: Map<Cid, boolean>;
+  readonly segments: readonly HistorySegment[];
 }
 
 /** @throws SkeinError REQUEST_INVALID if this node does not store the state, NO_QUORUM */
@@ -53,19 +56,21 @@ function noState(): SkeinError {
 async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGenerator<BackupRecord> {
   const { api, blobs, runtime } = source;
   const stale = !(await catchUp(source, signal));
-  const { sections, runs, refs } = await capture(runtime);
+  const { sections, runs, refs, segments } = await capture(runtime);
   const createdAt = new Date().toISOString();
   for (const section of sections) yield recordOf('section', section);
 
   const lists = [...refs.keys()].filter((cid) => refs.get(cid));
   for await (const list of fetched(source, lists, signal))
     for (const { cid } of await blobs.files(list, signal)) if (!refs.has(cid)) refs.set(cid, false);
+  const unsaved = new Map(segments.map(({ cid, runs: count }) => [cid, count]));
   let files = 0;
   let bytes = 0;
   for await (const cid of fetched(source, [...refs.keys()], signal)) {
     yield recordOf('cid', cid);
     const { size, content } = await blobs.open(cid, signal);
     yield { type: 'blob', size, content };
+    unsaved.delete(cid);
     files += 1;
     bytes += size;
   }
@@ -77,6 +82,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     files,
     bytes,
     missingFiles: refs.size - files,
+    ...(unsaved.size > 0 && { missingSummaries: [...unsaved.values()].reduce((a, b) => a + b) }),
     unreachableNodes: api
       .nodes()
       .filter(({ nodeId }) => !runtime.context.isThere(nodeId))
@@ -117,7 +123,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
       inTurns(
         context,
         (slice) => new SnapshotImage().encode(state, slice),
-        (sections) => resolve({ sections, runs: state.runs.size, refs: allRoots(state) }),
+        (sections) => resolve(captured(state, sections)),
         () => reject(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
       ),
     );
@@ -129,9 +135,13 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
     ).unref();
     replica.capture(({ sections }) => {
       clearTimeout(timer);
-      resolve({ sections, runs: replica.state.runs.size, refs: allRoots(replica.state) });
+      resolve(captured(replica.state, sections));
     });
   });
+}
+
+function captured(state: CellState, sections: readonly Uint8Array[]): CapturedState {
+  return { sections, runs: state.runs.size, refs: allRoots(state), segments: segmentsOf(state) };
 }
 
 /** Yields each blob once it is on this node, and skips those that no reachable node has. */

@@ -42,6 +42,8 @@ export interface BackupSummary {
   readonly bytes: number;
   /** The number of files that runs or triggers refer to but no reachable node has. */
   readonly missingFiles: number;
+  /** The number of runs whose summaries are in missing files. It is absent if there are none. */
+  readonly missingSummaries?: number;
   /** The names of the nodes that were unreachable, and so may have the missing files. */
   readonly unreachableNodes: readonly string[];
   /** Whether the node had no quorum, so that its state may have been out of date. */

@@ -119,6 +119,11 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly submittedMin?: number;
   /**
+   * Filters by the exact branch and tag, and by a prefix of the commit's ID.
+   * @default any
+   */
+  readonly git?: { readonly [Key in 'branch' | 'tag' | 'commit']?: string | undefined };
+  /**
    * Excludes runs that are not jobs of the job queue API.
    * @default false
    */

@@ -14,6 +14,7 @@ import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
+import { isSegment, wasSegment } from '../../core/cell/history/segments.ts';
 
 export interface Need {
   /** Whether an unfinished run or a trigger refers to the blob, or it is a run's result pack. */
@@ -179,7 +180,7 @@ class NeedsIndex {
   }
 
   needOf(cid: Cid): Need | undefined {
-    const tree = this.#removed.get(cid);
+    const tree = wasSegment(this.#state, cid) ? false : this.#removed.get(cid);
     let need: Need | undefined =
       tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
     for (const number of this.#byCid.get(cid) ?? []) {
@@ -190,6 +191,8 @@ class NeedsIndex {
         tree: this.#runs.get(number)!.refs.get(cid)!,
       });
     }
+    if (isSegment(this.#state, cid))
+      need = mergeNeeds(need, { live: true, finishedAt: 0, tree: false });
     const ofTrigger = triggerBlobs(this.#state).get(cid);
     if (ofTrigger === undefined) return need;
     return mergeNeeds(need, { live: true, finishedAt: 0, tree: ofTrigger.tree });

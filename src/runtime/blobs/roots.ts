@@ -1,5 +1,5 @@
 /**
- * The roots of a cluster: the blobs that its runs and triggers refer to. These blobs, and the files
+ * The roots of a cluster: the blobs that its runs, triggers and history refer to. These blobs, and the files
  * in the lists among them, are what is retained (`needs.ts`), repaired (`leader/repair`) and backed
  * up. The first two follow the runs and the triggers separately, to avoid a scan of the whole state.
  */
@@ -10,6 +10,7 @@ import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, RunNumber } from '../../core/lib/ids.ts';
 import { blobRefs, submittedWith, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
+import { segmentsOf } from '../../core/cell/history/segments.ts';
 
 /** The pseudo run number that owns the blobs of all triggers. */
 export const TRIGGERS: RunNumber = -1;
@@ -26,10 +27,22 @@ const ofVersion = new WeakMap<Version, readonly BlobRoot[]>();
 
 /** Returns every root. The value is true for a file list. */
 export function allRoots(state: CellState): Map<Cid, boolean> {
-  const roots = new Map<Cid, boolean>();
+  // A backup reads the segments first, because a compaction may soon replace them.
+  const roots = new Map(segmentsOf(state).map(({ cid }) => [cid, false]));
   for (const refs of [triggerBlobs(state).values(), ...Array.from(state.runs.values(), blobRefs)])
     for (const { cid, tree } of refs) roots.set(cid, tree || roots.get(cid) === true);
   return roots;
+}
+
+/** Returns the segments of the history of runs. */
+export function historyBlobs(state: CellState): BlobRoot[] {
+  return segmentsOf(state).map(({ cid, size }) => ({
+    cid,
+    tree: false,
+    size,
+    files: 1,
+    holders: [],
+  }));
 }
 
 /** Returns the source files, file parameters and bundles of one version of a trigger. */

@@ -19,6 +19,8 @@ import { SkeinError } from '../../errors.ts';
 import type { Answer } from '../../records/automation/wait.ts';
 import { answerNeeds } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
+import { isHistoryQuery, retainedPage } from '../history/retained-page.ts';
+import { withExpiredRuns } from '../history/search.ts';
 import { imageHistory } from '../images/history.ts';
 import { listReceivers } from '../notifications/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
@@ -54,6 +56,7 @@ const queries = {
   ...runQueries,
   answer: query(fields({ run: text, verb: unchecked<Answer['verb']>, name: text }), recordedAnswer),
   removedRuns: query(unchecked<readonly SeenRun[]>, answerRemovedRuns),
+  history: query(isHistoryQuery, retainedPage, { complete: withExpiredRuns }),
   counts: query(nothing, ({ runs, finished }) => ({
     live: runs.size - finished.size,
     finished: finished.size,

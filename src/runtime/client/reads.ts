@@ -9,7 +9,7 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { inTurns } from '../turns.ts';
 import type { Gateway, GatewayDone } from './gateway.ts';
-import { answerInSlices } from './queries.ts';
+import { answerInSlices, queryNamed } from './queries.ts';
 import type { QueryContext } from './queries/query.ts';
 import type { ReadFloor } from './read-floor.ts';
 import type { ReadAnswer } from './request-handler.ts';
@@ -20,6 +20,7 @@ import { withPacks } from '../packs/filled.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 import type { CutOff } from '../cluster/cut-off.ts';
+import type { StateBlobAccess } from '../blobs/state-blobs.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 
@@ -31,6 +32,7 @@ export interface ReadsInit {
   readonly queryContext: QueryContext;
   readonly cutOff: Pick<CutOff, 'known' | 'workers'>;
   packs(): PackAccess;
+  readonly stateBlobs: StateBlobAccess;
   gateway(): Gateway;
   replica(): Replica | undefined;
   /** Returns the replica if its state may be served, even if it is slightly stale. */
@@ -123,7 +125,7 @@ export class Reads {
     argument: Json,
     done: (answer: ReadAnswer) => void,
   ): void {
-    const { context, queryContext } = this.#init;
+    const { context, queryContext, stateBlobs } = this.#init;
     let index = replica.appliedIndex;
     const ask = (packs: LoadedPacks): Flow<Json | SkeinError> =>
       wait((answered) => {
@@ -135,6 +137,13 @@ export class Reads {
           () => answered(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
         );
       });
-    run(withPacks(this.#init.packs(), ask), { done: (value) => done({ index, value }) });
+    const packs = this.#init.packs();
+    function* answer(): Flow<Json | SkeinError> {
+      const value = yield* withPacks(packs, ask);
+      const row = queryNamed(query);
+      if (value instanceof SkeinError || row?.complete === undefined) return value;
+      return (yield* row.complete(replica.state, argument, value, stateBlobs)) as Json;
+    }
+    run(answer(), { done: (value) => done({ index, value }) });
   }
 }

@@ -9,6 +9,7 @@ const subjects = {
   notifications: 'notifications',
   triggers: 'triggers',
   triggerProblems: '`expect` and the problems of triggers',
+  history: 'summaries of expired runs',
   placement: 'placement policies',
 } satisfies Partial<Record<Feature, string>>;
 

@@ -52,6 +52,8 @@ import { ReuseGate } from '../packs/reuse-gate.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { PauseReplies } from './ahead/pause-replies.ts';
+import type { StateBlobAccess } from '../blobs/state-blobs.ts';
+import { Archiver } from '../history/archiver.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;
@@ -66,6 +68,7 @@ export interface LeaderHooks {
   readonly requests: Pick<CopyRequests, 'ask'>;
   readonly inventory: RepairInit['inventory'];
   readonly packs: PackAccess;
+  readonly stateBlobs: StateBlobAccess;
   hint(): LeaderHint;
 }
 
@@ -81,6 +84,7 @@ export class Leader {
   readonly #repair: Repair;
   readonly #gate: ReuseGate;
   readonly #packer: Packer;
+  readonly #archiver: Archiver;
   readonly unpacker: Unpacker;
   readonly #retirement: Retirement;
   readonly #rivals: DivergedCells;
@@ -180,7 +184,18 @@ export class Leader {
       propose: (command) => replica.propose(command),
       stamp: () => replica.stamp(),
     });
-    this.#retirement = new Retirement(replica, () => this.#packer.pendingBytes());
+    this.#archiver = new Archiver({
+      context,
+      replica,
+      store: hooks.stateBlobs,
+      requests: hooks.requests,
+      auditSoon: () => this.#repair.auditSoon(),
+    });
+    this.#retirement = new Retirement(
+      replica,
+      () => this.#packer.pendingBytes(),
+      (run) => this.#archiver.mayRetire(run),
+    );
     this.#rivals = new DivergedCells(context, replica);
     this.#reuse = new Reuse(context, (claims) =>
       replica.propose({ type: 'reuse', now: replica.stamp(), claims }),
@@ -262,6 +277,7 @@ export class Leader {
     this.#repair.stop();
     this.#replica.delays = undefined;
     this.#packer.stop();
+    this.#archiver.stop();
     this.#reuse.stop();
     this.unpacker.stop();
   }
@@ -315,6 +331,7 @@ export class Leader {
 
   #onEvent(event: CellEvent): void {
     this.#repair.onEvent(event);
+    this.#archiver.onEvent(event);
     switch (event.type) {
       case 'sessionOpened':
         this.sessions.open(this.#state, event.session, this.#context.now());
@@ -625,6 +642,7 @@ export class Leader {
     this.#uploads.tick(now);
     this.#packer.tick(now);
     this.#retirement.tick(now);
+    this.#archiver.tick(now);
     this.#rivals.tick(now);
     this.scheduler.tick();
     this.#repair.tick(now);

@@ -3,10 +3,9 @@ import { packText, parsePack, type Pack } from '../../core/cell/state/packs/cont
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import { cidOf } from '../../protocol/cid.ts';
-import type { Blobs } from '../blobs/blobs.ts';
+import type { StateBlobs, WrittenBlob } from '../blobs/state-blobs.ts';
 import type { NodeContext } from '../context.ts';
-import { attempt, wait, type Flow } from '../flow.ts';
+import type { Flow } from '../flow.ts';
 
 /** A few decoded packs are kept briefly, because clients read a run's logs module by module. */
 const RECENT_PACKS_MAX = 8;
@@ -16,10 +15,10 @@ export type PackAccess = Pick<PackStore, 'read' | 'write'>;
 
 export class PackStore {
   readonly #context: NodeContext;
-  readonly #blobs: Blobs;
+  readonly #blobs: StateBlobs;
   readonly #recent = new Map<Cid, Pack>();
 
-  constructor(context: NodeContext, blobs: Blobs) {
+  constructor(context: NodeContext, blobs: StateBlobs) {
     this.#context = context;
     this.#blobs = blobs;
   }
@@ -28,10 +27,7 @@ export class PackStore {
   *read(cid: Cid): Flow<Pack | Error> {
     const known = this.#recent.get(cid);
     if (known !== undefined) return known;
-    const wasHere = this.#blobs.get(cid) !== undefined;
-    let bytes = yield* this.#bytesOf(cid);
-    // Reading removes a corrupt copy, so a second attempt fetches another.
-    if (bytes instanceof Error && wasHere) bytes = yield* this.#bytesOf(cid);
+    const bytes = yield* this.#blobs.read(cid);
     if (bytes instanceof Error) return bytes;
     const pack = parsePack(new TextDecoder().decode(bytes));
     if (pack === undefined)
@@ -41,29 +37,8 @@ export class PackStore {
     return pack;
   }
 
-  *#bytesOf(cid: Cid): Flow<Uint8Array | Error> {
-    const blobs = this.#blobs;
-    // Ask first, because a fetch searches for longer than a client waits.
-    if (blobs.get(cid) === undefined && (yield* blobs.inventories.unseen([cid])).length > 0)
-      return new SkeinError('BLOB_NOT_FOUND', `no reachable node has blob ${cid}`, { cid });
-    const size = yield* attempt<number>((done) => blobs.fetch(cid, done, { durable: false }));
-    if (size instanceof Error) return size;
-    return yield* attempt<Uint8Array>((done) => blobs.readWhole(cid, done));
-  }
-
   /** Stores a pack durably on this node. A pack always fits into one chunk. */
-  *write(pack: Pack): Flow<{ readonly cid: Cid; readonly size: number } | Error> {
-    const store = this.#context.ports.blobs;
-    const bytes = new TextEncoder().encode(packText(pack));
-    const cid = cidOf('raw', yield* wait<Uint8Array>((done) => store.digest(bytes, done)));
-    if (!(yield* wait<boolean>((done) => this.#blobs.confirm(cid, done)))) {
-      const error =
-        (yield* attempt((done) => this.#blobs.room.make(bytes.length, 0, done))) ??
-        (yield* attempt((done) => store.write(cid, bytes, done))) ??
-        (yield* attempt((done) => store.sync(cid, done)));
-      if (error instanceof Error) return error;
-    }
-    this.#blobs.added(cid, bytes.length);
-    return { cid, size: bytes.length };
+  write(pack: Pack): Flow<WrittenBlob | Error> {
+    return this.#blobs.write(new TextEncoder().encode(packText(pack)));
   }
 }

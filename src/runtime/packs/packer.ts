@@ -8,11 +8,11 @@ import { supports } from '../../core/cell/spec/level.ts';
 import { FINISHED_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { PackKind } from '../../core/cell/state/packs/refs.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
-import { nodeOfMember, type Cid, type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
-import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
-import { COPIES } from '../blobs/limits.ts';
+import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
+import type { CopyRequests } from '../blobs/copy-requests.ts';
 import type { NodeContext } from '../context.ts';
 import { run as runFlow, wait, type Flow } from '../flow.ts';
+import { copyToMembers } from '../member/member-copies.ts';
 import type { Replica } from '../member/replica.ts';
 import { inTurns } from '../turns.ts';
 import type { PackAccess } from './pack-store.ts';
@@ -110,17 +110,15 @@ export class Packer {
 
   /** Returns whether it got through all modules. */
   *#pack(run: RunRecord, kind: PackKind): Flow<boolean | Error> {
-    const { context, replica, store } = this.#init;
+    const { replica, store } = this.#init;
     let from = 0;
     while (this.#mayPack(run, kind)) {
       const { entries, modules } = yield* this.#draft(run, kind, from);
       if (modules.length === 0) return true;
       const blob = yield* store.write(entries);
       if (blob instanceof Error) return blob;
-      if (!(yield* this.#replicate(blob.cid)))
-        return new Error(
-          `no node besides ${context.nameOf(context.self)} could store a copy. Check that the other nodes are online and have space within their --blob-quota`,
-        );
+      const error = yield* copyToMembers(this.#init, blob.cid);
+      if (error !== undefined) return error;
       if (!this.#mayPack(run, kind)) break;
       const fields = { run: run.number, kind, ...blob, modules, keys: [...entries.keys()] };
       const isRecorded = yield* wait<boolean>((done) =>
@@ -139,27 +137,5 @@ export class Packer {
     return wait((done) =>
       inTurns(this.#init.context, (slice) => draftPack(run, kind, from, slice), done),
     );
-  }
-
-  /**
-   * Copies a pack to as many members as there are voters, so that it is as safe as the state was.
-   * @returns Whether it has a second copy, or no other member is online to take one.
-   */
-  *#replicate(cid: Cid): Flow<boolean> {
-    const { context, replica, requests } = this.#init;
-    const { voters, standbys } = replica.config;
-    const others = [...new Set([...voters, ...standbys].map(nodeOfMember))].filter(
-      (node) => node !== context.self && replica.state.sessionOfNode.has(node),
-    );
-    const request = { refs: [{ cid, tree: false }], holders: [context.self] };
-    let copies = 1;
-    for (const node of others) {
-      if (copies >= Math.max(COPIES, voters.length)) break;
-      const outcome = yield* wait<CopyOutcome>((done) =>
-        requests.ask({ ...request, node, check: false, urgent: false, done }),
-      );
-      if (outcome === 'whole') copies++;
-    }
-    return copies >= COPIES || (others.length === 0 && voters.length === 1);
   }
 }

@@ -1,6 +1,12 @@
 /** Lists, shows and explains runs and their modules. */
 import { requireValues } from '../../core/cell/state/packs/unavailable.ts';
-import type { ModuleExplanation, ReadOptions, RunSummary, RunView } from '../api.ts';
+import type {
+  ModuleExplanation,
+  ReadOptions,
+  RunListOptions,
+  RunSummary,
+  RunView,
+} from '../api.ts';
 import type { ClusterClient, Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import { withChangedFiles } from '../client/views/changed-files.ts';
@@ -22,8 +28,16 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
       return (await client.read('runs', { limit, phase: phase ?? '' }, options)) as RunSummary[];
     },
 
-    async runList({ signal, consistency, ...list }) {
+    async runList({ signal, consistency, git, ...list }) {
       const options = { signal, consistency };
+      if (git !== undefined) {
+        // This node filters, because an older one would answer without the filter.
+        const all = (await client.read('runs', { limit: 0, phase: '' }, options)) as RunSummary[];
+        return listOfViews(
+          all.filter((run) => hasGit(run, git)),
+          list,
+        );
+      }
       const answer = await client.read('runs', { limit: 0, phase: '', list }, options);
       // An older node ignores the list options and returns all its runs.
       return Array.isArray(answer) ? listOfViews(answer, list) : answer;
@@ -65,6 +79,12 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
       return { ...explained, groups: led ? groups : groups.map(withoutLeader) };
     },
   } satisfies Resource;
+}
+
+function hasGit({ git }: RunSummary, wanted: NonNullable<RunListOptions['git']>): boolean {
+  if (git === undefined) return false;
+  const { branch = git.branch, tag = git.tag, commit = '' } = wanted;
+  return branch === git.branch && tag === git.tag && git.commit.startsWith(commit.toLowerCase());
 }
 
 export async function readRun(

@@ -13,6 +13,7 @@ import {
 import { writeId } from '../client/write-ids.ts';
 import { checkedAnswer } from '../waits/answer-request.ts';
 import type { RecordedAnswer } from '../waits/api.ts';
+import { findExpiredRun } from './history.ts';
 
 export function runWritesApi(client: ClusterClient) {
   function remove(run: string): Promise<RunSummary>;
@@ -20,7 +21,8 @@ export function runWritesApi(client: ClusterClient) {
     run: string,
     options: WriteOptions,
   ): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
-  function remove(run: string, options: WriteOptions = {}): Promise<Pick<RunSummary, 'runId'>> {
+  function remove(run: string, given?: WriteOptions): Promise<Pick<RunSummary, 'runId'>> {
+    const options = given ?? {};
     return client.withKey(options, async (key) => {
       const found = await client.resolve(run, STRONG).catch((error: unknown) => {
         if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
@@ -29,7 +31,14 @@ export function runWritesApi(client: ClusterClient) {
       const isGone = found instanceof SkeinError;
       const earlier = await earlierRun(client, options, 'remove', run, isGone ? undefined : found);
       if (earlier !== undefined) return { runId: earlier };
-      if (isGone) throw found;
+      if (isGone) {
+        const expired = given && (await findExpiredRun(client, run));
+        if (expired === undefined) throw found;
+        const { runId, keys, submittedAt } = expired;
+        const write = writeId(key, ['remove'], runId);
+        await client.write({ type: 'forgetSummary', keys, submittedAt, write }, options);
+        return { runId };
+      }
       const { final, summary } = found;
       if (!final)
         throw new SkeinError(

@@ -12,7 +12,7 @@ import type { Replica } from '../../../src/runtime/member/replica.ts';
 import { cellName, module, TestCell } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 import { noInventory } from '../no-inventory.ts';
-import { noPacks } from '../no-packs.ts';
+import { noPacks, noStateBlobs } from '../no-packs.ts';
 
 const MODULES = 30_000;
 
@@ -44,6 +44,7 @@ test('the leader schedules a small run before it finishes scanning an earlier la
     contacts: () => [],
     requests: { ask: () => () => undefined },
     packs: noPacks,
+    stateBlobs: noStateBlobs,
     inventory: noInventory,
     hint: () => ({ cell: cellName, node: '', addresses: [] }),
   });

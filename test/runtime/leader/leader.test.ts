@@ -23,7 +23,7 @@ import {
   type ModuleSketch,
 } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
-import { noPacks } from '../no-packs.ts';
+import { noPacks, noStateBlobs } from '../no-packs.ts';
 
 const [one, two] = [nodeId('one'), nodeId('two')];
 type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { type: T }>;
@@ -57,6 +57,7 @@ class Fixture {
       contacts: () => [],
       requests: { ask: () => () => undefined },
       packs: noPacks,
+      stateBlobs: noStateBlobs,
       inventory: new InventoryRequests(this.fake.context),
       hint: () => ({ cell: cellName, node: '', addresses: [] }),
     });

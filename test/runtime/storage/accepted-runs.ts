@@ -15,7 +15,7 @@ import { imageReader, SimDisk } from '../../../sim/ports/disk.ts';
 import { capabilities, module, spec } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 import { noInventory } from '../no-inventory.ts';
-import { noPacks } from '../no-packs.ts';
+import { noPacks, noStateBlobs } from '../no-packs.ts';
 
 export type Image = ReadonlyMap<string, Uint8Array>;
 
@@ -30,6 +30,7 @@ export function hostOf(context: NodeContext): CellHost {
     checkSuspended: () => undefined,
     requests: { ask: () => () => undefined },
     packs: noPacks,
+    stateBlobs: noStateBlobs,
     inventory: noInventory,
     worksFor: () => true,
   });

@@ -10,6 +10,7 @@ import type { Column } from '../../output/table.ts';
 import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
 import { isHumanReadable } from '../../output/output.ts';
+import { gitColumns, gitOptions } from './git.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
@@ -40,15 +41,16 @@ export const list = defineCommand({
       parse: pointInTime,
     },
     '--phase <phase>': { help: 'Filter by phase', choices: phases },
+    ...gitOptions,
     '--status <status>': {
       help: 'Filter by status',
       choices: ['pending', 'running', 'completed', 'failed'],
     },
   },
   async run({ io, client, flags, printList }) {
-    const { limit, phase, status, name } = flags;
+    const { limit, phase, status, name, branch, tag, commit } = flags;
     const since = flags.since && new Date(flags.since(io.now())).toISOString();
-    const query = { limit, phase, status, name, since };
+    const query = { limit, phase, status, name, since, branch, tag, commit };
     const whole = await client.call('GET /api/v1/runs', { query });
     printList({
       whole,
@@ -95,6 +97,7 @@ function runColumns(
       cell: (run) => oneLine(run.startedBy ?? ''),
       wide: runs.every((run) => run.startedBy === undefined),
     },
+    ...gitColumns(runs),
     {
       head: 'PARAMS',
       cell: (run) => shortLine(run.paramSummary ?? '', wide ? Infinity : PARAMS_WIDTH),

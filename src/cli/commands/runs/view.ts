@@ -1,14 +1,14 @@
 /** `skein runs view`. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { declaredParams } from '../../../core/cell/spec/source.ts';
-import { SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { RunExplanationJson } from '../../../http/views/queue.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { localTime, shortLine, oneLine, painter } from '../../output/format.ts';
 import { unplaceableLines } from '../../output/unplaceable-lines.ts';
 import { gitLine } from '../../output/git-line.ts';
-import { hasColour, type CliIo } from '../../io.ts';
+import { hasColour, line, type CliIo } from '../../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
 import { printData, isHumanReadable } from '../../output/output.ts';
 import { explainedBlocks, memoryBlock, policyLine, summaryBlock } from '../../output/render.ts';
@@ -17,6 +17,8 @@ import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { defineCommand, type Session } from '../../command.ts';
 import { readOptions } from '../../options.ts';
+import { findExpiredRun, gapLines } from '../../client/history.ts';
+import { describeExpired } from './history.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
@@ -32,12 +34,16 @@ const options = {
 export const view = defineCommand({
   usage: 'view <run>',
   summary: 'Show a run and its modules',
+  details: ['Of an expired run, it shows the summary that the history has kept.'],
   examples: [
     ['Show the most recent run', 'skein runs view latest'],
     ['Print the pipeline file of a run', 'skein runs view 7f01 --pipeline'],
   ],
   options,
-  run: (session, run) => (session.flags.pipeline === true ? viewPipeline : viewRun)(session, run),
+  run: (session, run) =>
+    session.flags.pipeline === true
+      ? viewPipeline(session, run)
+      : viewRun(session, run).catch((error: unknown) => viewExpired(session, run, error)),
 });
 
 /** Describes when a run started, who started it, and with which parameters. */
@@ -85,6 +91,26 @@ async function viewPipeline(
   if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
     printData(io, flags.output, found);
   else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
+}
+
+/** Shows the summary of an expired run. Programs get an error, because they expect a whole run. */
+async function viewExpired(
+  { io, client, flags }: Session<typeof options>,
+  name: string,
+  error: unknown,
+): Promise<ExitCode> {
+  if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+  const { run, gaps } = await findExpiredRun(client, name);
+  if (run === undefined) {
+    for (const text of gapLines(gaps)) line(io.stderr, text);
+    throw error;
+  }
+  if (!isHumanReadable(flags.output))
+    throw new SkeinError('RUN_NOT_FOUND', `run ${run.shortId} has expired`, {
+      hint: `Get its summary with \`skein runs history --run ${run.runId} -o json\`.`,
+    });
+  line(io.stdout, describeExpired(run));
+  return exitCodes.ok;
 }
 
 async function viewRun(

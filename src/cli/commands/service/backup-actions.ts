@@ -177,6 +177,8 @@ function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
       : 'They have expired, or no node has them';
     line(io.stderr, `Files that are not in the backup: ${missingFiles}. ${why}.`);
   }
+  if (summary.missingSummaries !== undefined)
+    line(io.stderr, `Runs whose history is not in the backup: ${summary.missingSummaries}.`);
   if (incompleteTriggers === undefined)
     line(
       io.stderr,

@@ -7,6 +7,7 @@ import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { mergeHistory, noteMovedRun } from '../history/rules.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';
@@ -158,7 +159,7 @@ function takeTables(
   const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
   const ownTriggers = triggerIds(state);
   mergeAuditLog(state.audit, readAuditEntries(reader));
-  events.push(...mergeTables(state, tables));
+  mergeHistory(state, tables, () => events.push(...mergeTables(state, tables)));
   settleProgress(state);
   rememberWrites(state, writes);
   state.sharedRevision = state.appliedIndex;
@@ -211,6 +212,7 @@ function takeRun(
     mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
   }
   const merged = state.runs.get(own?.number ?? number)!;
+  noteMovedRun(state, merged, [submittedAt, own?.submittedAt ?? submittedAt]);
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);

@@ -20,6 +20,7 @@ import { addTombstones, type Tombstone } from '../state/tombstones.ts';
 import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
+import { deleteSummaryOf } from '../history/deletions.ts';
 
 /**
  * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
@@ -83,6 +84,7 @@ export function forgetRun(state: CellState, run: RunRecord, asked: boolean): Cel
     addTombstones(state, [
       tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),
     ]);
+  if (asked) deleteSummaryOf(state, run);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }

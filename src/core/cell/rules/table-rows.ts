@@ -171,6 +171,9 @@ const LEVEL_6_TABLES = [
   'triggerAlerts',
   'triggerMarks',
   'uploads',
+  'historySegments',
+  'historyMarks',
+  'historyDeletions',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */

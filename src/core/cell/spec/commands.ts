@@ -22,6 +22,12 @@ import {
   triggerWriteFields,
 } from '../../../records/automation/trigger.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
+import {
+  HISTORY_KEY_LENGTH,
+  HISTORY_SEGMENTS_MAX,
+  historyPeriod,
+  historySegment,
+} from '../../../records/history.ts';
 import { imagePins } from '../../../records/image-pin.ts';
 import {
   added,
@@ -692,6 +698,34 @@ export const commands = {
     ...unlessClosed,
     fields: { now, wall, ...triggerMarkFields, write },
     request: { position: 20 },
+  },
+  /** Adds replicated segments to the history of runs, and removes others. */
+  archive: {
+    since: 6,
+    ...newWork,
+    fields: {
+      now,
+      added: list(struct({ cid, ...historySegment.fields }), HISTORY_SEGMENTS_MAX),
+      removed: values(cid, HISTORY_SEGMENTS_MAX),
+      /** The runs that had finished by this log index are now in segments, or 0. */
+      storedIndex: count,
+      /** The segments hold no summary that was obsolete at this log index, or 0. */
+      purgedIndex: count,
+      dropped: historyPeriod,
+      write,
+    },
+  },
+  /** Deletes the summary of an expired run from the history. */
+  forgetSummary: {
+    since: 6,
+    ...unlessClosed,
+    fields: {
+      now,
+      keys: values(text(HISTORY_KEY_LENGTH), ITEMS_PER_ENTRY_MAX),
+      submittedAt: count,
+      write,
+    },
+    request: { position: 21 },
   },
 } as const satisfies Record<string, CommandRow>;
 

@@ -208,6 +208,8 @@ export const featureLevels = {
   longLists: 6,
   /** Triggers keep results and count reruns, and notifications tell separate work apart. */
   triggerResults: 6,
+  /** The summaries of finished runs are kept in blobs. */
+  history: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

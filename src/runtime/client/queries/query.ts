@@ -8,6 +8,8 @@ import type { EvaluateCondition } from '../../../ports/conditions.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { NamedFeature } from '../unavailable.ts';
 import type { Leaders } from '../views/activity.ts';
+import type { StateBlobAccess } from '../../blobs/state-blobs.ts';
+import type { Flow } from '../../flow.ts';
 
 /**
  * Returns what the responding node knows beyond the replicated state. It is called only for queries
@@ -39,6 +41,13 @@ export interface Query<Argument, Result> {
   readonly argument: Check<Argument>;
   /** Returns JSON data or a SkeinError. A long query is a generator that yields between slices. */
   readonly answer: (state: CellState, argument: Argument, tools: QueryTools) => Result;
+  /** Adds to the answer what is stored in blobs. It begins on the state that `answer` saw. */
+  complete?(
+    state: CellState,
+    argument: Argument,
+    answer: Result,
+    blobs: StateBlobAccess,
+  ): Flow<Result>;
   /** The feature that the cell must support. */
   readonly since?: NamedFeature;
   /** Set if a node acts on the answer, which must then come from a leader and not a stand-in. */
@@ -48,7 +57,7 @@ export interface Query<Argument, Result> {
 export function query<Argument, Result>(
   argument: Check<Argument>,
   answer: Query<Argument, Result>['answer'],
-  options: Pick<Query<Argument, Result>, 'since' | 'isInternal'> = {},
+  options: Pick<Query<Argument, Result>, 'since' | 'isInternal' | 'complete'> = {},
 ): Query<Argument, Result> {
   return { argument, answer, ...options };
 }

@@ -115,7 +115,7 @@ function fitsGit(git: GitNames | undefined, wanted: string): boolean {
 }
 
 /** Matches a `*` pattern without a regular expression, which could backtrack for a long time. */
-function fitsPattern(text: string, pattern: string): boolean {
+export function fitsPattern(text: string, pattern: string): boolean {
   const [first = '', ...parts] = pattern.split('*');
   const last = parts.pop();
   if (last === undefined) return text === first;

@@ -164,7 +164,7 @@ function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy'
 }
 
 /** A run that reads `git.*` outside a checkout records empty values, which are not shown. */
-function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
+export function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
   if (git === undefined || git.commit + git.branch === '') return {};
   const { branch, tag, commit, dirty } = git;
   const [message = ''] = (git.message ?? '').split('\n', 1);

@@ -20,7 +20,7 @@ import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { retainedBy } from '../../blobs/retained.ts';
 import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
 import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
-import { TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
+import { historyBlobs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
@@ -48,7 +48,7 @@ export interface AuditInit {
 export type Owner = readonly [run: RunRecord, module: number];
 
 interface Item {
-  /** Undefined for a blob of a trigger. */
+  /** Undefined for a blob of a trigger or of the history. */
   readonly run: RunRecord | undefined;
   readonly module: number;
   readonly blobs: readonly BlobRoot[];
@@ -110,9 +110,12 @@ export class Audit {
     this.#completed = this.#number;
   }
 
-  /** Checks the blobs of all triggers in batches, with a pause after each. */
+  /** Checks the blobs of all triggers and of the history in batches, with a pause after each. */
   *triggers(): Flow {
-    const blobs = [...triggerBlobs(this.#init.state()).values()];
+    const blobs = [
+      ...triggerBlobs(this.#init.state()).values(),
+      ...historyBlobs(this.#init.state()),
+    ];
     for (let from = 0; from < blobs.length; from += INVENTORY_BLOBS_MAX) {
       const batch = blobs.slice(from, from + INVENTORY_BLOBS_MAX);
       const owner = { run: undefined, module: SUBMITTED, files: undefined };

@@ -178,6 +178,11 @@ export class Repair {
     if (record !== undefined && retainedBy(record, module).length > 0) this.#change(number, module);
   }
 
+  /** Audits everything soon, because a blob that belongs to no run may lack a copy. */
+  auditSoon(): void {
+    this.#auditLater();
+  }
+
   peerDown(node: NodeId): void {
     this.#disconnected.add(node);
   }

@@ -158,6 +158,8 @@ function compare(
     case 'pack':
     case 'unpack':
     case 'packLost':
+    case 'archive':
+    case 'forgetSummary':
     case 'upload':
     case 'uploadFailed':
     case 'commandPart':

@@ -1,0 +1,52 @@
+/**
+ * Checks the history of runs:
+ * - S135: When a segment is recorded, it is on two synced disks, or on one if the cell has a single
+ *   voter.
+ * - S136: A run expires only after a recorded segment has its summary.
+ */
+import { supports } from '../../../src/core/cell/spec/level.ts';
+import type { Cid, RunId } from '../../../src/core/lib/ids.ts';
+import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+import { hasDurably } from './copies.ts';
+
+export class HistoryChecker implements Checker {
+  readonly #report: Report;
+  readonly #isForced: (runId: RunId) => boolean;
+  readonly #nodes = new Set<NodeView>();
+  readonly #stored = new Set<string>();
+  /** Set if a fault has destroyed a segment before its runs could be noted. */
+  #isBlind = false;
+
+  /** @param isForced Whether a script has removed the run behind the leader's back. */
+  constructor(report: Report, isForced: (runId: RunId) => boolean) {
+    this.#report = report;
+    this.#isForced = isForced;
+  }
+
+  applied({ node, command, reply, events, first }: Applied): void {
+    this.#nodes.add(node);
+    const { replica } = node;
+    if (!first || replica === undefined || !supports(replica.state.level, 'history')) return;
+    if (command?.type === 'archive' && reply?.type === 'ok')
+      for (const { cid } of command.added)
+        this.#recorded(cid, Math.min(2, replica.raft.config.voters.length));
+    if (command?.type !== 'retire' || this.#isBlind) return;
+    for (const event of events)
+      if (event.type === 'runRetired' && !this.#stored.has(event.runId))
+        if (!this.#isForced(event.runId))
+          this.#report('S136', `run ${event.runId} expired before its summary was stored`);
+  }
+
+  #recorded(cid: Cid, wanted: number): void {
+    const holders = [...this.#nodes].filter(({ blobs }) => hasDurably(blobs, cid));
+    if (holders.length < wanted)
+      this.#report(
+        'S135',
+        `segment ${cid} was recorded with ${holders.length} of ${wanted} copies`,
+      );
+    const intact = holders.find(({ blobs }) => !blobs.harmed.has(cid))?.blobs.whole.get(cid);
+    this.#isBlind ||= intact === undefined;
+    const text = new TextDecoder().decode(intact?.bytes);
+    for (const [, runId] of text.matchAll(/^\{"runId":"([^"]+)"/gm)) this.#stored.add(runId!);
+  }
+}

@@ -1,0 +1,44 @@
+/** Copies a blob that takes over a part of the replicated state to the other members. */
+import { nodeOfMember, type Cid, type NodeId } from '../../core/lib/ids.ts';
+import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
+import { COPIES } from '../blobs/limits.ts';
+import type { NodeContext } from '../context.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { Replica } from './replica.ts';
+
+export interface MemberCopiesInit {
+  readonly context: NodeContext;
+  readonly replica: Replica;
+  readonly requests: Pick<CopyRequests, 'ask'>;
+}
+
+/** Returns the other voters and standbys that are online. */
+export function otherMembersOnline({ context, replica }: MemberCopiesInit): NodeId[] {
+  const { voters, standbys } = replica.config;
+  return [...new Set([...voters, ...standbys].map(nodeOfMember))].filter(
+    (node) => node !== context.self && replica.state.sessionOfNode.has(node),
+  );
+}
+
+/**
+ * Copies a blob to as many members as there are voters, so that it is as safe as the state was.
+ * @returns An error unless it has a second copy, or no other member is online to take one.
+ */
+export function* copyToMembers(init: MemberCopiesInit, cid: Cid): Flow<Error | undefined> {
+  const { context, replica, requests } = init;
+  const { voters } = replica.config;
+  const others = otherMembersOnline(init);
+  const request = { refs: [{ cid, tree: false }], holders: [context.self] };
+  let copies = 1;
+  for (const node of others) {
+    if (copies >= Math.max(COPIES, voters.length)) break;
+    const outcome = yield* wait<CopyOutcome>((done) =>
+      requests.ask({ ...request, node, check: false, urgent: false, done }),
+    );
+    if (outcome === 'whole') copies++;
+  }
+  if (copies >= COPIES || (others.length === 0 && voters.length === 1)) return undefined;
+  return new Error(
+    `no node besides ${context.nameOf(context.self)} could store a copy. Check that the other nodes are online and have space within their --blob-quota`,
+  );
+}
