@@ -21,6 +21,7 @@ export const lateNetwork: Scenario = {
     scene.demandTakeover(second!);
     scene.run(2000);
     const replica = second!.replica!;
+    scene.cluster.checkers.partitionChecker.vouchedFor(first);
     replica.propose({ type: 'vouch', now: replica.stamp(), node: first.id, by: 'who has looked' });
     scene.run(8000);
     scene.isolate(first);
@@ -28,5 +29,13 @@ export const lateNetwork: Scenario = {
     scene.run(10_000);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
+    // The checkers excuse an overlap once a node that was confirmed off has started again.
+    const executions = scene.executionsOf(key);
+    const repeated = executions.find((one, at) =>
+      executions
+        .slice(0, at)
+        .some(({ name, endedAt }) => name === one.name && endedAt > one.startedAt),
+    );
+    scene.demand('S20', repeated === undefined, `${repeated?.name} ran on both nodes at once`);
   },
 };
