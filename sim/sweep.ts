@@ -22,6 +22,7 @@ Options:
   --parting      Let the sides of long partitions continue independently and merge later
   --http-workers Include HTTP workers in every seed, instead of one in four
   --batches      Include long lists of short items, so that modules are claimed ahead
+  --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
   --jobs N       Run N processes in parallel (default 1)
@@ -40,6 +41,7 @@ interface SweepArguments {
   readonly parting: boolean;
   readonly httpWorkers: boolean;
   readonly batches: boolean;
+  readonly triggers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
   readonly jobs: number;
@@ -65,6 +67,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       parting: { type: 'boolean' },
       'http-workers': { type: 'boolean' },
       batches: { type: 'boolean' },
+      triggers: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -91,6 +94,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     parting: values.parting === true,
     httpWorkers: values['http-workers'] === true,
     batches: values.batches === true,
+    triggers: values.triggers === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
     jobs: number('jobs', values.jobs, 1, JOBS_MAX, true),
@@ -137,7 +141,7 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers, batches } = this.#args;
+    const { nodes, seconds, parting, httpWorkers, batches, triggers } = this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -146,7 +150,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -162,12 +166,12 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting, httpWorkers, batches } = this.#args;
+    const { jobs, nodes, seconds, parting, httpWorkers, batches, triggers } = this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
           '--worker',
-          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches }),
+          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches, triggers }),
         ]);
         const feed = (): void => {
           const seed = this.nextSeed();
@@ -190,11 +194,14 @@ class Sweep {
   }
 }
 
-type EachSeed = Pick<SweepArguments, 'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches'>;
+type EachSeed = Pick<
+  SweepArguments,
+  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'triggers'
+>;
 
 function runSeed(
   seed: string,
-  { nodes, seconds, parting, httpWorkers, batches }: EachSeed,
+  { nodes, seconds, parting, httpWorkers, batches, triggers }: EachSeed,
 ): Outcome {
   const { figures, violation } = simulate({
     seed,
@@ -202,6 +209,7 @@ function runSeed(
     parting,
     httpWorkers,
     batches,
+    triggers,
     minutes: seconds / 60,
   });
   return { options: { seed }, figures, violation };

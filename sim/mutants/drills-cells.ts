@@ -40,6 +40,7 @@ import { wrongClocksMeet } from '../scenarios/merges/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/merged-runs/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/automation/notified-again.ts';
 import { triggersInTrouble } from '../scenarios/automation/triggers-in-trouble.ts';
+import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
 import { pinsApart } from '../scenarios/merged-runs/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/gpus-apart.ts';
@@ -150,6 +151,7 @@ export const cellDrills = {
   offlineListed,
   idleCluster,
   notifiedAgain,
+  nobodyLooks,
   notifiedApart,
   triggersInTrouble,
   nodesSleep,

@@ -26,6 +26,7 @@ Random simulations:
                        basic omits laptops, removed runs, lost nodes and upgrades
   --http-workers       Include HTTP workers in every seed, instead of one in four
   --batches            Include long lists of short items, so that modules are claimed ahead
+  --triggers           Run only triggers, with drains, hanging jobs and long outages
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
   --verbose            Print options and statistics for every seed of a range
@@ -97,6 +98,7 @@ export interface MainArguments {
   readonly parting: PartingMode;
   readonly httpWorkers: boolean;
   readonly batches: boolean;
+  readonly triggers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
   readonly html: string | undefined;
@@ -142,6 +144,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--parting': { takes: 'optional', mode: 'seeds' },
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--batches': { takes: 'nothing', mode: 'seeds' },
+  '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
   '--verbose': { takes: 'nothing', mode: 'seeds' },
@@ -174,6 +177,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   '--story': '--scenario',
   '--scenarios': '--list',
 };
+const NOT_WITH_TRIGGERS = ['--no-faults', '--parting', '--http-workers', '--batches'];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
 const SEEDS_MAX = 1_000_000;
@@ -199,6 +203,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     parting: readParting(one('--parting')),
     httpWorkers: given.has('--http-workers'),
     batches: given.has('--batches'),
+    triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),
     html: one('--html'),
@@ -251,6 +256,9 @@ function checkMode(given: ReadonlyMap<string, unknown>, mode: Mode): void {
     throw new Error(
       '--live cannot be combined with other options; choose the settings on the generated page',
     );
+  const other = NOT_WITH_TRIGGERS.find((name) => given.has(name));
+  if (given.has('--triggers') && other !== undefined)
+    throw new Error(`${other} cannot be used with --triggers, which has its own work and faults`);
   for (const name of given.keys()) {
     const wanted = OPTIONS[name]?.mode;
     if (

@@ -21,6 +21,11 @@ import { drawGpus } from '../workload/gpus.ts';
 import { drawSecrets } from '../workload/secrets.ts';
 import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
 import { drawBatches } from '../workload/batches.ts';
+import {
+  drawUnattended,
+  UNATTENDED_TIMING,
+  type UnattendedMix,
+} from '../workload/unattended/mix.ts';
 
 export interface SimArguments {
   readonly seed: string;
@@ -47,6 +52,11 @@ export interface SimArguments {
    * @default false
    */
   readonly batches?: boolean;
+  /**
+   * Whether triggers and their mishaps take the place of the usual clients and faults.
+   * @default false
+   */
+  readonly triggers?: boolean;
   /**
    * The largest cluster with a full mesh. A low value tests the sparse mesh with few nodes.
    * @default the production limit
@@ -76,6 +86,8 @@ export interface SimOptions {
   readonly faults: FaultMix;
   readonly parting: PartingMix | undefined;
   readonly workload: WorkloadMix;
+  /** Set with `--triggers`, which leaves `workload` unused. */
+  readonly unattended?: UnattendedMix;
 }
 
 /**
@@ -102,6 +114,18 @@ const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1
 const OVERHEAD_MS = 300;
 
 export function drawOptions(args: SimArguments): SimOptions {
+  if (args.triggers !== true) return drawCommon(args);
+  const { seed, nodes, minutes } = args;
+  return {
+    ...drawCommon({ seed, nodes, minutes, faults: false }),
+    timing: UNATTENDED_TIMING,
+    storage: drawStorage(new Prng(`${seed}/storage`)),
+    blobRetentionMs: undefined,
+    unattended: drawUnattended(new Prng(`${seed}/triggers`)),
+  };
+}
+
+function drawCommon(args: SimArguments): SimOptions {
   const { seed, nodes, minutes, faults } = args;
   const random = new Prng(`${seed}/options`);
   const parting = drawParting(random.fork('parting'), nodes, args.parting ?? false);
@@ -200,10 +224,12 @@ export function describeOptions(options: SimOptions): string {
     `seed=${seed}`,
     `nodes=${nodes}`,
     `minutes=${faultMs / 60_000}`,
-    `profile=${profile}`,
+    ...(options.unattended === undefined ? [`profile=${profile}`] : []),
     `slots=${slots}`,
     ...Object.entries(storage).map(([name, value]) => `${name}=${value}`),
   ];
+  if (options.unattended !== undefined)
+    return [...parts, `triggers=${shortJson(options.unattended)}`].join(' ');
   parts.push(
     `submitEveryMs=${Math.round(workload.submitEveryMs)}`,
     `cancelRate=${workload.cancelRate}`,

@@ -22,6 +22,7 @@ import { Notifying } from '../workload/notifying.ts';
 import { Triggering } from '../workload/triggering.ts';
 import { Workload } from '../workload/workload.ts';
 import { randomSleeping } from '../workload/sleeping.ts';
+import { playUnattended } from '../workload/unattended/mishaps.ts';
 
 /**
  * A fault phase of this length is enough for every enabled fault to happen. Disk losses take the
@@ -128,6 +129,7 @@ export class Simulation {
   #cellsFormed = 0;
   #cornered = false;
   #history: HistoryVerdict | undefined;
+  #mishaps: Readonly<Record<string, number>> = {};
 
   constructor(args: SimArguments, options: SimOptions) {
     const { seed, nodes, timing, slots, storage, blobRetentionMs, faults, workload } = options;
@@ -141,7 +143,7 @@ export class Simulation {
       storage,
       network: { ...WIRED, delayMinMs: faults.network.delayMinMs },
       diskMeanMs: faults.diskMeanMs,
-      takeover: options.parting?.takeover ?? 'never',
+      takeover: options.parting?.takeover ?? (options.unattended === undefined ? 'never' : 'two'),
       ...(blobRetentionMs === undefined ? {} : { blobRetentionMs }),
       ...(fullMeshNodesMax === undefined ? {} : { fullMeshNodesMax }),
       ...(mutants === undefined ? {} : { mutants }),
@@ -173,6 +175,11 @@ export class Simulation {
 
   run(): void {
     if (!this.#form()) return;
+    const { unattended, faultMs } = this.#options;
+    if (unattended !== undefined) {
+      this.#mishaps = playUnattended(this.#cluster, unattended, faultMs);
+      return;
+    }
     this.#workload.start();
     this.#notifying.start();
     this.#sleeping.start();
@@ -395,6 +402,7 @@ export class Simulation {
       overflows,
       stalledByCut,
       ...this.#injector.figures,
+      ...this.#mishaps,
       ...(this.#workload.hangUps > 0 && { hangUps: this.#workload.hangUps }),
       unsyncedLost: unsynced.lost,
       torn: unsynced.torn,

@@ -9,7 +9,7 @@ import { SimReporter } from './reporter.ts';
 export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
-  const { nodes, minutes, faults, parting, httpWorkers, batches, mutants } = args;
+  const { nodes, minutes, faults, parting, httpWorkers, batches, triggers, mutants } = args;
   return {
     seed,
     nodes,
@@ -18,12 +18,13 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     parting,
     httpWorkers,
     batches,
+    triggers,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
 export function replayCommand(
-  { nodes, minutes, faults, parting, httpWorkers, batches, mutants }: MainArguments,
+  { nodes, minutes, faults, parting, httpWorkers, batches, triggers, mutants }: MainArguments,
   seed: string,
 ): string {
   const rest = [
@@ -31,6 +32,7 @@ export function replayCommand(
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
     ...(httpWorkers ? ['--http-workers'] : []),
     ...(batches ? ['--batches'] : []),
+    ...(triggers ? ['--triggers'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];
   return ['npm run sim --', `--seed ${seed} --nodes ${nodes} --minutes ${minutes}`, ...rest].join(

@@ -137,6 +137,7 @@ import { wholeLan } from './membership/whole-lan.ts';
 import { wipedVoter } from './storage/wiped-voter.ts';
 import { workerFailure } from './scheduling/worker-failure.ts';
 import { longApproval } from './automation/long-approval.ts';
+import { nobodyLooks } from './automation/nobody-looks.ts';
 import { rejectedApart } from './automation/rejected-apart.ts';
 import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
@@ -218,6 +219,7 @@ export const scenarios: readonly Scenario[] = [
   rejectedApart,
   skippedApart,
   longApproval,
+  nobodyLooks,
   takeoverKeepsId,
   temporaryNodes,
   minorityWorks,

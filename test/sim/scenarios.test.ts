@@ -55,6 +55,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'mixed-timeouts',
   'network-partition',
   'node-by-node',
+  'nobody-looks',
   'nodes-sleep',
   'old-packets',
   'old-term-commit',
