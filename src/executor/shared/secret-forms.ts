@@ -1,14 +1,59 @@
 /** Lists the forms in which a program is likely to print a secret. */
+import { singleQuote } from '../../core/text/shell-quote.ts';
 
 /** Shorter lines and encodings of a secret are not masked, because they occur everywhere. */
 const PART_BYTES_MIN = 6;
 
-/** Returns the value itself, its lines, and its URL and JSON encodings. */
+/** The characters that shells add when they quote a value. */
+export const QUOTING = /['"\\$]+/g;
+
+/** The letters by which `$'…'` writes the control characters 7 to 13. */
+const ESCAPE_LETTERS = 'abtnvfr';
+const FIRST_LETTERED_CODE = 7;
+
+/** Returns the value itself, its lines, and its URL, JSON and simplest shell encodings. */
 export function textForms(value: string): string[] {
   const text = value.toWellFormed();
-  const parts = [...text.split(/[\r\n]+/), text.replaceAll(/\s+/g, ' ')].map((line) => line.trim());
-  const long = parts.filter((part) => Buffer.byteLength(part) >= PART_BYTES_MIN);
-  return [text, ...long, ...urlForms(text), ...jsonForms(text)].filter((form) => form !== '');
+  const encoded = [...urlForms(text), ...jsonForms(text), ...shellForms(text)];
+  return [text, ...linesOf(text).filter(isLong), ...encoded].filter((form) => form !== '');
+}
+
+/**
+ * Returns what remains of a shell's quoted forms without `QUOTING`. It returns nothing for a value
+ * that no shell would change.
+ */
+export function unquotedForms(value: string): string[] {
+  const text = value.toWellFormed();
+  if (/^[\w%+./:=@-]*$/.test(text)) return [];
+  const forms = [text, ...linesOf(text), ...shellForms(text)];
+  return forms.map((form) => form.replaceAll(QUOTING, '')).filter(isLong);
+}
+
+function linesOf(text: string): string[] {
+  return [...text.split(/[\r\n]+/), text.replaceAll(/\s+/g, ' ')].map((line) => line.trim());
+}
+
+function isLong(form: string): boolean {
+  return Buffer.byteLength(form) >= PART_BYTES_MIN;
+}
+
+/** Returns the text inside single quotes, and inside `$'…'` with a UTF-8 and an ASCII locale. */
+function shellForms(text: string): string[] {
+  const escape = (char: string): string => {
+    if (char === "'" || char === '\\') return `\\${char}`;
+    const letter =
+      char === '\u001b' ? 'E' : ESCAPE_LETTERS[char.charCodeAt(0) - FIRST_LETTERED_CODE];
+    if (letter !== undefined) return `\\${letter}`;
+    return Array.from(Buffer.from(char), (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join(
+      '',
+    );
+  };
+  return [
+    singleQuote(text).slice(1, -1),
+    text.replaceAll("'", `'"'"'`),
+    text.replaceAll(/['\\\p{Cc}]/gu, escape),
+    text.replaceAll(/['\\]|[^ -~]/gu, escape),
+  ];
 }
 
 /** Encoders differ in the characters that they leave alone, and in the case of the hex digits. */

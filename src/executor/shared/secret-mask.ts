@@ -3,7 +3,8 @@
  * which one character is one byte, so output need not be valid UTF-8.
  */
 import type { SecretValue } from '../../ports/executor.ts';
-import { base64Forms, textForms } from './secret-forms.ts';
+import { base64Forms, QUOTING, textForms, unquotedForms } from './secret-forms.ts';
+import { search, union, without, type Found, type Range } from './text-search.ts';
 
 const MASK = '***';
 /** In a message that may have been shortened, any part of a secret this long is masked. */
@@ -11,14 +12,21 @@ const FRAGMENT_BYTES = 12;
 /** A line break after this many base64 characters is taken for the wrapping of an encoder. */
 const WRAPPED_LINE_MIN = 60;
 const WRAP = new RegExp(`(?:\\r?\\n|\\r$)(?<=[\\w+/-]{${WRAPPED_LINE_MIN}}(?:\\r?\\n|\\r))`, 'g');
-
-type Range = readonly [start: number, end: number];
-
-interface Found {
-  readonly ranges: Range[];
-  /** The offset from which the text may be the beginning of a secret, or else its length. */
-  readonly openFrom: number;
-}
+const ESCAPE = '\u001b';
+/** Colour codes, links and other sequences that a terminal does not show, also an unfinished last one. */
+const ESCAPE_SEQUENCE = new RegExp(
+  [
+    String.raw`\[[0-?]*[ -/]*(?:[@-~]|$)`,
+    `[\\]PX^_][^\\n\u0007${ESCAPE}]*(?:\u0007|${ESCAPE}\\\\|${ESCAPE}?$)`,
+    '[()](?:[0-~]|$)',
+    '[78=>@-_c]|$',
+  ]
+    .map((rest) => `${ESCAPE}(?:${rest})`)
+    .join('|'),
+  'g',
+);
+/** A secret is found with this many bytes of quoting or colour codes for each of its own. */
+const IGNORED_BYTES_PER_BYTE_MAX = 64;
 
 /** Masks one stream of output, in which a secret may be split between chunks. */
 export interface MaskedStream {
@@ -37,12 +45,20 @@ export class SecretMask {
   readonly #secrets: readonly SecretValue[];
   readonly #plain: readonly string[];
   readonly #base64: readonly string[];
+  readonly #unquoted: readonly string[];
+  /** The length of the longest text that can be a secret. */
+  readonly #spanMax: number;
   #fragments: Set<string> | undefined;
 
   constructor(secrets: readonly SecretValue[]) {
     this.#secrets = secrets;
     this.#plain = [...new Set(secrets.flatMap(({ value }) => textForms(value)))].map(toBytes);
     this.#base64 = [...new Set(secrets.flatMap(({ value }) => base64Forms(value)))];
+    this.#unquoted = [...new Set(secrets.flatMap(({ value }) => unquotedForms(value)))].map(
+      toBytes,
+    );
+    const longest = Math.max(0, ...secrets.map(({ value }) => Buffer.byteLength(value)));
+    this.#spanMax = longest * (1 + IGNORED_BYTES_PER_BYTE_MAX);
   }
 
   /** Returns the name of a secret that the text contains in any form, or undefined. */
@@ -90,15 +106,32 @@ export class SecretMask {
 
   /** @param before The end of the preceding output, which shows whether a line is base64. */
   #find(text: string, before: string): Found {
-    const plain = search(text, this.#plain);
-    const { joined, offsetOf } = unwrap(text, before);
-    const encoded = search(joined, this.#base64);
-    const ranges = encoded.ranges.map(([start, end]): Range => [
-      offsetOf(start),
-      offsetOf(end - 1) + 1,
-    ]);
-    const openFrom = encoded.openFrom === joined.length ? text.length : offsetOf(encoded.openFrom);
-    return { ranges: [...plain.ranges, ...ranges], openFrom: Math.min(plain.openFrom, openFrom) };
+    if (!text.includes(ESCAPE)) return this.#findForms(text, before);
+    const shown = without(text, ESCAPE_SEQUENCE);
+    const found = shown.inOriginal(this.#findForms(shown.text, before));
+    return this.#bounded(text, union(search(text, this.#plain), found));
+  }
+
+  #findForms(text: string, before: string): Found {
+    const unwrapped = without(text, WRAP, before);
+    const encoded = unwrapped.inOriginal(search(unwrapped.text, this.#base64));
+    return union(search(text, this.#plain), encoded, this.#findQuoted(text));
+  }
+
+  /** Shells quote in many ways, and may quote twice, so all quoting characters are ignored. */
+  #findQuoted(text: string): Found {
+    if (this.#unquoted.length === 0) return { ranges: [], openFrom: text.length };
+    const bare = without(text, QUOTING);
+    const { ranges, openFrom } = bare.inOriginal(search(bare.text, this.#unquoted));
+    // Text without any quoting inside is only the secret if it is one of the plain forms.
+    const quoted = ranges.filter((range) => text.slice(...range).search(QUOTING) >= 0);
+    return this.#bounded(text, { ranges: quoted, openFrom });
+  }
+
+  /** Gives up on the beginning of a secret that only ignored characters have followed for long. */
+  #bounded(text: string, found: Found): Found {
+    const isTooLong = text.length - found.openFrom > this.#spanMax;
+    return isTooLong ? { ...found, openFrom: search(text, this.#plain).openFrom } : found;
   }
 }
 
@@ -109,44 +142,6 @@ function toBytes(text: string): string {
 function fragmentsOf(text: string): string[] {
   const length = text.length - FRAGMENT_BYTES + 1;
   return Array.from({ length }, (_, at) => text.slice(at, at + FRAGMENT_BYTES));
-}
-
-function search(text: string, patterns: readonly string[]): Found {
-  const ranges: Range[] = [];
-  let openFrom = text.length;
-  for (const pattern of patterns) {
-    for (let at = text.indexOf(pattern); at >= 0; at = text.indexOf(pattern, at + 1))
-      ranges.push([at, at + pattern.length]);
-    const first = pattern[0]!;
-    let at = text.indexOf(first, text.length - pattern.length + 1);
-    while (at >= 0 && at < openFrom && !pattern.startsWith(text.slice(at)))
-      at = text.indexOf(first, at + 1);
-    if (at >= 0) openFrom = Math.min(openFrom, at);
-  }
-  return { ranges, openFrom };
-}
-
-/** Joins wrapped lines of base64. `offsetOf` maps an offset in the result back to `text`. */
-function unwrap(
-  text: string,
-  before: string,
-): { readonly joined: string; readonly offsetOf: (at: number) => number } {
-  /** For each piece of the result, where it begins there and in `text`. */
-  const starts: Range[] = [[0, 0]];
-  let joined = '';
-  let from = 0;
-  for (const { index, 0: lineBreak } of (before + text).matchAll(WRAP)) {
-    const start = index - before.length;
-    if (start < 0) continue;
-    joined += text.slice(from, start);
-    from = start + lineBreak.length;
-    starts.push([joined.length, from]);
-  }
-  const offsetOf = (at: number): number => {
-    const [inJoined, inText] = starts.findLast(([start]) => start <= at)!;
-    return inText + at - inJoined;
-  };
-  return { joined: joined + text.slice(from), offsetOf };
 }
 
 /**

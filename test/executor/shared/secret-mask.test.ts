@@ -63,6 +63,66 @@ test('masks a truncated secret in a message', () => {
   assert.equal(mask.message(`é: ${value.slice(0, 15)}…`), 'é: ***…');
 });
 
+const awkward = [
+  "Xk3'vR9mQ2pLw8",
+  "'Xk3''vR9mQ2pLw8'",
+  'Xk3 "$x`y\\vR9mQ2pLw8!',
+  'Xk3\tvR9mQ2pLw8',
+  "Xk3ö'\nvR9mQ2pLw8",
+  'Xk3övR9mQ2pLw8',
+];
+const quotingScripts = [
+  'set -x; true --password="$S"',
+  'export -p | grep -A1 Xk3',
+  'set | grep -A1 "^S="',
+  'printf "%q\\n" "$S"',
+  'once=$(printf %q "$S"); set -x; true "ssh host $once"',
+];
+
+for (const shell of ['bash', 'dash', 'zsh'])
+  test(
+    `masks secrets however ${shell} quotes them [full]`,
+    { skip: spawnSync(shell, ['-c', '']).status !== 0 && `${shell} is not installed` },
+    () => {
+      for (const S of awkward)
+        for (const LC_ALL of shell === 'zsh' ? ['C.UTF-8'] : ['C', 'C.UTF-8']) {
+          const script = `exec 2>&1\n${quotingScripts.map((line) => `(${line})`).join('\n')}`;
+          const env = { PATH: process.env['PATH'], LC_ALL, S };
+          const { stdout } = spawnSync(shell, ['-c', script], { env });
+          assert.match(stdout.toString(), /vR9mQ2pLw8/);
+          const whole = masked([S], stdout);
+          assert.doesNotMatch(whole, /vR9mQ2pLw8/, JSON.stringify({ S, LC_ALL }));
+          assert.equal(masked([S], ...Array.from(stdout, (byte) => Uint8Array.of(byte))), whole);
+        }
+    },
+  );
+
+test('masks a secret with colour codes or a link inside, regardless of chunking', () => {
+  const outputs = [
+    'a hun\u001b[01;31m\u001b[Kte\u001b[m\u001b[Kr2 b',
+    'a hun\u001b]8;;http://x/\u001b\\te\u001b(Br2 b',
+    `a ${'hunter2'.split('').join('\u001b[m\u001b[K\u001b[01;31m\u001b[K')} b`,
+  ];
+  for (const output of outputs) {
+    assert.equal(masked(['hunter2'], output), 'a *** b');
+    assert.equal(masked(['hunter2'], ...output.split('')), 'a *** b');
+  }
+  const harmless = '\u001b[31mhunt\u001b[m it\u001b[';
+  assert.equal(masked(['hunter2'], ...harmless.split('')), harmless);
+});
+
+test('text that only lacks the quotes of a secret is not that secret', () => {
+  assert.equal(masked(['"production"'], 'in production'), 'in production');
+});
+
+test('endless quotes or colour codes after the beginning of a secret are not held back', () => {
+  for (const filler of ["'", '\u001b[m']) {
+    const stream = new SecretMask(secrets).stream();
+    const output = Buffer.from(`p@${filler.repeat(10_000)}`);
+    assert.equal(stream.write(output).length, output.length);
+  }
+});
+
 const hasPython = spawnSync('python3', ['-V']).status === 0;
 
 test(
