@@ -291,6 +291,7 @@ export class Cluster {
       vote: node.votes && node.exitWhenIdleMs === undefined,
       roaming: node.capabilities.roaming === true,
       takeover: this.init.takeover ?? 'never',
+      ...(node.heartbeatUrl !== undefined && { heartbeatUrl: node.heartbeatUrl }),
       level: node.level,
       timing: mutants === undefined ? timing : mutatedTiming(timing, mutants),
       probe,

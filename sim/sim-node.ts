@@ -61,6 +61,8 @@ export class SimNode implements NodeView {
   timing: Timing | undefined;
   /** Mutants for this node only, read at boot. Undefined selects the cluster's mutants. */
   mutants: ReadonlySet<string> | undefined;
+  /** The `--heartbeat-url` of this node, read at boot. */
+  heartbeatUrl: string | undefined;
   /**
    * Whether a prerequisite is missing on this machine, so that every module fails immediately.
    * Persists across restarts.

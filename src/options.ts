@@ -19,6 +19,7 @@ import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
 import { usableCores } from './options/cgroup.ts';
 import { checkGpu } from './options/gpus.ts';
 import { parseReserve, type Reserve } from './options/reserve.ts';
+import { parseHeartbeatUrl } from './options/heartbeat-url.ts';
 import { parseStallTarget } from './options/stall-target.ts';
 import { suggest } from './pipeline/text/suggest.ts';
 import { resolveTiming } from './options/timeouts.ts';
@@ -190,6 +191,11 @@ export interface NodeOptions extends ElasticOptions {
    */
   readonly notifyStalled?: string;
   /**
+   * The URL that this node requests once a minute while the cluster can start runs.
+   * @default ''
+   */
+  readonly heartbeatUrl?: string;
+  /**
    * Only nodes with the same cluster name join each other.
    * @default 'skein'
    */
@@ -294,6 +300,7 @@ export function defaultOptions(): NodeOptions {
     takeover: 'two',
     fence: '',
     notifyStalled: '',
+    heartbeatUrl: '',
     clusterName: 'skein',
     key: '',
     keyFile: '',
@@ -385,6 +392,7 @@ export function resolveOptions(
     takeover: choice('takeover') ?? fallback.takeover,
     fence: one('fence', (text) => text, fallback.fence),
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
+    heartbeatUrl: one('heartbeat-url', parseHeartbeatUrl, ''),
     ...resolveElastic(one),
     clusterName: one('cluster-name', parseName, fallback.clusterName),
     key: env['SKEIN_KEY']?.trim() ?? '',

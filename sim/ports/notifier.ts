@@ -25,6 +25,8 @@ const TRAVEL_MS = 10;
 
 export class SimReceivers {
   readonly arrivals: Arrival[] = [];
+  /** The nodes that sent heartbeats, one entry for each. */
+  readonly heartbeats: string[] = [];
   react: (url: string) => Reaction = () => DELIVERED;
   onArrival: ((arrival: Arrival) => void) | undefined;
   readonly #kernel: Kernel;
@@ -52,6 +54,14 @@ export class SimReceivers {
           const result = reaction.type === 'replyLost' ? reset : (reaction as SendResult);
           timer = process.setTimer(TRAVEL_MS, () => done(result));
         });
+        return () => timer.cancel();
+      },
+      ping: (url, done) => {
+        this.heartbeats.push(from);
+        const { type } = this.react(url);
+        if (type === 'hangs') return () => undefined;
+        const result = type === 'delivered' ? DELIVERED : ({ type: 'retry', error: type } as const);
+        const timer = process.setTimer(2 * TRAVEL_MS, () => done(result));
         return () => timer.cancel();
       },
     };

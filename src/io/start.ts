@@ -69,6 +69,7 @@ import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.t
 import { traceSettings, type TraceSettings } from './tracing/settings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import { Watches } from './watch/watches.ts';
+import { parseHeartbeatUrl } from '../options/heartbeat-url.ts';
 import { parseStallTarget } from '../options/stall-target.ts';
 import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
@@ -520,6 +521,7 @@ function createRuntime(
     takeover: options.takeover,
     isRehearsal,
     ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
+    ...(options.heartbeatUrl && { heartbeatUrl: parseHeartbeatUrl(options.heartbeatUrl) }),
     ...(elastic && { elastic }),
     timing: options.timing,
     troubles,

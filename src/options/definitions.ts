@@ -302,6 +302,15 @@ const optionDefinitions = [
       'Notify this address when the cluster has had no leader or no majority for 30 s. If the address is a secret, use the environment variable or the configuration file.',
   },
   {
+    flag: 'heartbeat-url',
+    env: 'SKEIN_HEARTBEAT_URL',
+    value: 'URL',
+    group: 'Cluster',
+    fallback: 'no heartbeat',
+    meaning:
+      'Request this URL once a minute while the cluster can start runs, so that an outside monitor notices when it cannot. If the URL is a secret, use the environment variable or the configuration file.',
+  },
+  {
     flag: 'profile',
     env: 'SKEIN_PROFILE',
     value: 'NAME',

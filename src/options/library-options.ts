@@ -66,6 +66,7 @@ const kinds = {
   takeover: word('two', 'always', 'never'),
   fence: text,
   notifyStalled: text,
+  heartbeatUrl: text,
   hours: text,
   notOnBattery: flag,
   wakeOnLan: text,
@@ -97,7 +98,7 @@ const kinds = {
   http: flag,
 } satisfies Readonly<Record<string, Kind>>;
 
-const secrets: ReadonlySet<string> = new Set(['key', 'httpToken', 'notifyStalled']);
+const secrets: ReadonlySet<string> = new Set(['key', 'httpToken', 'notifyStalled', 'heartbeatUrl']);
 
 /**
  * Validates the options and returns them without the undefined ones.

@@ -32,4 +32,6 @@ export interface Notifier {
     notification: Notification,
     done: (result: SendResult) => void,
   ): () => void;
+  /** Sends a GET request to a secret URL, under the same rules as `send`. */
+  ping?(url: string, done: (result: SendResult) => void): () => void;
 }

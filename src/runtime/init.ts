@@ -185,6 +185,8 @@ export interface NodeRuntimeInit {
   readonly cacheQuotaBytes?: number;
   /** Where this node reports a stalled cluster, besides the receivers in its copy of the log. */
   readonly stallTarget?: NotifyTarget;
+  /** The URL that this node requests regularly while the cluster can start runs. It is a secret. */
+  readonly heartbeatUrl?: string;
   /** Absent if the node has none of the options for elastic capacity. */
   readonly elastic?: ElasticInit;
   /** Observation points for the simulator's checkers; absent in production. */

@@ -90,6 +90,15 @@ test('reads the cluster key and the HTTP token from environment variables', () =
   assert.deepEqual([key, httpToken], ['abc', '0123456789abcdef']);
 });
 
+test('validates SKEIN_HEARTBEAT_URL without printing its value', () => {
+  const of = (url: string) => resolveOptions({}, { SKEIN_HEARTBEAT_URL: url }).heartbeatUrl;
+  assert.equal(of('https://example.com/push/a?status=up'), 'https://example.com/push/a?status=up');
+  for (const url of ['example.com/hunter2', 'smtp://example.com', 'https://[hunter2'])
+    assert.throws(() => of(url), {
+      message: 'SKEIN_HEARTBEAT_URL: the value is not an HTTP or HTTPS URL',
+    });
+});
+
 test('validates SKEIN_NOTIFY_STALLED without printing its value', () => {
   const of = (url: string) => resolveOptions({}, { SKEIN_NOTIFY_STALLED: url }).notifyStalled;
   assert.equal(of('ntfy+https://example.com/ops'), 'ntfy+https://example.com/ops');

@@ -4,19 +4,26 @@ import type { Notification, Notifier, NotifyTarget, SendResult } from '../../por
 import { chatBody, ntfyBody, teamsBody, webhookBody } from './bodies.ts';
 import { connectionFailure } from './connection-failure.ts';
 import { bodyOf, messageOf } from './message.ts';
-import { post } from './post.ts';
+import { get, post } from './post.ts';
 
 export const realNotifier: Notifier = {
-  send(target, notification, done) {
-    const controller = new AbortController();
-    void deliver(target, notification, controller.signal)
-      .catch(connectionFailure)
-      .then((result) => {
-        if (!controller.signal.aborted) done(result);
-      });
-    return () => controller.abort();
-  },
+  send: (target, notification, done) =>
+    start((signal) => deliver(target, notification, signal), done),
+  ping: (url, done) => start((signal) => get(new URL(url), signal), done),
 };
+
+function start(
+  attempt: (signal: AbortSignal) => Promise<SendResult>,
+  done: (result: SendResult) => void,
+): () => void {
+  const controller = new AbortController();
+  void attempt(controller.signal)
+    .catch(connectionFailure)
+    .then((result) => {
+      if (!controller.signal.aborted) done(result);
+    });
+  return () => controller.abort();
+}
 
 async function deliver(
   { url, format }: NotifyTarget,

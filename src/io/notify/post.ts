@@ -1,5 +1,5 @@
 /**
- * Posts JSON to a receiver. It uses `node:http` because `fetch` refuses some ports. The body of the
+ * Sends an HTTP request to a receiver. It uses `node:http` because `fetch` refuses some ports. The body of the
  * reply is never read: it may be endless, and error pages often repeat the secret path.
  */
 import http, { type IncomingMessage } from 'node:http';
@@ -21,25 +21,37 @@ export interface Post {
   readonly body: object;
 }
 
-export async function post(
+export function post(
   { url, credentials, id, body }: Post,
   signal: AbortSignal,
 ): Promise<SendResult> {
   const headers = {
     'content-type': 'application/json',
-    'user-agent': `skein/${VERSION}`,
     'webhook-id': id,
     ...(credentials && { authorization: authorization(credentials) }),
   };
+  return request(url, { method: 'POST', headers, body: JSON.stringify(body) }, signal);
+}
+
+export function get(url: URL, signal: AbortSignal): Promise<SendResult> {
+  return request(url, { method: 'GET' }, signal);
+}
+
+async function request(
+  url: URL,
+  { method, headers: given, body }: { method: string; headers?: object; body?: string },
+  signal: AbortSignal,
+): Promise<SendResult> {
+  const headers = { 'user-agent': `skein/${VERSION}`, ...given };
   const { agent, route, via } = await agentFor(url, { canForward: true, signal });
   return new Promise((resolve) => {
     (url.protocol === 'https:' ? https : http)
-      .request(url, { method: 'POST', headers, signal, agent }, (reply) => {
+      .request(url, { method, headers, signal, agent }, (reply) => {
         resolve(resultOf(reply, route, via));
         reply.destroy();
       })
       .on('error', (error) => resolve(connectionFailure(error, via)))
-      .end(JSON.stringify(body));
+      .end(body);
   });
 }
 

@@ -1,4 +1,5 @@
 /** Runs the parts of a node that send notifications. It has no timer of its own. */
+import { leavesSchedules } from '../../core/cell/triggers/rows.ts';
 import type { CutOff } from '../cluster/cut-off.ts';
 import type { Discovery } from '../cluster/discovery.ts';
 import type { NodeContext } from '../context.ts';
@@ -6,8 +7,10 @@ import type { Leader } from '../leader/leader.ts';
 import type { Replica } from '../member/replica.ts';
 import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
+import { Heartbeat } from './heartbeat.ts';
 import { StallWatch } from './stall-watch.ts';
 import { TriggerWatch } from './trigger-watch.ts';
+import { yieldsToPredecessor } from './yielding.ts';
 
 /** The parts of `NodeRuntime` that notifications need. */
 interface Node {
@@ -29,9 +32,11 @@ export class Notifications {
   #leading:
     | { leader: Leader; delivery: Delivery; alerts: Alerts; triggers: TriggerWatch }
     | undefined;
+  readonly #heartbeat: Heartbeat;
 
   constructor(node: Node) {
     this.#node = node;
+    this.#heartbeat = new Heartbeat(node.context, () => isWorking(node));
     this.stalls = new StallWatch(node.context, {
       state: () => (node.shown ?? node.replica)?.state,
       isCutOff: () => node.isCutOff,
@@ -57,5 +62,13 @@ export class Notifications {
     this.#leading?.triggers.tick();
     this.#leading?.delivery.tick();
     this.stalls.tick();
+    this.#heartbeat.tick();
   }
+}
+
+/** Whether the node has a leader, and is not known to be on a side that leaves work to another. */
+function isWorking({ hasQuorum, isCutOff, replica }: Node): boolean {
+  if (!hasQuorum || isCutOff) return false;
+  if (replica === undefined) return true;
+  return !leavesSchedules(replica.state) && !yieldsToPredecessor(replica.state);
 }

@@ -1,6 +1,7 @@
 /** The real notifier against small servers on loopback. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import test from 'node:test';
 import { messageOf } from '../../../src/io/notify/message.ts';
@@ -164,4 +165,19 @@ test('the Teams payload adds a size-limited Adaptive Card to the webhook fields'
   const longest = JSON.stringify(teamsBody(filledWith('x\n')));
   assert.ok(longest.slice(longest.indexOf('"attachments"')).length < 5000);
   assert.ok(longest.length < 28_000);
+});
+
+test('a heartbeat is a GET request with the query and credentials of its URL', async (t) => {
+  const seen: unknown[] = [];
+  const server = createHttpServer(({ method, url, headers }, reply) => {
+    seen.push([method, url, headers.authorization]);
+    reply.writeHead(seen.length === 1 ? 200 : 404).end();
+  });
+  const url = `http://me:p%40ss@${await listen(t, server)}/push/secret?status=up`;
+  const ping = () => new Promise((resolve) => realNotifier.ping!(url, resolve));
+  assert.deepEqual(await ping(), DELIVERED);
+  assert.deepEqual(seen, [['GET', '/push/secret?status=up', `Basic ${btoa('me:p@ss')}`]]);
+  const failed = JSON.stringify(await ping());
+  assert.match(failed, /404/);
+  assert.doesNotMatch(failed, /secret/);
 });
