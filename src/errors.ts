@@ -98,6 +98,7 @@ export const errorCodes = {
     'A container image repeatedly could not be made ready, usually for lack of disk space.',
   IMAGE_CONFLICT:
     'The two sides of a partition ran modules of one run in different images of the same name.',
+  RUN_DEADLINE: 'The run did not finish within its `deadline`.',
   MODULE_SERVICE: 'A service of the module failed before it was ready, or was not ready in time.',
   MODULE_SPAWN: 'The module could not be started.',
   MODULE_FENCED:

@@ -691,6 +691,11 @@ export interface PipelineDefinition<
    * @default runs do not wait for each other
    */
   readonly concurrency?: string | ConcurrencyDefinition;
+  /**
+   * Fails a run that has not finished this long after its submission, such as `2h`.
+   * @default no limit
+   */
+  readonly deadline?: Duration;
   /** The receivers of notifications about the runs of this pipeline. */
   readonly notify?: NotifyDefinition | readonly NotifyDefinition[];
   /** What must be edited first. Every module fails instead of running. */

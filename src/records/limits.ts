@@ -124,3 +124,7 @@ export const RERUN_EFFECTS_LENGTH_MAX = 2048;
 
 /** Number of runs in a page of the history. @limit http */
 export const HISTORY_PAGE_MAX = 500;
+/** The shortest `deadline` of a run. */
+export const DEADLINE_MS_MIN = 1000;
+/** The longest `deadline` of a run. */
+export const DEADLINE_MS_MAX = 365 * 86_400_000;

@@ -203,6 +203,8 @@ export const runRest = struct({
   typedParams: added(6, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
   /** The occasion of `trigger`. The reducer sets it, and ignores a submitted one. */
   occasion: added(6, runOccasion),
+  /** The time after its submission at which the run fails, if it has not finished. */
+  deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -458,6 +458,7 @@ export const commands: Command[] = [
     lists: [{ cid: 'b', count: 9, arrived: 4, failed: [1] }],
     problem: 'stopped',
   },
+  { type: 'expire', now: 3, run: 5, endsCleanUp: true },
   { type: 'uploadFailed', now: 3, run: 5, sequence: 2, modules: [2], message: 'changed' },
   { type: 'commandPart', now: 3, key: 'k', part: 0, parts: 2, bytes: Uint8Array.of(1, 2) },
   { type: 'workerReturn', now: 3, claim: { run: 5, module: 2, fence: 8192 } },

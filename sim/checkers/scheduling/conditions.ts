@@ -65,6 +65,7 @@ export class ConditionChecker implements Checker {
     }
     if (command?.type === 'invalidate')
       for (const { run } of command.items) this.#disturb(cell, run);
+    if (command?.type === 'expire' && applied.events.length > 0) this.#disturb(cell, command.run);
     if (command?.type === 'decide')
       for (const { run, module, under } of command.items)
         this.#runs.get(`${cell} ${run}`)?.answers.set(module, under);

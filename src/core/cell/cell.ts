@@ -22,6 +22,7 @@ import { invalidate } from './rules/invalidate.ts';
 import { pauseRules } from './rules/pause.ts';
 import { runRules } from './rules/requests/runs.ts';
 import { rowRules } from './rules/table-rows.ts';
+import { deadlineRules } from './rules/deadline/expire.ts';
 import { uploadRules } from './rules/requests/uploads.ts';
 import { commands, type CommandOf } from './spec/commands.ts';
 import { supports } from './spec/level.ts';
@@ -147,6 +148,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...rowRules,
   ...uploadRules,
   ...historyRules,
+  ...deadlineRules,
   ...divergedCellRules,
   sessionOpen: (state, command, index) => sessionOpen(state, index, command),
   sessionExpire,

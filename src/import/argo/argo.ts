@@ -96,7 +96,7 @@ export function readArgo(root: InputNode, { notes, project }: ImportContext): Dr
   return draft.set('params', params).set('modules', modules.toDraft());
 }
 
-/** A run has no time limit. A module's `timeout` is the same only for a single attempt of one pod. */
+/** A module's `timeout` equals the workflow's deadline only for a single attempt of one pod. */
 function reportDeadline(scope: Scope): void {
   const { spec, notes, templates } = scope.workflow;
   if (integerIn(spec, 'activeDeadlineSeconds', scope, 1) === undefined) return;
@@ -107,8 +107,8 @@ function reportDeadline(scope: Scope): void {
   if (!isPod(main) || retries || has(spec, 'hooks'))
     notes.attention(
       at(spec, 'activeDeadlineSeconds')!,
-      'a run has no deadline, so each command gets the whole time as its `timeout`',
-      'divide the time among the modules, or delete this `todo` to accept that',
+      'each command gets the whole time as its `timeout`, so the run can take longer',
+      'set `deadline` on the pipeline, or delete this `todo` to accept that',
     );
 }
 

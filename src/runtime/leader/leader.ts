@@ -35,6 +35,7 @@ import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
 import { DivergedCells } from './diverged-cells.ts';
 import { omitsGpus, SessionOpenings } from './session-openings.ts';
+import { RunDeadlines } from './deadline/run-deadlines.ts';
 import { UploadWatch } from '../blobs/upload-watch.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
@@ -92,6 +93,7 @@ export class Leader {
   readonly #conditions: Conditions;
   readonly #waits: WaitKeeper;
   readonly #uploads: UploadWatch;
+  readonly #runDeadlines: RunDeadlines;
   readonly #scaler: Scaler;
   readonly #results: ResultIntake;
   readonly #pauseReplies: PauseReplies;
@@ -209,6 +211,7 @@ export class Leader {
     this.#waits = new WaitKeeper((runs) =>
       replica.propose({ type: 'waits', now: replica.stamp(), runs }),
     );
+    this.#runDeadlines = new RunDeadlines(replica);
     this.#uploads = new UploadWatch({
       context,
       replica,
@@ -353,6 +356,7 @@ export class Leader {
         return;
       case 'runAdopted': {
         this.#uploads.add(event.run);
+        this.#runDeadlines.add(event.run);
         const warning = orderWarning(this.#state, this.#state.runs.get(event.run));
         if (warning !== undefined) this.#context.note('warn', 'run-order-doubtful', warning);
         return;
@@ -369,6 +373,7 @@ export class Leader {
       case 'runSubmitted':
         this.#copies.submitted(event.run);
         this.#uploads.add(event.run);
+        this.#runDeadlines.add(event.run);
         this.#survey.submitted();
         this.#gate.submitted(this.#state, event.run, () => this.#reuse.rebuild(this.#state));
         return;
@@ -639,6 +644,7 @@ export class Leader {
     this.planning.tick(stamp);
     this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
+    if (!this.planning.isDelayed) this.#runDeadlines.tick(now);
     this.#uploads.tick(now);
     this.#packer.tick(now);
     this.#retirement.tick(now);

@@ -684,11 +684,7 @@ export function cancelRun(
 ): void {
   const { flow } = run;
   if (supports(state.level, 'mergeFacts')) editRun(state, run).cancelCode ||= code;
-  const isHeldBack =
-    (run.startedAt === 0 && state.held.has(run.number)) ||
-    (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
-  const hasTurn =
-    cleansUp && !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
+  const hasTurn = cleansUp && mayCleanUp(state, run);
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
   if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
@@ -705,16 +701,31 @@ export function cancelRun(
   endRun(state, run, 'cancelled', reason === '' ? NO_REASON : reason, events);
 }
 
+/** Whether a run has had its turn, so that its clean-up modules may start. */
+export function mayCleanUp(state: CellState, run: RunRecord): boolean {
+  const isHeldBack =
+    (run.startedAt === 0 && state.held.has(run.number)) ||
+    (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
+  return !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
+}
+
 /**
  * Fails a run that can no longer succeed, whatever the results of its unfinished modules.
  * @param reason Begins with an error code.
+ * @param cleansUp If false, the run ends immediately, and a clean-up in progress is stopped.
  */
 export function failRun(
   state: CellState,
   run: RunRecord,
   reason: string,
   events: CellEvent[],
+  cleansUp = true,
 ): void {
+  if (run.flow !== null && !cleansUp) {
+    const ending = run.flow.ending ?? { phase: 'failed', reason };
+    endOpen(state, run, sentence('runFailed', { reason }), events);
+    return endRun(state, run, ending.phase, ending.reason, events);
+  }
   if (run.flow !== null) {
     const kept = clip(reason, REASON_LENGTH_MAX);
     return cleanUp(state, run, { phase: 'failed', reason: kept, cancelled: false }, events);

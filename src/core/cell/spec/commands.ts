@@ -727,6 +727,8 @@ export const commands = {
     },
     request: { position: 21 },
   },
+  /** Fails a run whose `deadline` has passed. With `endsCleanUp`, its clean-up is stopped too. */
+  expire: { since: 6, ...unlessMoving, fields: { now, run, endsCleanUp: flag } },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

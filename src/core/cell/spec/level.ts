@@ -71,6 +71,7 @@
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  *    - The table `placement` holds the placement policy.
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
+ *    - Runs have `deadlineMs`, which the command `expire` enforces.
  *    - The modules of `skein exec` have an `invocation`.
  *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
  *      `upload` and `uploadFailed`. A submission has `awaitsFiles`.

@@ -202,6 +202,9 @@ export const reasons = {
     stored:
       'OUTPUT_LOST: {module} depends on {input}, whose output values were dropped when the run ended on the other side of a partition',
   },
+  deadlinePassed: {
+    stored: 'RUN_DEADLINE: the run did not finish within its deadline of {seconds} s',
+  },
   imagesDiffer: {
     stored:
       'IMAGE_CONFLICT: {image} changed during a partition, and the two sides used different images',

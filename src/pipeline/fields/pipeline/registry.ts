@@ -3,6 +3,7 @@ import type { Vocabulary } from '../../text/map-reader.ts';
 import { foreignPipelineKeys, reservedPipelineKeys } from '../unsupported-keys.ts';
 import { dependenciesFirst, expressionKeysText, keysOf } from '../registry.ts';
 import { concurrencyField } from './concurrency.ts';
+import { deadlineField } from './deadline.ts';
 import { defaultsField } from './defaults.ts';
 import { pipelineEnvField } from './env.ts';
 import type { PipelineField } from './field.ts';
@@ -26,6 +27,7 @@ export const pipelineFields = [
   pipelineSourceField,
   runPolicyField,
   concurrencyField,
+  deadlineField,
   onField,
   notifyField,
   outputsField,

@@ -162,6 +162,7 @@ function compare(
     case 'forgetSummary':
     case 'upload':
     case 'uploadFailed':
+    case 'expire':
     case 'commandPart':
     case 'put':
     case 'delete':

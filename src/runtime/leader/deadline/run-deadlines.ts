@@ -1,0 +1,55 @@
+/** Proposes `expire` for the runs that are past their `deadline`. */
+import { isEnding, isOverdue } from '../../../core/cell/rules/deadline/expire.ts';
+import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
+import type { RunNumber } from '../../../core/lib/ids.ts';
+import type { Replica } from '../../member/replica.ts';
+
+const CHECK_EVERY_MS = 1000;
+/** A clean-up gets as much time as its run had, and at least this much. */
+const CLEAN_UP_MS_MIN = 60_000;
+/** The number of runs that expire in one check. The others follow in the next. */
+const EXPIRED_AT_ONCE_MAX = 1000;
+
+export class RunDeadlines {
+  readonly #replica: Replica;
+  /**
+   * The live runs with a deadline, and the monotonic time since which each has been cleaning up
+   * past it. A new leader starts that time again.
+   */
+  readonly #runs = new Map<RunNumber, number | undefined>();
+  #checkAt = 0;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+    for (const run of replica.state.runs.keys()) this.add(run);
+  }
+
+  add(number: RunNumber): void {
+    const run = this.#replica.state.runs.get(number);
+    if (run?.spec.deadlineMs !== undefined && !isRunFinal(run.phase))
+      this.#runs.set(number, undefined);
+  }
+
+  /** @param now The monotonic time in milliseconds. */
+  tick(now: number): void {
+    if (this.#runs.size === 0 || now < this.#checkAt) return;
+    this.#checkAt = now + CHECK_EVERY_MS;
+    const replica = this.#replica;
+    const stamp = replica.stamp();
+    let expired = 0;
+    for (const number of this.#runs.keys()) {
+      const run = replica.state.runs.get(number);
+      if (run === undefined || isRunFinal(run.phase)) this.#runs.delete(number);
+      else if (!isOverdue(replica.state, run, stamp)) this.#runs.set(number, undefined);
+      else if (this.#isDue(run, now) && ++expired <= EXPIRED_AT_ONCE_MAX)
+        replica.propose({ type: 'expire', now: stamp, run: number, endsCleanUp: isEnding(run) });
+    }
+  }
+
+  #isDue(run: RunRecord, now: number): boolean {
+    if (!isEnding(run)) return true;
+    const since = this.#runs.get(run.number) ?? now;
+    this.#runs.set(run.number, since);
+    return now - since >= Math.max(CLEAN_UP_MS_MIN, run.spec.deadlineMs!);
+  }
+}
