@@ -299,6 +299,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'removed-run-stays', invariants: ['S103'], drill: 'removedApart', seed: '1' },
   { mutant: 'removed-success-forgotten', invariants: ['S103'], drill: 'removedApart', seed: '1' },
   { mutant: 'stale-run-continues', invariants: ['S103'], drill: 'longApart', seed: '1' },
+  { mutant: 'backfill-unbounded', invariants: ['S141'], drill: 'backfillFailover', seed: '1' },
+  { mutant: 'backfill-cancel-not-merged', invariants: ['S142'], drill: 'backfillApart', seed: '1' },
   { mutant: 'withdrawn-time-runs', invariants: ['S105'], drill: 'withdrawnApart', seed: '1' },
   { mutant: 'merge-holds-schedules', invariants: ['L12'], drill: 'shutMidMerge', seed: '1' },
   { mutant: 'removed-trigger-returns', invariants: ['S63'], drill: 'schedulesApart', seed: '1' },

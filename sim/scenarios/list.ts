@@ -23,6 +23,7 @@ import { twoApart } from './partitions/two-apart.ts';
 import { cableForAMoment } from './partitions/cable-for-a-moment.ts';
 import { threeApart } from './partitions/three-apart.ts';
 import { longApart } from './partitions/long-apart.ts';
+import { backfillApart, backfillFailover } from './automation/backfill.ts';
 import { withdrawnApart } from './automation/withdrawn-apart.ts';
 import { expiredApart } from './merged-runs/expired-apart.ts';
 import { removedApart } from './merged-runs/removed-apart.ts';
@@ -168,6 +169,8 @@ export const scenarios: readonly Scenario[] = [
   removedApart,
   expiredApart,
   withdrawnApart,
+  backfillFailover,
+  backfillApart,
   longApart,
   shutMidMerge,
   twinsMoveOn,

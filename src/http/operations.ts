@@ -9,6 +9,7 @@ import { answerOperations } from './automation/answers.ts';
 import { hookOperations } from './automation/hooks.ts';
 import { receiverOperations } from './automation/receivers.ts';
 import { secretOperations } from './automation/secrets.ts';
+import { backfillOperations } from './automation/backfills.ts';
 import { triggerOperations } from './automation/triggers.ts';
 import { clientOperations } from './client/client-route.ts';
 import { compatOperations } from './compat/routes.ts';
@@ -55,6 +56,7 @@ export const operations = [
   ...queueOperations,
   ...placementOperations,
   ...triggerOperations,
+  ...backfillOperations,
   ...nodeOperations,
   ...linkOperations,
   ...tableOperations,

@@ -4,11 +4,12 @@ import path from 'node:path';
 import { errorMessage, SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { checkPipeline, type CheckOptions } from './check/check.ts';
+import type { EnvFiles } from './fields/module/field.ts';
 import type { CommonSource } from './fields/pipeline/field.ts';
 import { loadEnvFiles } from './files/env-files.ts';
 import { REUSABLE_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
 import { importPipelineScript } from './load-script.ts';
-import type { Pipeline } from './model.ts';
+import type { Origin, Pipeline } from './model.ts';
 import { resolveParams } from './params/resolve.ts';
 import type { Params } from './params/spec.ts';
 import { checkModuleCount } from './reusable/count-modules.ts';
@@ -38,6 +39,8 @@ export interface PipelineText {
    * @default false
    */
   readonly hasFiles?: boolean;
+  /** The variables of each file that `env-file` may name if `directory` is null. */
+  readonly envFiles?: Origin['envFiles'];
 }
 
 /** The files to look for when a directory is given. The first that exists is used. */
@@ -71,7 +74,8 @@ export async function loadPipeline(
     directory = file === '<text>' ? process.cwd() : path.dirname(path.resolve(file)),
     hasFiles = false,
   } = source;
-  return fromText(text, { file, directory, hasFiles });
+  const envFiles = new Map(Object.entries(source.envFiles ?? {}));
+  return fromText(text, { file, directory, hasFiles, envFiles });
 }
 
 /**
@@ -107,6 +111,7 @@ interface Place {
   readonly file: string;
   readonly directory: string | null;
   readonly hasFiles?: boolean;
+  readonly envFiles?: EnvFiles;
 }
 
 async function loadFile(name: string): Promise<Pipeline> {
@@ -229,7 +234,7 @@ class Loader {
       (...part) => this.#loadPart(...part),
       problems,
     );
-    const envFiles = await loadEnvFiles(root, directory, problems);
+    const envFiles = await loadEnvFiles(root, directory, problems, source.envFiles);
     return guarded(file, () =>
       this.#limit.run(file, () => checkPipeline(root, { ...source, parts, envFiles }, problems)),
     );

@@ -48,6 +48,8 @@ export interface Origin {
    * some modules were selected.
    */
   readonly isPartial: boolean;
+  /** The variables of each `env-file`, unless `text` needs reusable pipelines too. */
+  readonly envFiles?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /**
    * Warnings about this file and its reusable pipelines. Each is one line that starts with its
    * position.

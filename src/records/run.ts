@@ -51,6 +51,8 @@ const origin = struct({
    * The original text of numeric parameters that JavaScript would print differently, such as 3.10.
    */
   written: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
+  /** The bundle with the author's file, if `bundle` has an expanded form of it. */
+  authored: added(6, name),
 });
 
 const concurrency = struct({

@@ -3,6 +3,7 @@
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
 import { tokenValue } from './access.ts';
+import { backfillValue, triggerTimes } from './automation/backfill.ts';
 import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
@@ -24,7 +25,7 @@ import {
   streakValue,
   undeliveredValue,
 } from './automation/notifications.ts';
-import { TRIGGERS_MAX } from './automation/trigger-limits.ts';
+import { BACKFILLS_MAX, TRIGGERS_MAX } from './automation/trigger-limits.ts';
 import { problemCodes, triggerAlert, triggerMark } from './automation/trigger-problems.ts';
 import {
   triggerHold,
@@ -265,6 +266,21 @@ export const tables = {
     key: 'trigger id',
     value: triggerWithdrawals,
     keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes the next two, from level 6 on (`core/cell/triggers/backfill`). */
+  triggerTimes: {
+    kind: 'object',
+    key: 'trigger id',
+    value: triggerTimes,
+    keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  backfills: {
+    kind: 'object',
+    key: 'backfill id',
+    value: backfillValue,
+    keysMax: BACKFILLS_MAX,
     isPrivate: true,
   },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/cache/epochs.ts`). */

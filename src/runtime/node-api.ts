@@ -12,10 +12,12 @@ import { runWritesApi } from './resources/run-writes.ts';
 import { streamsApi } from './resources/streams.ts';
 import { submissionsApi } from './resources/submissions.ts';
 import { tablesApi } from './resources/tables.ts';
+import { BackfillApi } from './triggers/backfill-api.ts';
 import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
 
 function resources(runtime: NodeRuntime) {
   const client = new ClusterClient(runtime);
+  const triggers = new RuntimeTriggerApi(runtime);
   return {
     ...submissionsApi(client, runtime),
     ...runWritesApi(client),
@@ -26,7 +28,8 @@ function resources(runtime: NodeRuntime) {
     ...tablesApi(client, runtime),
     ...nodesApi(client, runtime),
     ...clusterApi(client, runtime),
-    triggers: new RuntimeTriggerApi(runtime),
+    triggers,
+    backfills: new BackfillApi(runtime, client, triggers),
     notifications: new ReceiversApi(runtime),
   };
 }

@@ -26,6 +26,8 @@ const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
 const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'applied-once',
+  'backfill-apart',
+  'backfill-failover',
   'busy-machines',
   'claims-ahead',
   'clean-shutdown',

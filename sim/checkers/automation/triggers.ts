@@ -17,7 +17,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../../src/core/cell/state/state.ts';
-import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { isBackfilled, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import { decodeValue } from '../../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../../src/core/cell/triggers/progress.ts';
 import { triggerRow, triggerValueOf } from '../../../src/core/cell/triggers/rows.ts';
@@ -239,10 +239,14 @@ function workOf(module: ModuleRecord): string {
   return `${moduleName(module)} of ${module.run.requestKey}`;
 }
 
-/** Returns the other unfinished runs of the same trigger. */
+/** Returns the other unfinished runs of the same trigger, except those of backfills. */
 function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
   return [...runs.values()].filter(
-    (other) => other !== run && !isRunFinal(other.phase) && triggerIdOf(other) === triggerIdOf(run),
+    (other) =>
+      other !== run &&
+      !isRunFinal(other.phase) &&
+      triggerIdOf(other) === triggerIdOf(run) &&
+      !isBackfilled(other),
   );
 }
 

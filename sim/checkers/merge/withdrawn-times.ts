@@ -61,6 +61,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
       const { run } = module;
       const { trigger } = run.spec;
       if (trigger?.kind !== 'schedule' || !isFired(run) || !continues(run)) continue;
+      if (trigger.backfill === true) continue;
       const by = this.#withdrawals.find(
         (one) =>
           one.write.row === triggerIdOf(run) &&

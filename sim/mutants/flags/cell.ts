@@ -571,6 +571,16 @@ export const triggerMutants = [
     breaks: 'A run continues although the other side had removed its trigger.',
   },
   {
+    name: 'backfill-unbounded',
+    rule: 'triggers',
+    breaks: 'A backfill starts all its runs at once.',
+  },
+  {
+    name: 'backfill-cancel-not-merged',
+    rule: 'triggers',
+    breaks: 'A merge revives a backfill that one side had cancelled.',
+  },
+  {
     name: 'merge-holds-schedules',
     rule: 'triggers',
     breaks: 'An interrupted merge holds the scheduled runs of its target.',

@@ -37,6 +37,8 @@ import { timeAfter, type CellState } from './state/state.ts';
 import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/submit.ts';
 import type { Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
+import { stepBackfill } from './triggers/backfill/step.ts';
+import { addBackfill, cancelBackfills } from './triggers/backfill/write.ts';
 import { fire } from './triggers/fire.ts';
 import { forgetFiles } from './triggers/seen-files.ts';
 import { recordAlert } from './triggers/alerts.ts';
@@ -173,6 +175,9 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   audit: (state, { changes }) => audit(state, changes),
   trigger: writeTrigger,
   fire,
+  backfill: addBackfill,
+  backfillCancel: cancelBackfills,
+  backfillStep: stepBackfill,
   forgetFiles,
   watcher: reportWatcher,
   triggerAlert: recordAlert,

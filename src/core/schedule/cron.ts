@@ -10,6 +10,15 @@ import { wallText } from '../lib/wall-text.ts';
 /** 2024-01-01. Any time serves to find out whether a schedule ever fires. */
 const SOME_TIME = 1_704_067_200_000;
 const NICKNAME = /^@(?:yearly|annually|monthly|weekly|daily|midnight|hourly)$/;
+const FULL_NAME = new RegExp(
+  String.raw`\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|september|october|november|december)\b`,
+  'gi',
+);
+
+/** Shortens full names of days and months to three letters, the form that every version reads. */
+export function withShortNames(cron: string): string {
+  return cron.replaceAll(FULL_NAME, (name) => name.slice(0, 3));
+}
 
 /** A parsed schedule takes 80 KB and parsing takes 0.1 ms, so the cache fits just one trigger. */
 const PARSED_MAX = SCHEDULES_PER_TRIGGER_MAX;
@@ -44,11 +53,13 @@ export function timezoneProblem(timezone: string): string | undefined {
 /** Returns why a cron expression cannot be used, or undefined if it can. */
 export function cronProblem(cron: string): string | undefined {
   const quoted = JSON.stringify(cron);
+  if (cron.trim().toLowerCase() === '@reboot')
+    return `${quoted} is not supported, because a schedule belongs to the cluster and not to a node that starts; call \`skein trigger run\` from a start-up script instead`;
   // The library takes any text with a colon for a date.
   if (cron.includes(':') || (!NICKNAME.test(cron.trim()) && cron.trim().split(/\s+/).length !== 5))
     return `${quoted} must have five fields: minute, hour, day of month, month and day of week`;
   try {
-    const next = nextOf({ cron, timezone: 'UTC' }, SOME_TIME);
+    const next = nextOf({ cron: withShortNames(cron), timezone: 'UTC' }, SOME_TIME);
     return next === undefined ? `${quoted} never fires, because no date matches it` : undefined;
   } catch (error) {
     const why = (error as Error).message.replace(/^Cron\w*: /, '');

@@ -48,6 +48,12 @@ export function isScheduled(next: Next, time: number): boolean {
   return at === time;
 }
 
+/** Yields the scheduled times from `from` to `to`, including both. */
+export function* timesBetween(next: Next, from: number, to: number): Generator<number, undefined> {
+  for (let at = next(from - SHIFT_MAX_MS - 1); at !== undefined && at <= to; at = next(at))
+    if (at >= from) yield at;
+}
+
 /** Returns the last time from `first` to `until`. It bisects, so years take about 25 steps. */
 function lastTime(next: Next, first: number, until: number): number {
   let [last, end, from] = [first, until, first];

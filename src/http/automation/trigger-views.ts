@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { pathOfOccasion, subjectText } from '../../core/cell/triggers/subject.ts';
 import { nextTimes } from '../../core/schedule/cron.ts';
+import { dayRuleWarnings } from '../../core/schedule/day-rule.ts';
 import { registeredParams } from '../../pipeline/compile/origin.ts';
 import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts';
 import { skipReasons } from '../../records/automation/trigger.ts';
@@ -72,6 +73,9 @@ const summaryShape = {
     .array(z.strictObject({ version: z.string(), by: z.string() }))
     .meta({ description: 'Updates that lost a merge. The next update clears them' }),
   sameName: z.array(z.string()).meta({ description: 'The IDs of other triggers with this name' }),
+  warnings: z.array(z.string()).exactOptional().meta({
+    description: 'One sentence for each expression that fires on other days than in cron',
+  }),
   watch: z
     .strictObject({
       watchers: z.array(z.string()).meta({ description: 'The names of the watching nodes' }),
@@ -104,6 +108,7 @@ export const triggerSchema = z
     ...summaryShape,
     pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
     file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
+    path: z.string().exactOptional().meta({ description: "Its path on the author's host" }),
     params: values.meta({ description: 'The registered parameters' }),
     given: z
       .array(z.string())
@@ -122,8 +127,10 @@ export function presentTriggerSummary(
   nextCount = 1,
 ): TriggerSummaryJson {
   const next = trigger.paused === null ? nextTimes(on.schedule, now, nextCount) : [];
+  const warnings = dayRuleWarnings(on.schedule);
   const view = declaredFields(summarySchema, {
     ...trigger,
+    ...(warnings.length > 0 && { warnings }),
     updatedBy: by,
     on: { ...on, catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
     next: next.map((at) => timeText(at)!),
@@ -140,6 +147,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
     pipeline: trigger.spec.name,
     ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
+    ...(trigger.path !== undefined && { path: trigger.path }),
     params,
     given: Object.keys(params).filter((name) => trigger.given?.includes(name) ?? true),
     history: trigger.history.map(presentOccasion),

@@ -6,6 +6,7 @@ import { SkeinError } from '../../errors.ts';
 import { PARAMS_MAX } from '../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../pipeline/compile/trigger-name.ts';
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../records/automation/secret.ts';
+import { TRIGGER_PATH_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import { triggerSettings, type TriggerSettings } from '../../records/automation/trigger.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
@@ -13,11 +14,12 @@ import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
 import type { Changes } from '../../io/automation/recompile.ts';
 import { callerOf } from '../auth/guard.ts';
-import { textOfRun } from '../routes/run-origin.ts';
+import { authoredView, textOfRun } from '../routes/run-origin.ts';
 import { accepted } from '../routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
 import { json, values, warningShape } from '../views/common.ts';
 import { acceptedSchema } from '../views/runs.ts';
+import { authoredShape } from '../views/specs.ts';
 import {
   presentTrigger,
   presentTriggerSummary,
@@ -43,6 +45,9 @@ const addBodySchema = z
     expectedVersion: z.string().min(1).max(64).nullable().exactOptional().meta({
       description:
         'The `version` that this update must replace, or null if the trigger must not exist',
+    }),
+    path: z.string().min(1).max(TRIGGER_PATH_LENGTH_MAX).exactOptional().meta({
+      description: "The path of the pipeline file on the author's host, which is only shown",
     }),
     spec: runSpecSchema,
     on: (schemaOf(triggerSettings, json) as z.ZodType<TriggerSettings>)
@@ -83,6 +88,7 @@ const addBodySchema = z
 const {
   name: _name,
   id: _id,
+  path: _path,
   expectedVersion: _expectedVersion,
   ...compiledShape
 } = addBodySchema.shape;
@@ -96,7 +102,7 @@ const runBodySchema = z
   .nullish()
   .meta({ examples: [{ params: { keep: 30 } }] });
 
-const readQuerySchema = z.strictObject({
+export const readQuerySchema = z.strictObject({
   consistency: z.enum(['local', 'strong']).exactOptional().meta({
     description: 'The default is `strong` if the node has a quorum, and otherwise `local`',
   }),
@@ -109,6 +115,7 @@ const removedSchema = z
 const pipelineSchema = z
   .strictObject({
     text: z.string().nullable().meta({ description: 'Null if the file was not stored' }),
+    ...authoredShape,
   })
   .meta({ id: 'TriggerPipeline' });
 
@@ -143,7 +150,7 @@ export const triggerOperations = [
     answer: pipelineSchema,
     handle: async ({ api, blobs }, { params, query }) => {
       const { spec } = await triggersOf(api).get(params.trigger, readOptions(api, query));
-      return { text: (await textOfRun(spec, blobs)) ?? null };
+      return { text: (await textOfRun(spec, blobs)) ?? null, ...(await authoredView(spec, blobs)) };
     },
   }),
   operation('POST /api/v1/triggers/{trigger}:pause', {
@@ -220,7 +227,7 @@ export const triggerOperations = [
     answer: triggerSchema,
     handle: async ({ api, secretOf }, { body, request, write }) => {
       const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
-      const { placeholders = [], sourceSecret, given } = body;
+      const { placeholders = [], sourceSecret, given, path } = body;
       // The reducer checks the secrets of the modules.
       for (const secret of [on.webhook?.secret, sourceSecret])
         if (secret !== undefined) await secretOf?.(secret);
@@ -230,6 +237,7 @@ export const triggerOperations = [
         placeholders,
         ...(sourceSecret && { sourceSecret }),
         ...(given && { given }),
+        ...(path && { path: path.toWellFormed() }),
         by: callerOf(request).name,
       };
       const options = {
@@ -254,6 +262,6 @@ export const triggerOperations = [
   }),
 ];
 
-function readOptions(api: NodeApi, query: ReadOptions): ReadOptions {
+export function readOptions(api: NodeApi, query: ReadOptions): ReadOptions {
   return { consistency: query.consistency ?? (api.status().quorum ? 'strong' : 'local') };
 }

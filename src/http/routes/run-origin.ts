@@ -1,12 +1,18 @@
 /** Retrieves the pipeline file of a run, and rebuilds the run with different parameters. */
+import * as z from 'zod';
 import { runPolicy } from '../../core/cell/spec/policy.ts';
-import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
+import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { paramsForRerun, textOf } from '../../pipeline/compile/origin.ts';
+import { paramsForRerun, textOf, type Authored } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { keptParams } from '../../pipeline/params/given.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
+
+const authoredSchema = z.object({
+  text: z.string(),
+  envFiles: z.record(z.string(), z.record(z.string(), z.string())).nullable(),
+});
 
 /** Returns the pipeline file of a run, or undefined if a program created the run. */
 export async function textOfRun(
@@ -14,7 +20,39 @@ export async function textOfRun(
   blobs: NodeBlobs,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
-  const text = textOf(spec);
+  return contentOf(textOf(spec), blobs, signal);
+}
+
+/** Returns the author's file, if the run stores an expanded form as its pipeline file. */
+export async function authoredOfRun(
+  { origin, bundles }: RunSpec,
+  blobs: NodeBlobs,
+  signal?: AbortSignal,
+): Promise<Authored | undefined> {
+  if (origin?.authored === undefined) return undefined;
+  const content = await contentOf(bundles[origin.authored], blobs, signal);
+  try {
+    return authoredSchema.parse(JSON.parse(content ?? ''));
+  } catch {
+    // A client may submit any bundle under this name.
+    return undefined;
+  }
+}
+
+export async function authoredView(
+  spec: RunSpec,
+  blobs: NodeBlobs,
+  signal?: AbortSignal,
+): Promise<{ authored?: { text: string; editable: boolean } }> {
+  const found = await authoredOfRun(spec, blobs, signal);
+  return found ? { authored: { text: found.text, editable: found.envFiles !== null } } : {};
+}
+
+async function contentOf(
+  text: string | FilesRef | undefined,
+  blobs: NodeBlobs,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
   if (typeof text !== 'object') return text;
   const { content } = await blobs.open(text.cid, signal);
   const parts: Buffer[] = [];

@@ -10,7 +10,7 @@ import { paramsForRerun } from '../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { sendLarge } from '../server/large-json.ts';
-import { givenOfRun, textOfRun } from './run-origin.ts';
+import { authoredView, givenOfRun, textOfRun } from './run-origin.ts';
 import { runSpecSchema } from '../server/schemas.ts';
 import {
   moduleDefinitionSchema,
@@ -45,6 +45,7 @@ export const specOperations = [
         name: spec.name,
         file: spec.origin?.file ?? null,
         text: text ?? null,
+        ...(await authoredView(spec, blobs, abortOf(reply))),
         params: { ...paramsForRerun(spec) },
         ...(given && text !== undefined && { given: [...given] }),
       };

@@ -6,6 +6,21 @@ import { values } from './common.ts';
 import { writtenCommand } from './written-command.ts';
 import { kindOf } from '../../records/actions.ts';
 
+export const authoredShape = {
+  authored: z
+    .strictObject({
+      text: z.string(),
+      editable: z.boolean().meta({
+        description: 'Whether it compiles with `from`. It does not if it uses reusable pipelines',
+      }),
+    })
+    .exactOptional()
+    .meta({
+      description:
+        'The file as its author wrote it. Present if `text` is an expanded form, as with `env-file`, reusable pipelines or `--only`',
+    }),
+};
+
 export const runPipelineSchema = z
   .strictObject({
     runId: z.string(),
@@ -14,6 +29,7 @@ export const runPipelineSchema = z
     text: z.string().nullable().meta({
       description: 'The pipeline file as written; null if a program created the run',
     }),
+    ...authoredShape,
     params: values.meta({
       description:
         'Parameter values in the form for resubmitting them. Numbers keep their spelling where it matters',

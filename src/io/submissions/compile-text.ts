@@ -65,7 +65,13 @@ export async function loadText(
     );
   const hasFiles = beside !== undefined || hasSentFiles;
   return {
-    pipeline: await loadPipeline({ text, file, directory: null, hasFiles }),
+    pipeline: await loadPipeline({
+      text,
+      file,
+      directory: null,
+      hasFiles,
+      envFiles: beside?.envFiles,
+    }),
     options: { place, directory: null, ...(beside && { beside }) },
   };
 }

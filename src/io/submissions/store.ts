@@ -1,7 +1,9 @@
 /** Gives submissions access to the node's blob store and to the files of runs and triggers. */
 import { isSourceParam } from '../../core/cell/spec/source.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { attachedFilesOf, type AttachedFiles } from '../../pipeline/compile/origin.ts';
+import { authoredOfRun } from '../../http/routes/run-origin.ts';
+import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { triggersOf } from '../automation/fire-trigger.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
@@ -15,13 +17,17 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
     putBytes: (bytes) => blobs.putBytes(bytes),
     fetch: (cid) => blobs.fetch(cid),
     files: (cid) => blobs.files(cid),
-    beside: (from) => filesOf(api, from),
+    beside: async (from) => {
+      const spec = await specOf(api, from);
+      const envFiles = (await authoredOfRun(spec, blobs))?.envFiles;
+      return { ...attachedFilesOf(spec), ...(envFiles && { envFiles }) };
+    },
   };
 }
 
-async function filesOf(api: NodeApi, from: string): Promise<AttachedFiles> {
+async function specOf(api: NodeApi, from: string): Promise<RunSpec> {
   const [, trigger] = /^triggers\/(.+)$/.exec(from) ?? [];
-  if (trigger === undefined) return attachedFilesOf(await api.spec(from));
+  if (trigger === undefined) return api.spec(from);
   const { spec, placeholders = [], given } = await triggersOf(api).get(trigger);
   // A trigger has only stand-ins for a remote `source`, and they must never be run.
   if (placeholders.some((name) => isSourceParam(name)))
@@ -32,5 +38,5 @@ async function filesOf(api: NodeApi, from: string): Promise<AttachedFiles> {
         hint: 'To change this trigger, run `skein trigger add` again.',
       },
     );
-  return attachedFilesOf({ ...spec, ...(given && { given }) });
+  return { ...spec, ...(given && { given }) };
 }

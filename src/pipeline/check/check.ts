@@ -111,6 +111,7 @@ export function checkPipeline(
       directory: source.directory,
       text: source.text,
       isPartial: reusable.size > 0 || envFiles.size > 0,
+      ...(reusable.size === 0 && { envFiles: Object.fromEntries(envFiles) }),
       doubts: [
         ...problems.warnings,
         ...[...reusable.values()].flatMap(({ origin }) => origin.doubts),

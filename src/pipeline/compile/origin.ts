@@ -2,7 +2,7 @@
  * Stores the text of a pipeline file with its run, so that the run can be repeated with other
  * parameters. Expressions are stored unevaluated, and nothing from the submitter's environment or
  * directory is included. A TypeScript pipeline is not stored, because its text does not contain
- * everything that it read.
+ * everything that it read. A file that depends on others is stored both expanded and as written.
  */
 import { createHash } from 'node:crypto';
 import path from 'node:path';
@@ -10,7 +10,7 @@ import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
 import type { CacheHints } from '../../records/module.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
-import type { Pipeline } from '../model.ts';
+import type { Origin, Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
 import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
@@ -27,6 +27,8 @@ export interface AttachedFiles {
   readonly sources: Readonly<Record<string, Json>>;
   /** The file parameters that had their defaults. Passing them again does not make them given. */
   readonly defaultFiles?: DefaultFiles;
+  /** The variables of each `env-file`, for compiling the author's text again. */
+  readonly envFiles?: Origin['envFiles'];
   /** The checkout that the files came from. */
   readonly git?: RunSpec['git'];
   /** The trigger that started the run. */
@@ -35,6 +37,13 @@ export interface AttachedFiles {
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
   /** The legacy names of modules, which the stored text of an expanded pipeline lacks. */
   readonly legacyNames?: readonly (readonly [name: string, legacyName: string])[];
+}
+
+/** The content of the bundle `origin.authored`, which is stored as JSON. */
+export interface Authored {
+  readonly text: string;
+  /** The variables of each `env-file`, or null if the text needs other files too. */
+  readonly envFiles: NonNullable<Origin['envFiles']> | null;
 }
 
 export async function withOrigin(
@@ -53,21 +62,31 @@ export async function withOrigin(
     origin.isPartial && origin.text !== ''
       ? JSON.stringify(pipelineToJson(pipeline), null, 2)
       : origin.text;
-  const bytes = Buffer.byteLength(text);
-  const isLong = bytes > BUNDLE_IN_LOG_BYTES_MAX;
-  if (text === '' || (isLong && place === undefined)) return spec;
-  if (Object.keys(spec.bundles).length >= BUNDLES_MAX) return spec;
   const file = path.basename(origin.file).slice(0, 100) || 'pipeline.yaml';
-  const hash = createHash('sha256').update(text).digest('hex');
-  const bundle = { hash, source: text, bytes, exports: [] };
-  const put = (await putBundles(new Map([[file, bundle]]), place)).get(file)!;
+  const bundles = { ...spec.bundles };
+  const attach = async (source: string, bytes: number): Promise<string | undefined> => {
+    if (bytes > BUNDLE_IN_LOG_BYTES_MAX && place === undefined) return undefined;
+    if (Object.keys(bundles).length >= BUNDLES_MAX) return undefined;
+    const hash = createHash('sha256').update(source).digest('hex');
+    const put = await putBundles(new Map([[file, { hash, source, bytes, exports: [] }]]), place);
+    const { name, carried } = put.get(file)!;
+    bundles[name] = carried;
+    return name;
+  };
+  const bundle = text === '' ? undefined : await attach(text, Buffer.byteLength(text));
+  if (bundle === undefined) return spec;
+  const own: Authored = { text: origin.text, envFiles: origin.envFiles ?? null };
+  const json = text === origin.text ? '' : JSON.stringify(own);
+  // The two texts share one budget in the log, which keeps a trigger within its limit.
+  const authored = json && (await attach(json, Buffer.byteLength(json + text)));
   return {
     ...spec,
-    bundles: { ...spec.bundles, [put.name]: put.carried },
+    bundles,
     origin: {
       file: file.startsWith('<') ? 'pipeline.yaml' : file,
-      bundle: put.name,
+      bundle,
       written: Object.fromEntries(writtenNumbers(params, given)),
+      ...(authored && { authored }),
     },
   };
 }

@@ -14,11 +14,15 @@ import { quote, type Problems, type Span } from '../text/problems.ts';
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 
-/** @param directory Null if only the pipeline's text is available. `env-file` is then refused. */
+/**
+ * @param directory Null if only the pipeline's text is available.
+ * @param stored The only files that such a text may name.
+ */
 export async function loadEnvFiles(
   root: InputNode | undefined,
   directory: string | null,
   problems: Problems,
+  stored: EnvFiles = NO_ENV_FILES,
 ): Promise<EnvFiles> {
   if (root?.kind !== 'map') return NO_ENV_FILES;
   const named = [root, ...modulesIn(root)].flatMap(namedIn);
@@ -28,7 +32,8 @@ export async function loadEnvFiles(
     if (files.has(text)) continue;
     const read =
       directory === null
-        ? '`env-file` refers to a file, but the pipeline was submitted as text without its files'
+        ? (stored.get(text) ??
+          '`env-file` refers to a file, but the pipeline was submitted as text without its files')
         : await readEnvFile(path.resolve(directory, text), text);
     if (typeof read === 'string') problems.add(span, read);
     else files.set(text, read);

@@ -32,6 +32,8 @@ export const CATCH_UP_MIN_MS = 60_000;
 /** The longest `catch-up` window. @limit triggers */
 export const CATCH_UP_MAX_MS = 366 * 86_400_000;
 export const CATCH_UP_DEFAULT_MS = 3_600_000;
+/** The length up to which a trigger records the path of its pipeline file. */
+export const TRIGGER_PATH_LENGTH_MAX = 1024;
 /** The maximum length of an occasion's ID, and of the explanation for a skipped one. */
 export const OCCASION_LENGTH_MAX = 200;
 /** The latest time that a trigger may record, in Unix milliseconds: the end of the year 9999. */
@@ -40,5 +42,13 @@ export const TRIGGER_TIME_MAX = 253_402_300_799_999;
 export const JOB_TYPES_MAX = 64;
 /** Length of the `parameters` of a job, as JSON. @limit http */
 export const JOB_PARAMETERS_LENGTH_MAX = 16 * 1024;
+/** Scheduled times in the period of one backfill. @limit triggers */
+export const BACKFILL_TIMES_MAX = 10_000;
+/** The highest `--parallel` of a backfill. @limit triggers */
+export const BACKFILL_PARALLEL_MAX = 100;
+/** Backfills in a cluster. A new one replaces the oldest finished one. @limit triggers */
+export const BACKFILLS_MAX = 100;
+/** Series of evenly spaced times that a trigger remembers having run. @limit triggers */
+export const TIME_SERIES_MAX = 256;
 /** The number of pauses and other withdrawn periods that a trigger remembers for merges. */
 export const WITHDRAWALS_MAX = 128;

@@ -24,6 +24,7 @@ import {
   OCCASION_LENGTH_MAX,
   SCHEDULES_PER_TRIGGER_MAX,
   TRIGGER_HISTORY_MAX,
+  TRIGGER_PATH_LENGTH_MAX,
   TRIGGER_SPEC_LENGTH_MAX,
   TRIGGER_TIME_MAX,
   WITHDRAWALS_MAX,
@@ -78,6 +79,8 @@ export const triggerValue = struct({
   sourceSecret: added(5, name),
   /** The parameters whose values were given, not taken from defaults. By default, all were given. */
   given: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
+  /** The path of the pipeline file on its author's host. It is only shown. */
+  path: added(6, text(TRIGGER_PATH_LENGTH_MAX)),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
@@ -204,6 +207,8 @@ export const runTrigger = struct({
   time,
   /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
   queued: flag,
+  /** Set if a backfill started the run, which then does not count for `overlap`. */
+  backfill: added(6, flag),
 });
 
 /** The occasion that a run belongs to. Only the reducer sets it. */

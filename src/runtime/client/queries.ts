@@ -25,6 +25,7 @@ import { imageHistory } from '../images/history.ts';
 import { listReceivers } from '../notifications/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
+import { listBackfills, statusesOfTimes } from '../triggers/backfill-views.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
 import { fileAdmission, watchedTriggers } from '../triggers/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
@@ -34,6 +35,7 @@ import {
   type Query,
   type QueryContext,
   fields,
+  integer,
   listOf,
   nothing,
   query,
@@ -101,6 +103,10 @@ const queries = {
 
   triggers: query(nothing, listTriggers, { since: 'triggers' }),
   trigger: query(text, findTriggers, { since: 'triggers' }),
+  backfills: query(text, listBackfills, { since: 'backfills' }),
+  timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
+    since: 'backfills',
+  }),
   watchedTriggers: query(text, watchedTriggers, internal),
   fileAdmission: query(fields({ trigger: text, digests: listOf(text) }), fileAdmission, internal),
   seenFiles: query(

@@ -10,6 +10,7 @@ const subjects = {
   triggers: 'triggers',
   triggerProblems: '`expect` and the problems of triggers',
   history: 'summaries of expired runs',
+  backfills: 'backfills',
   placement: 'placement policies',
 } satisfies Partial<Record<Feature, string>>;
 

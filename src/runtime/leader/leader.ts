@@ -38,6 +38,7 @@ import { omitsGpus, SessionOpenings } from './session-openings.ts';
 import { RunDeadlines } from './deadline/run-deadlines.ts';
 import { UploadWatch } from '../blobs/upload-watch.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
+import { BackfillDriver } from '../triggers/backfill-driver.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
 import { nextTime } from '../../core/schedule/cron.ts';
@@ -99,6 +100,7 @@ export class Leader {
   readonly #pauseReplies: PauseReplies;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
+  readonly #backfills: BackfillDriver;
   readonly workers: WorkerDesk;
   readonly #openings: SessionOpenings;
   readonly #expiring = new Set<SessionId>();
@@ -238,6 +240,16 @@ export class Leader {
       propose: (fire, done) =>
         replica.propose(
           { ...fire, now: replica.stamp(), ...(this.hasOlderWorker && { legacyKeys: true }) },
+          done,
+        ),
+    });
+    this.#backfills = new BackfillDriver({
+      isRehearsal: context.init.isRehearsal,
+      now: () => context.now(),
+      state: () => replica.state,
+      propose: (step, done) =>
+        replica.propose(
+          { ...step, now: replica.stamp(), ...(this.hasOlderWorker && { legacyKeys: true }) },
           done,
         ),
     });
@@ -651,6 +663,7 @@ export class Leader {
     this.#archiver.tick(now);
     this.#rivals.tick(now);
     this.scheduler.tick();
+    this.#backfills.tick();
     this.#repair.tick(now);
     if (!this.planning.isDelayed) this.#scaler.tick(now);
   }

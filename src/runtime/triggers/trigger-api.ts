@@ -1,5 +1,5 @@
 /** Implements `TriggerApi` on any node. */
-import { featureLevels } from '../../core/cell/spec/level.ts';
+import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import { specProblem } from '../../core/cell/spec/run-spec.ts';
 import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
@@ -7,7 +7,7 @@ import { clip } from '../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import { Hasher } from '../../core/lib/hash.ts';
-import { scheduleProblem } from '../../core/schedule/cron.ts';
+import { scheduleProblem, withShortNames } from '../../core/schedule/cron.ts';
 import { fitWords } from '../../core/text/phrase.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -52,10 +52,12 @@ export class RuntimeTriggerApi implements TriggerApi {
     definition: TriggerDefinition,
     { id: row = '', expectedVersion, ...options }: PutTriggerOptions = {},
   ): Promise<TriggerView> {
-    const value = encodeDefinition(name, withWatcher(definition, this.#runtime.context.self));
+    const { path: _path, ...released } = definition;
+    const known = supports(this.#runtime.cellLevel, 'triggerPaths') ? definition : released;
+    const value = encodeDefinition(name, withWatcher(known, this.#runtime.context.self));
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
-    const sent = encodeDefinition(name, definition);
+    const sent = encodeDefinition(name, released);
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };
     await this.#request(
@@ -269,11 +271,21 @@ export function encodeDefinition(name: string, definition: TriggerDefinition): s
       `the name of a trigger must have 1 to ${NAME_LENGTH_MAX} characters`,
     );
   const by = shortened(definition.by, AUDIT_TEXT_LENGTH_MAX);
-  const value = encodeValue('triggers', { ...definition, by, spec: encodeRun(definition.spec) });
+  const schedules = definition.on.schedule.map((one) => ({
+    ...one,
+    cron: withShortNames(one.cron),
+  }));
+  const on = { ...definition.on, schedule: schedules };
+  const value = encodeValue('triggers', {
+    ...definition,
+    on,
+    by,
+    spec: encodeRun(definition.spec),
+  });
   if (value.length > triggerWriteFields.value.max) throw tooLarge(value.length);
   if (decodeValue('triggers', value) === undefined)
     throw new SkeinError('REQUEST_INVALID', `the settings of trigger ${name} are out of range`);
-  for (const schedule of definition.on.schedule) {
+  for (const schedule of schedules) {
     const problem = scheduleProblem(schedule);
     if (problem !== undefined) throw new SkeinError('REQUEST_INVALID', problem);
   }

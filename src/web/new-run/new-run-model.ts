@@ -154,7 +154,8 @@ export async function prefillFromRun(run: string): Promise<void> {
     }
     const kept = formValues(keptParams(known));
     unsaved.delete('run');
-    fill({ text: known.text, file: known.file ?? '', values: kept, from: known.runId });
+    const written = known.authored?.editable === true ? known.authored.text : known.text;
+    fill({ text: written, file: known.file ?? '', values: kept, from: known.runId });
   } catch (error) {
     formError.value = error instanceof ApiError ? error.message : 'The node did not respond.';
   }

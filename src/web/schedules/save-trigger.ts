@@ -9,7 +9,8 @@ import { settingsOf } from './history.tsx';
 export async function loadTrigger(key: string): Promise<{ trigger: TriggerJson; text: string }> {
   // The version is read first, so that an update between the two requests is noticed on saving.
   const trigger = await get('triggers/{trigger}', { trigger: key });
-  const { text } = await get('triggers/{trigger}/pipeline', { trigger: trigger.id });
+  const { text, authored } = await get('triggers/{trigger}/pipeline', { trigger: trigger.id });
+  if (authored?.editable === true) return { trigger, text: authored.text };
   if (text !== null) return { trigger, text };
   throw new Error('Its pipeline file was not stored. To change it, run `skein trigger add` again.');
 }
@@ -41,5 +42,6 @@ function updateOf(edited: TriggerJson, { on }: CompiledTriggerJson) {
   // Without this, the node that serves this page would take over watching the folder.
   const node = settingsOf(edited).files?.node ?? '';
   const watched = on?.files?.labels.length === 0 && { on: { ...on, files: { ...on.files, node } } };
-  return { ...watched, id: edited.id, expectedVersion: edited.version };
+  const { path } = edited;
+  return { ...watched, ...(path && { path }), id: edited.id, expectedVersion: edited.version };
 }

@@ -224,7 +224,9 @@ function PipelineText({ trigger, onClose }: { trigger: TriggerJson; onClose: () 
   return (
     <Dialog title={trigger.pipeline} class="pipeline-text" onClose={onClose}>
       <pre class="snippet">
-        {value ? (value.text ?? 'The text of this pipeline was not stored.') : error || 'Loading…'}
+        {value
+          ? (value.authored?.text ?? value.text ?? 'The text of this pipeline was not stored.')
+          : error || 'Loading…'}
       </pre>
       <div class="actions">
         <Button onClick={onClose}>Close</Button>

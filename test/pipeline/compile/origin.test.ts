@@ -9,6 +9,8 @@ import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { specAtLevel } from '../../../src/records/run.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { onlyModules } from '../../../src/pipeline/compile/only.ts';
+import { authoredView } from '../../../src/http/routes/run-origin.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { withoutOrigin } from '../../../src/core/cell/spec/source.ts';
 import { paramsForRerun, textOf, withOrigin } from '../../../src/pipeline/compile/origin.ts';
@@ -113,4 +115,24 @@ test('a programmatically built pipeline has no source text', async (t) => {
   const pipeline = await loadPipeline(`${folder}/pipeline.ts`);
   const spec = await compileRun(pipeline);
   assert.equal(await withOrigin(spec, pipeline, {}, undefined), spec);
+});
+
+test("the author's text is kept beside the expanded one, and compiles with its env-file", async (t) => {
+  const text = '# Kept\nenv-file: a.env\nmodules: { a: { run: echo $A }, b: { run: "true" } }\n';
+  const blobs = testBlobs(await folderWith(t, {})).node;
+  const folder = await folderWith(t, { 'pipeline.yaml': text, 'a.env': 'A=1\n' });
+  const pipeline = onlyModules(await loadPipeline(folder), ['a']);
+  const plain = await compileRun(pipeline, {}, { place: blobs });
+  const spec = await withOrigin(plain, pipeline, {}, blobs);
+  assert.deepEqual(await authoredView(spec, blobs), { authored: { text, editable: true } });
+  assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
+  assert.deepEqual(withoutOrigin(spec), plain);
+  assert.equal(specAtLevel<RunSpec>(spec, 5).origin?.authored, undefined);
+
+  const again = compileTextWith(submissionStore(earlier(spec), blobs));
+  const edited = await again(`${text}# More\n`, 'pipeline.yaml', {}, 'earlier');
+  assert.deepEqual([edited.env, edited.modules.length], [{ A: '1' }, 2]);
+  assert.equal((await authoredView(edited, blobs)).authored?.text, `${text}# More\n`);
+  const other = text.replace('a.env', 'b.env');
+  await failure(async () => again(other, 'pipeline.yaml', {}, 'earlier'), 'PIPELINE_INVALID');
 });

@@ -11,8 +11,9 @@ import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
 test('invalid cron expressions and time zones are refused with a reason', () => {
   for (const text of ['0 3 * * *', '5/15 * * * mon-fri', '0 0 29 2 *', '@daily'])
     assert.equal(cronProblem(text), undefined, text);
-  for (const text of ['', '* * * *', '* * * * * *', '2030-01-01T00:00:00', '@reboot'])
+  for (const text of ['', '* * * *', '* * * * * *', '2030-01-01T00:00:00'])
     assert.match(cronProblem(text)!, /five fields/, text);
+  assert.match(cronProblem('@reboot')!, /belongs to the cluster/);
   assert.match(cronProblem('0 0 30 2 *')!, /never fires/);
   assert.match(cronProblem('61 * * * *')!, /not a valid cron expression/);
   assert.equal(timezoneProblem('Europe/Berlin'), undefined);

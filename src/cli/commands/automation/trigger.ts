@@ -1,7 +1,10 @@
 /** `skein trigger`: manages schedules and other triggers. The compiler is imported on demand. */
+import { resolve } from 'node:path';
 import { PIPELINE_ARGUMENT, loadSource, pipelineSource, printDetached, sendSpec } from '../run.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, isSkeinError } from '../../../errors.ts';
+import type { TriggerJson } from '../../../http/automation/trigger-views.ts';
+import { TRIGGER_PATH_LENGTH_MAX } from '../../../records/automation/trigger-limits.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import type { Client } from '../../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../../client/follow.ts';
@@ -9,6 +12,8 @@ import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { givenParams } from '../../params.ts';
+import { backfillCommand, latestBackfillText } from './backfill.ts';
+import { changeNotes } from './trigger-changes.ts';
 import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
@@ -55,11 +60,21 @@ const add = defineCommand({
     );
     for (const doubt of runWarnings(registration.spec, doubts))
       line(io.stderr, `warning: ${doubt}`);
+    const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
+    const before =
+      existing && (await client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id }));
+    const path =
+      file === '-'
+        ? undefined
+        : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
     const added = await sendSpec(registration.spec, (spec) => {
       const body = { name, id, ...registration, spec };
-      return write('POST /api/v1/triggers', { body });
+      return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
+        // An older node does not record the path.
+        if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
+        return write('POST /api/v1/triggers', { body });
+      });
     });
-    const before = triggers.find((trigger) => trigger.id === added.id);
     const outcome =
       before === undefined
         ? `Added the trigger ${name}`
@@ -67,6 +82,8 @@ const add = defineCommand({
           ? `The trigger ${name} is unchanged`
           : `Updated the trigger ${name}`;
     print(added, name, `${outcome}. ${nextSentence(added)}`);
+    for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
+    await warnOfDayRule(io, added);
   },
 });
 
@@ -117,7 +134,8 @@ const view = defineCommand({
   options: { '--pipeline': 'Print the registered pipeline file', ...readOptions },
   async run({ io, client, flags, print }, trigger) {
     if (flags.pipeline === true) {
-      const text = await pipelineText(client, trigger);
+      const stored = await storedPipeline(client, trigger);
+      const text = stored.authored ?? stored.text;
       if (isHumanReadable(flags.output)) io.stdout.writeData(`${text.trimEnd()}\n`);
       else print({ text }, trigger, text);
       return;
@@ -127,6 +145,11 @@ const view = defineCommand({
       ? await client.call('GET /api/v1/runs', { query: { name: found.pipeline } })
       : { runs: [] };
     print(found, found.name, () => describeTrigger(found, runs));
+    const backfill = isHumanReadable(flags.output)
+      ? await latestBackfillText(client, found.id)
+      : '';
+    if (backfill !== '') line(io.stdout, `\n${backfill}`);
+    await warnOfDayRule(io, found);
   },
 });
 
@@ -214,12 +237,24 @@ export const triggerCommand = defineCommand({
   details: [
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
   ],
-  subcommands: [add, remove, list, view, run, pause, resume, dismiss],
+  subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],
 });
 
-async function pipelineText(client: Client, trigger: string): Promise<string> {
-  const { text } = await client.call('GET /api/v1/triggers/{trigger}/pipeline', { trigger });
-  if (text !== null) return text;
+/** The warnings are computed here, because an older node sends none. */
+async function warnOfDayRule(io: CliIo, { on }: TriggerJson): Promise<void> {
+  const { dayRuleWarnings } = await import('../../../core/schedule/day-rule.ts');
+  for (const warning of dayRuleWarnings(on.schedule)) line(io.stderr, `warning: ${warning}`);
+}
+
+/** Returns the self-contained text of a trigger's pipeline, and the author's if that differs. */
+async function storedPipeline(
+  client: Client,
+  trigger: string,
+): Promise<{ readonly text: string; readonly authored: string | undefined }> {
+  const { text, authored } = await client.call('GET /api/v1/triggers/{trigger}/pipeline', {
+    trigger,
+  });
+  if (text !== null) return { text, authored: authored?.text };
   throw new SkeinError('RUN_SPEC_GONE', `The pipeline file of ${trigger} was not stored`, {
     hint: 'A TypeScript pipeline is stored only in compiled form. To change its parameters, add it again.',
   });
@@ -239,7 +274,7 @@ async function withUploadedFiles(
       import('../../../pipeline/files/submit-files.ts'),
       import('../../../pipeline/params/resolve.ts'),
     ]);
-  const text = await pipelineText(client, trigger);
+  const { text } = await storedPipeline(client, trigger);
   const pipeline = await loadPipeline({ text, directory: null, hasFiles: true });
   // The parameters that are not given keep their registered values.
   const specs = Object.entries(pipeline.params).map(

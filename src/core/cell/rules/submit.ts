@@ -43,7 +43,7 @@ import { settleRequest } from './requests/duplicates.ts';
 import { recordRerun } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
-import { isHeldByRestore } from '../state/trigger-runs.ts';
+import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../triggers/results.ts';
 
@@ -224,7 +224,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
       ? sentence('replacedBehindApproval', { ...names, holder: holder.shortId })
       : sentence('replaced', names);
   for (const other of [...run.group.runs].toReversed()) {
-    if (other === run || isHeldByRestore(state, other)) continue;
+    if (other === run || isHeldByRestore(state, other) || isBackfilled(other)) continue;
     const waits = waitsForTurn(state, other);
     const isCancelled = other.flow?.ending?.cancelled === true;
     if (waits && queue === 'single' && approval !== undefined)

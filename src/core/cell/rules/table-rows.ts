@@ -167,6 +167,8 @@ const LEVEL_6_TABLES = [
   'runReruns',
   'removedRuns',
   'triggerWithdrawals',
+  'triggerTimes',
+  'backfills',
   'triggerHolds',
   'triggerAlerts',
   'triggerMarks',

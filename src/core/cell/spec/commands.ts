@@ -7,6 +7,7 @@
  * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
  */
 import { actor, change } from '../../../records/access.ts';
+import { backfillFields } from '../../../records/automation/backfill.ts';
 import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
@@ -729,6 +730,22 @@ export const commands = {
   },
   /** Fails a run whose `deadline` has passed. With `endsCleanUp`, its clean-up is stopped too. */
   expire: { since: 6, ...unlessMoving, fields: { now, run, endsCleanUp: flag } },
+  /** Adds a backfill of a trigger. */
+  backfill: {
+    since: 6,
+    ...unlessClosed,
+    fields: { now, ...backfillFields, write },
+    request: { position: 22 },
+  },
+  /** Stops the backfills of the trigger with the ID `row`. */
+  backfillCancel: {
+    since: 6,
+    ...unlessClosed,
+    fields: { now, row: name, write },
+    request: { position: 23 },
+  },
+  /** Counts the runs of a backfill that have ended, and starts at most one more. */
+  backfillStep: { since: 6, ...newWork, fields: { now, id: name, legacyKeys } },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

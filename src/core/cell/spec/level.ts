@@ -69,6 +69,9 @@
  *      functions report the types of an output NAME as the output `#types:NAME`.
  *    - Modules store `noteCodes` beside their notes.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
+ *    - The tables `backfills` and `triggerTimes`, the commands `backfill`, `backfillCancel` and
+ *      `backfillStep`, and `backfill` in the trigger of a run.
+ *    - Triggers have a `path`, and the origin of a run has `authored`.
  *    - The table `placement` holds the placement policy.
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
  *    - Runs have `deadlineMs`, which the command `expire` enforces.
@@ -211,6 +214,10 @@ export const featureLevels = {
   triggerResults: 6,
   /** The summaries of finished runs are kept in blobs. */
   history: 6,
+  /** A trigger records the path of its pipeline file. */
+  triggerPaths: 6,
+  /** Backfills, and the table `triggerTimes`. */
+  backfills: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

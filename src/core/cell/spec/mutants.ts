@@ -108,6 +108,8 @@ export type CellMutant =
   | 'hedge-loser-goes-on'
   | 'hedge-failure-counted'
   | 'withdrawn-time-runs'
+  | 'backfill-unbounded'
+  | 'backfill-cancel-not-merged'
   | 'merge-holds-schedules'
   | 'removed-trigger-returns'
   | 'trigger-progress-not-merged'

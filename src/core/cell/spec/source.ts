@@ -47,6 +47,8 @@ export function declaredParams(params: Params): Params {
 export function withoutOrigin(spec: RunSpec): RunSpec {
   if (spec.origin === undefined) return spec;
   const { origin, ...rest } = spec;
-  const bundles = Object.entries(spec.bundles).filter(([name]) => name !== origin.bundle);
+  const bundles = Object.entries(spec.bundles).filter(
+    ([name]) => name !== origin.bundle && name !== origin.authored,
+  );
   return { ...rest, bundles: Object.fromEntries(bundles) };
 }

@@ -23,6 +23,11 @@ export function isFired({ requestKey, spec }: RunRecord): boolean {
   return spec.trigger !== undefined && requestKey.startsWith(PREFIX);
 }
 
+/** Whether a backfill made this run. A rerun of it counts like any other rerun. */
+export function isBackfilled(run: RunRecord): boolean {
+  return run.spec.trigger?.backfill === true && isFired(run);
+}
+
 /** Returns the ID of a run's trigger, or '' if it has none. A rerun and a resumed run inherit it. */
 export function triggerIdOf(run: RunRecord): string {
   const { requestKey, spec } = run;
@@ -57,7 +62,9 @@ export function holdCapacity(state: CellState, id: string): number {
 
 /** Returns the unfinished runs of a trigger that count for `overlap`, oldest first. */
 export function liveRunsOf(state: CellState, id: string): RunRecord[] {
-  return unfinishedRunsOf(state, id).filter((run) => !isHeldByRestore(state, run));
+  return unfinishedRunsOf(state, id).filter(
+    (run) => !isHeldByRestore(state, run) && !isBackfilled(run),
+  );
 }
 
 function unfinishedRunsOf({ runs }: CellState, id: string): RunRecord[] {

@@ -42,7 +42,7 @@ import { advance, isTrusted, progressOf, record } from './progress.ts';
 import { isTriggerPaused, leavesSchedules, overlapOf, triggerRow, triggerValueOf } from './rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
-import { workOfOccasion } from './subject.ts';
+import { unknownWork, workOfOccasion } from './subject.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
 
@@ -194,18 +194,20 @@ function canFetch(state: CellState, { row, occasion }: Fire): boolean {
   return others.length < FETCHING_PER_TRIGGER_MAX;
 }
 
-function start(state: CellState, row: Row, command: Fire): Applied {
+/** @param isBackfill Whether the run is for a backfill, which leaves the trigger's other runs alone. */
+export function start(state: CellState, row: Row, command: Fire, isBackfill = false): Applied {
   const { name, kind, occasion, legacyKeys, by } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
-  const overlap = overlapOf(on, kind);
+  const overlap = isBackfill ? 'allow' : overlapOf(on, kind);
   const given = decodeStoredRun(command.spec || stored);
-  const held = holdReason(state, command, given);
+  const held = isBackfill ? undefined : holdReason(state, command, given);
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
   // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
-  const live = held === undefined ? liveRunsOf(state, row.id) : [];
+  const isAlone = isBackfill || held !== undefined;
+  const live = isAlone ? [] : liveRunsOf(state, row.id);
   const earlier = live.find((run) => !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier.runId });
@@ -229,14 +231,16 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
   const { occasion: _ignored, ...own } = given;
-  const work = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
+  const usual = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
+  // Each backfilled time is separate work, which no other time repeats or recovers.
+  const work = isBackfill ? { ...usual, work: unknownWork(occasion) } : usual;
   const spec = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {
       occasion: { trigger: row.id, id: occasion, ...work, queued, rerunOf: '' },
     }),
     ...(hasNames && { given: names }),
-    trigger: { name, kind, time: timeOf(command), queued },
+    trigger: { name, kind, time: timeOf(command), queued, ...(isBackfill && { backfill: true }) },
   };
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
@@ -254,7 +258,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     state,
     { type: 'submit', now: state.now, ...request },
     Object.assign(run, { shared }),
-    held === undefined,
+    !isAlone,
   );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
@@ -262,7 +266,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   }
   record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
   // A pause that was ended by a clock far ahead must not cover the times that fire after it.
-  if (kind === 'schedule') endPauses(state, row.id, timeOf(command) - 1);
+  if (kind === 'schedule' && !isBackfill) endPauses(state, row.id, timeOf(command) - 1);
   if (held !== undefined) {
     const pause = { now: state.now, run: number, on: true, reason: held };
     events.push(...runPause(state, { type: 'runPause', ...pause }).events);

@@ -27,9 +27,14 @@ function holdOf({ tables }: CellState, id: string): TriggerHold | undefined {
   return version && decodeValue('triggerHolds', version.value);
 }
 
+/** Returns the time of the last restore or log recovery that a trigger has been through, or 0. */
+export function heldUntil(state: CellState, id: string): number {
+  return holdOf(state, id)?.until ?? 0;
+}
+
 /** Records a hold. Its time is also its count of writes, so a merge keeps the later of two. */
 export function holdTrigger(state: CellState, id: string, hold: TriggerHold): void {
-  if (hold.until <= (holdOf(state, id)?.until ?? 0)) return;
+  if (hold.until <= heldUntil(state, id)) return;
   const value = encodeValue('triggerHolds', hold);
   const version = { id: '', count: hold.until, value, replaced: [] };
   state.tables.triggerHolds.rows.set(id, [{ id, at: 0, versions: [version] }]);

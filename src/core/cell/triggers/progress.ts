@@ -16,6 +16,8 @@ import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import type { CellState } from '../state/state.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
+import { noteOccasion, settleRanTimes } from './backfill/ran-times.ts';
+import { settleBackfills } from './backfill/rows.ts';
 import { settleSeenFiles } from './seen-files.ts';
 import { subjectText } from './subject.ts';
 import { settleWatchers } from './watchers.ts';
@@ -44,6 +46,7 @@ export function advance(state: CellState, id: string, time: number, wall: number
 }
 
 export function record(state: CellState, id: string, occasion: Occasion): void {
+  noteOccasion(state, id, occasion);
   const progress = progressOf(state, id);
   // A delivery that is sent again after a pause must be visible until it has a run.
   const isResent = occasion.outcome === 'fetching' && supports(state.level, 'triggerResults');
@@ -77,6 +80,8 @@ export function settleProgress(state: CellState): void {
     for (const id of rows.keys()) if (!ids.has(id)) rows.delete(id);
   settleSeenFiles(state, ids);
   settleWatchers(state, ids);
+  settleRanTimes(state, ids);
+  settleBackfills(state, ids);
   for (const id of triggerProgress.rows.keys()) {
     const values = copiesAt(state, 'triggerProgress', id);
     if (values.length === 1) continue;

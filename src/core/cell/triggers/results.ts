@@ -82,7 +82,8 @@ export function recordResult(state: CellState, run: RunRecord): void {
   if (trigger === '' || !supports(state.level, 'triggerResults')) return;
   const { name, time } = run.spec.trigger!;
   if (triggerRow(state, name, trigger) === undefined) return;
-  if (run.phase === 'succeeded')
+  // A backfill does not show that the schedule works.
+  if (run.phase === 'succeeded' && run.spec.trigger!.backfill !== true)
     recordSuccess(state, trigger, Math.min(Math.max(run.finishedAt, time), TRIGGER_TIME_MAX));
   const entry = entryOfRun(state, run);
   const result = resultOf([run, ...runsOfKey(state, run.requestKey)]);

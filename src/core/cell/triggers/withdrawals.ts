@@ -84,6 +84,8 @@ export function withdrawTime(state: CellState, trigger: string, time: number): A
 export function periodsOver(state: CellState, run: RunRecord): Withdrawal[] {
   const { trigger } = run.spec;
   if (trigger === undefined || trigger.kind === 'manual' || !isFired(run)) return [];
+  // A user asks for a backfill, often for the very times of a pause.
+  if (trigger.backfill === true) return [];
   if (!isWanted(run)) return [];
   return withdrawalsOf(state, triggerIdOf(run)).filter(
     ({ after, until }) => after < trigger.time && trigger.time <= until,

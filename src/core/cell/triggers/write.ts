@@ -129,7 +129,10 @@ function staleMessage({ name, expectedVersion }: Write, current: TriggerValue | 
   return `trigger ${name} was changed${current.by && ` by ${current.by}`} in the meantime`;
 }
 
-/** Whether two values differ at most in who wrote them. */
+/** Whether two values differ at most in who wrote them, and from which file. */
 function isSameTrigger(a: TriggerValue, b: TriggerValue): boolean {
-  return encodeValue('triggers', { ...a, by: '' }) === encodeValue('triggers', { ...b, by: '' });
+  const [one, other] = [a, b].map((value) =>
+    encodeValue('triggers', { ...value, by: '', path: '' }),
+  );
+  return one === other;
 }

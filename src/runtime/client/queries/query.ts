@@ -74,6 +74,10 @@ export function text(value: unknown): value is string {
   return typeof value === 'string';
 }
 
+export function integer(value: unknown): value is number {
+  return Number.isSafeInteger(value);
+}
+
 export function textOrNull(value: unknown): value is string | null {
   return value === null || text(value);
 }

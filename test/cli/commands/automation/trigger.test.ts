@@ -151,6 +151,50 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     },
   );
 
+  await t.test('an update says what it has changed, and which run still blocks it', async () => {
+    const text = (cron: string, command: string): string =>
+      `name: job\non: { schedule: "${cron}" }\nparams: { keep: { default: "7" } }\nmodules: { a: { run: ${command} } }`;
+    write('db.yaml', text('0 4 29 February *', 'sleep 60'));
+    write('web.yaml', text('0 4 1-7 2 */7', 'echo'));
+    assert.doesNotMatch(await skein('trigger add db.yaml -p keep=30'), /warning/);
+    const run = (await skein('trigger run job -d -o name')).slice(0, 8).split('-')[0]!.trim();
+    const output = await skein('trigger add web.yaml');
+    assert.match(output, /came from \/.*db\.yaml, which \/.*web\.yaml has replaced/);
+    assert.match(output, /schedule changed from 0 4 29 Feb \* \(UTC\) to /);
+    assert.match(output, /keep was reset from 30 to its default, 7/);
+    assert.ok(output.includes(`skein runs cancel ${run}`), output);
+    for (const shown of [output, await skein('trigger view job')])
+      assert.match(shown, /^warning: .*Write `0 4 1-7 2 \+\*\/7` for cron's days/m);
+    assert.equal((await json<TriggerJson>('trigger view job')).warnings?.length, 1);
+    await skein(`runs cancel ${run}`);
+    await skein('trigger rm job');
+  });
+
+  await t.test('a backfill runs each time of a period once, and reports failures', async () => {
+    const run = 'test "${{ trigger.time }}" != 2022-01-01T12:00:00Z';
+    const on = { schedule: '0 12 1 1 *' };
+    write('yearly.yaml', JSON.stringify({ on, modules: { a: { run } } }));
+    await skein('trigger add yearly.yaml');
+    const backfill = (flags: string, code = 0) => skein(`trigger backfill yearly ${flags}`, code);
+    assert.match(
+      await backfill('--from 2020-01-01 --to 2021-06-01'),
+      /\(succeeded\): 2 succeeded\./,
+    );
+    const period = '--from 2021-01-01 --to 2023-06-01';
+    assert.match(await backfill(`${period} --dry-run`), /already run\n.*would run 2 of 3 /s);
+    for (const _ of ['sent', 'resent']) {
+      const output = await backfill(`${period} --parallel 2 --request-key once`, 1);
+      assert.match(output, /1 succeeded, 1 failed, 1 already ran\.\nFailed times: 2022-01-0/);
+    }
+    assert.match(await backfill(period), /Running 0 of 3 .* Skipping 3 that already ran/);
+    assert.equal((await backfill('--status -o name')).trim().split('\n').length, 3);
+    assert.match(await skein('trigger view yearly'), /^Backfill of .*3 already ran/m);
+    assert.match(await backfill('--from 2021-02-30', 2), /there is no date/);
+    assert.match(await backfill('--from 2021-02-01 --to 2021-03-01', 2), /no scheduled time/);
+    assert.match(await backfill('--from 2999-01-01', 2), /in the future/);
+    await skein('trigger rm yearly');
+  });
+
   await t.test('a file trigger needs its file parameter only when it is run manually', async () => {
     const files = `on: { files: { path: ${JSON.stringify(join(bed.home, 'inbox'))}, param: data } }\nsource:`;
     write('inbox.yaml', REPORT.replace(/on:.*?source:/s, files));

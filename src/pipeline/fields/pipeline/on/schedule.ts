@@ -1,5 +1,5 @@
 /** Reads `schedule`, `overlap` and `catch-up` under `on`. */
-import { cronProblem, timezoneProblem } from '../../../../core/schedule/cron.ts';
+import { cronProblem, timezoneProblem, withShortNames } from '../../../../core/schedule/cron.ts';
 import {
   CATCH_UP_DEFAULT_MS,
   CATCH_UP_MAX_MS,
@@ -158,6 +158,6 @@ function readCron(
   if (cron.length > CRON_LENGTH_MAX)
     return fields.wrong(node, key, `is longer than ${CRON_LENGTH_MAX} characters`);
   const problem = cronProblem(cron);
-  if (problem === undefined) return { cron, timezone };
+  if (problem === undefined) return { cron: withShortNames(cron), timezone };
   return fields.wrong(node, key, problem, { allowed: CRON_FORM });
 }

@@ -1,0 +1,76 @@
+/** The log commands `backfill` and `backfillCancel`. */
+import type { BackfillRequest } from '../../../../records/automation/backfill.ts';
+import {
+  BACKFILL_TIMES_MAX,
+  BACKFILLS_MAX,
+} from '../../../../records/automation/trigger-limits.ts';
+import type { CommandOf } from '../../spec/commands.ts';
+import { featureLevels, supports } from '../../spec/level.ts';
+import { ok, rejected, type Applied } from '../../spec/reply.ts';
+import type { CellState } from '../../state/state.ts';
+import { deleteRows } from '../../tables/table.ts';
+import { decodeValue, encodeValue } from '../../tables/values.ts';
+import { heldUntil } from '../holds.ts';
+import { triggerRow } from '../rows.ts';
+import { backfillsOf, isUnfinished, nextTimeOf, storeBackfill } from './rows.ts';
+import { lastOf, seriesOf, timesOf } from './series.ts';
+
+export function addBackfill(state: CellState, command: CommandOf<'backfill'>): Applied {
+  const { name, row, id, request } = command;
+  const table = state.tables.backfills;
+  if (!supports(state.level, 'backfills'))
+    return rejected('VERSION_MISMATCH', `backfills need protocol level ${featureLevels.backfills}`);
+  if (table.rows.has(id) || table.tombstones.has(id)) return { reply: ok, events: [] };
+  if (triggerRow(state, name, row) === undefined)
+    return rejected('REQUEST_INVALID', `trigger ${name} was removed`);
+  const backfill = {
+    name,
+    row,
+    request,
+    createdAt: Math.floor(state.now),
+    heldUntil: heldUntil(state, row),
+    startedUpTo: 0,
+    open: [],
+    failed: [],
+    skipped: [],
+    stopped: 'no',
+    problem: '',
+  } as const;
+  const fits = decodeValue('backfills', encodeValue('backfills', backfill)) !== undefined;
+  if (!fits || id === '' || !id.isWellFormed() || !hasValidTimes(request))
+    return rejected('REQUEST_INVALID', 'the backfill is not valid');
+  const busy = backfillsOf(state, row).find((other) => nextTimeOf(other.backfill) !== undefined);
+  if (busy !== undefined)
+    return rejected(
+      'LIMIT_EXCEEDED',
+      `trigger ${name} has a backfill in progress; wait for it, or stop it with \`skein trigger backfill ${name} --cancel\``,
+    );
+  if (!makeSpace(state))
+    return rejected('LIMIT_EXCEEDED', `the cluster has ${BACKFILLS_MAX} unfinished backfills`);
+  const times = seriesOf(timesOf(request.times));
+  storeBackfill(state, id, { ...backfill, request: { ...request, times } });
+  return { reply: ok, events: [] };
+}
+
+/** Stops a trigger's backfills from starting runs. Their unfinished runs continue. */
+export function cancelBackfills(state: CellState, { row }: CommandOf<'backfillCancel'>): Applied {
+  for (const { id, backfill } of backfillsOf(state, row))
+    if (nextTimeOf(backfill) !== undefined)
+      storeBackfill(state, id, { ...backfill, stopped: 'cancelled', problem: '' });
+  return { reply: ok, events: [] };
+}
+
+function hasValidTimes({ from, to, times }: BackfillRequest): boolean {
+  return (
+    times.reduce((sum, { count }) => sum + count, 0) <= BACKFILL_TIMES_MAX &&
+    times.every((one) => one.first >= Math.max(1, from) && lastOf(one) <= to)
+  );
+}
+
+/** Removes the oldest finished backfills until another one fits, and returns whether it does. */
+function makeSpace(state: CellState): boolean {
+  const table = state.tables.backfills;
+  for (const { id, backfill } of backfillsOf(state))
+    if (table.rows.size >= BACKFILLS_MAX && !isUnfinished(backfill)) deleteRows(table, id);
+  return table.rows.size < BACKFILLS_MAX;
+}
