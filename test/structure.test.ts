@@ -16,6 +16,7 @@ const layers = {
     'spec',
     'tables',
     'state',
+    'occasions',
     'history',
     'images',
     'secrets',

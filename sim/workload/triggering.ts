@@ -4,8 +4,8 @@
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
-import { triggerValueOf } from '../../src/core/cell/triggers/rows.ts';
-import { encodeStoredRun } from '../../src/core/cell/triggers/stored-run.ts';
+import { triggerValueOf } from '../../src/core/cell/occasions/rows.ts';
+import { encodeStoredRun } from '../../src/core/cell/occasions/stored-run.ts';
 import type { ClientRequest } from '../../src/protocol/messages.ts';
 import type { TriggerSettings, Withheld } from '../../src/records/automation/trigger.ts';
 import type { Cluster } from '../cluster.ts';

@@ -183,7 +183,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows (`core/cell/triggers/progress.ts`). */
+  /** Only the reducer writes these rows (`core/cell/occasions/progress.ts`). */
   triggerProgress: {
     kind: 'object',
     key: 'trigger id',

@@ -19,8 +19,8 @@ import {
 } from '../../../src/core/cell/state/state.ts';
 import { isBackfilled, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import { decodeValue } from '../../../src/core/cell/tables/values.ts';
-import { progressOf } from '../../../src/core/cell/triggers/progress.ts';
-import { triggerRow, triggerValueOf } from '../../../src/core/cell/triggers/rows.ts';
+import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
+import { triggerRow, triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
 import type { LogIndex } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';

@@ -1,7 +1,7 @@
 /** Users save one trigger at the same moment, and their writes are resent, also across a partition. */
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
-import { triggerValueOf } from '../../../src/core/cell/triggers/rows.ts';
-import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { scheduledRun } from '../../workload/triggering.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';

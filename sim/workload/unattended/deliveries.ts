@@ -1,5 +1,5 @@
 /** Webhook deliveries, which a node handles in the steps of `src/io/webhooks/receiver.ts`. */
-import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import type { Occasion } from '../../checkers/automation/silence.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { Prng } from '../../kernel/prng.ts';

@@ -2,7 +2,7 @@
  * A watched directory. `src/io/watch` needs a real file system, so this sends the same queries and
  * requests in its place.
  */
-import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { selects } from '../../../src/core/cell/triggers/watchers.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';
 import type { Occasion } from '../../checkers/automation/silence.ts';

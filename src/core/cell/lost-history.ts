@@ -8,8 +8,8 @@ import { featureLevels, supports } from './spec/level.ts';
 import { specOf } from './state/accessors.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
 import { hasEffects, holdTrigger } from './triggers/holds.ts';
-import { triggerValueOf } from './triggers/rows.ts';
-import { decodeStoredRun } from './triggers/stored-run.ts';
+import { triggerValueOf } from './occasions/rows.ts';
+import { decodeStoredRun } from './occasions/stored-run.ts';
 
 const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   restore: 'restored from a backup: its effectful modules may have run since',

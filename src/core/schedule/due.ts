@@ -1,6 +1,6 @@
 /** Decides which scheduled time of a trigger is due. */
 import type { TriggerProgress } from '../../records/automation/trigger.ts';
-import { isTrusted } from '../cell/triggers/progress.ts';
+import { isTrusted } from '../cell/occasions/progress.ts';
 
 /**
  * Returns the time after which scheduled times are still open.

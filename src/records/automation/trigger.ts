@@ -69,7 +69,7 @@ export type TriggerSettings = Infer<typeof triggerSettings>;
 /** A row of the table `triggers`. */
 export const triggerValue = struct({
   on: triggerSettings,
-  /** The compiled run (`core/cell/triggers/stored-run.ts`). */
+  /** The compiled run (`core/cell/occasions/stored-run.ts`). */
   spec: text(TRIGGER_SPEC_LENGTH_MAX, 1),
   /** Who wrote this version. */
   by: who,
@@ -218,7 +218,7 @@ export const runOccasion = struct({
   /** The ID of the occasion. It is '' for a rerun whose occasion is not known. */
   id: text(OCCASION_LENGTH_MAX),
   subject,
-  /** Tells separate work of one trigger apart (`core/cell/triggers/subject.ts`). */
+  /** Tells separate work of one trigger apart (`core/cell/occasions/subject.ts`). */
   work: name,
   /** Whether the run waits for earlier runs of its trigger. It overrides `queued` of the trigger. */
   queued: flag,

@@ -5,8 +5,8 @@
  */
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Version } from '../../core/cell/tables/table.ts';
-import { triggerValueOf } from '../../core/cell/triggers/rows.ts';
-import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import { triggerValueOf } from '../../core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, RunNumber } from '../../core/lib/ids.ts';
 import { blobRefs, submittedWith, type BlobRoot } from '../../core/cell/state/blob-refs.ts';

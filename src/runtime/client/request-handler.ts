@@ -22,7 +22,7 @@ import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
-import { storedRunAt } from '../../core/cell/triggers/stored-run.ts';
+import { storedRunAt } from '../../core/cell/occasions/stored-run.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { isClientWrite } from './request-origin.ts';
 

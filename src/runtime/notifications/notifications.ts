@@ -1,5 +1,5 @@
 /** Runs the parts of a node that send notifications. It has no timer of its own. */
-import { leavesSchedules } from '../../core/cell/triggers/rows.ts';
+import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import type { CutOff } from '../cluster/cut-off.ts';
 import type { Discovery } from '../cluster/discovery.ts';
 import type { NodeContext } from '../context.ts';

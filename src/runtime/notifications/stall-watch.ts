@@ -8,7 +8,7 @@ import { displayAddress } from '../../core/cell/notifications/receivers.ts';
 import { valueOf } from '../../core/cell/notifications/rows.ts';
 import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { leavesSchedules } from '../../core/cell/triggers/rows.ts';
+import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { keyAdvice, scheduleAdvice } from '../../core/text/health.ts';

@@ -5,7 +5,7 @@
 import type { CommandOf } from '../../core/cell/spec/commands.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { progressOf } from '../../core/cell/triggers/progress.ts';
+import { progressOf } from '../../core/cell/occasions/progress.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { fitWords } from '../../core/text/phrase.ts';
 import { FETCHING_MS_MAX, OCCASION_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';

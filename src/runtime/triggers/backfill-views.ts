@@ -4,7 +4,7 @@ import { timeStatuses, type TimeStatus } from '../../core/cell/triggers/backfill
 import { backfillsOf, isUnfinished, nextTimeOf } from '../../core/cell/triggers/backfill/rows.ts';
 import { timesOf } from '../../core/cell/triggers/backfill/series.ts';
 import { hasSucceeded } from '../../core/cell/triggers/backfill/step.ts';
-import { leavesSchedules } from '../../core/cell/triggers/rows.ts';
+import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import type { Backfill } from '../../records/automation/backfill.ts';
 
 /** The number of failed times that a view lists. */

@@ -6,8 +6,8 @@
 import type { Command } from '../../core/cell/spec/types.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
-import { progressOf } from '../../core/cell/triggers/progress.ts';
-import { leavesSchedules, triggerRow, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { progressOf } from '../../core/cell/occasions/progress.ts';
+import { leavesSchedules, triggerRow, triggerValueOf } from '../../core/cell/occasions/rows.ts';
 import type { nextTime } from '../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';

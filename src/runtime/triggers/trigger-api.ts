@@ -5,7 +5,7 @@ import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
-import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../core/schedule/cron.ts';
 import { fitWords } from '../../core/text/phrase.ts';

@@ -1,7 +1,7 @@
 /** Answers the queries of the nodes that watch directories, and describes them for a trigger's view. */
 import type { CellState } from '../../core/cell/state/state.ts';
 import { holdCapacity, liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
-import { isTriggerPaused, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { isTriggerPaused, triggerValueOf } from '../../core/cell/occasions/rows.ts';
 import { hasSeen, seenCount } from '../../core/cell/triggers/seen-files.ts';
 import { fileTriggers, watcherProblemOf, watchersOf } from '../../core/cell/triggers/watchers.ts';
 import { Hasher } from '../../core/lib/hash.ts';

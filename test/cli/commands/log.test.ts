@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
-import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { memberId, nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
 import { acquireDataDir } from '../../../src/io/data-dir/data-dir.ts';
 import { loadNodeKey } from '../../../src/io/key/node-key.ts';

@@ -8,7 +8,7 @@ import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { mergeTables } from '../../../src/core/cell/rules/table-rows.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { openAlerts } from '../../../src/core/cell/triggers/alerts.ts';
-import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { nodeId, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { triggerProblems } from '../../../src/core/plan/problems/trigger-problems.ts';
 import type { EventName } from '../../../src/records/automation/notifications.ts';

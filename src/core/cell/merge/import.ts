@@ -23,7 +23,7 @@ import { settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
 import { settleProgress } from '../triggers/progress.ts';
-import { triggerIds } from '../triggers/rows.ts';
+import { triggerIds } from '../occasions/rows.ts';
 import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
 import {
   HEADER_KEYS,

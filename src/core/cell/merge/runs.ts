@@ -24,7 +24,7 @@ import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { awaitsCancelledRun } from '../state/requests/facts.ts';
 import { keepSource } from '../state/stored-specs.ts';
-import { recordResult } from '../triggers/results.ts';
+import { recordResult } from '../occasions/results.ts';
 import { waitsOf } from '../waits/status.ts';
 import { settleRequest } from '../rules/requests/duplicates.ts';
 import { isComplete, type Fate } from './fate.ts';

@@ -7,7 +7,7 @@ import { isFault } from '../state/conditions.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { clip } from '../state/mutate.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { subjectOf, subjectText } from '../triggers/subject.ts';
+import { subjectOf, subjectText } from '../occasions/subject.ts';
 
 const LAST_LINES_MAX = 10;
 

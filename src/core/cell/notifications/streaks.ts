@@ -14,8 +14,8 @@ import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { isFired } from '../state/trigger-runs.ts';
 import type { ValueOf } from '../tables/values.ts';
-import { isTrusted } from '../triggers/progress.ts';
-import { unknownWork, workOf } from '../triggers/subject.ts';
+import { isTrusted } from '../occasions/progress.ts';
+import { unknownWork, workOf } from '../occasions/subject.ts';
 import type { Details } from './occurrences.ts';
 import type { Receiver } from './receivers.ts';
 import { erase, read, write } from './rows.ts';
@@ -35,7 +35,7 @@ export interface Streak {
   readonly pipeline: string;
   readonly trigger: string;
   readonly branch: string;
-  /** See `triggers/subject.ts`. */
+  /** See `occasions/subject.ts`. */
   readonly work: string;
   readonly fault: Fault;
 }

@@ -55,7 +55,7 @@ import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
-import { recordResult } from '../triggers/results.ts';
+import { recordResult } from '../occasions/results.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
 

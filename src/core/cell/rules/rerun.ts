@@ -37,7 +37,7 @@ import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
-import { withOccasion } from '../triggers/results.ts';
+import { withOccasion } from '../occasions/results.ts';
 
 type Rerun = CommandOf<'rerun'>;
 

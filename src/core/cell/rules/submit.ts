@@ -45,7 +45,7 @@ import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { findRun } from '../state/accessors.ts';
-import { recordRepeat, withOccasion } from '../triggers/results.ts';
+import { recordRepeat, withOccasion } from '../occasions/results.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;

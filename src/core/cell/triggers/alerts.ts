@@ -19,7 +19,7 @@ import { copiesAt } from '../tables/combined.ts';
 import { storeLatest } from '../tables/latest.ts';
 import type { Row } from '../tables/table.ts';
 import { outlineOf } from './outline.ts';
-import { triggerRow } from './rows.ts';
+import { triggerRow } from '../occasions/rows.ts';
 
 const HOUR_MS = 3_600_000;
 

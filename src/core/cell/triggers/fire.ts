@@ -38,11 +38,18 @@ import { isRunFinal, type CellState } from '../state/state.ts';
 import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
 import { holdReason } from './holds.ts';
-import { advance, isTrusted, progressOf, record } from './progress.ts';
-import { isTriggerPaused, leavesSchedules, overlapOf, triggerRow, triggerValueOf } from './rows.ts';
+import { isTrusted, progressOf } from '../occasions/progress.ts';
+import { advance, record } from './progress.ts';
+import {
+  isTriggerPaused,
+  leavesSchedules,
+  overlapOf,
+  triggerRow,
+  triggerValueOf,
+} from '../occasions/rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
-import { decodeStoredRun } from './stored-run.ts';
-import { unknownWork, workOfOccasion } from './subject.ts';
+import { decodeStoredRun } from '../occasions/stored-run.ts';
+import { unknownWork, workOfOccasion } from '../occasions/subject.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
 

@@ -7,7 +7,7 @@ import type { CellState } from '../state/state.ts';
 import { copiesAt } from '../tables/combined.ts';
 import { storeLatest } from '../tables/latest.ts';
 import { closeAlerts } from './alerts.ts';
-import { triggerRow } from './rows.ts';
+import { triggerRow } from '../occasions/rows.ts';
 
 /** Returns when a user last dismissed a trigger's problems, or 0. */
 export function dismissedAt(state: CellState, id: string): number {

@@ -4,8 +4,8 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { Row, Version } from '../tables/table.ts';
-import { triggerValueOf } from './rows.ts';
-import { decodeStoredRun } from './stored-run.ts';
+import { triggerValueOf } from '../occasions/rows.ts';
+import { decodeStoredRun } from '../occasions/stored-run.ts';
 
 export interface Outline {
   readonly spec: Pick<RunSpec, 'name' | 'notify'>;

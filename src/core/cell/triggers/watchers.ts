@@ -10,7 +10,7 @@ import type { Capabilities } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { newRow, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
-import { triggerRow, triggerValueOf } from './rows.ts';
+import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
 
 export interface FileTriggerRow {
   readonly name: string;

@@ -16,7 +16,7 @@ import { isWanted } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { isFired, liveRunsOf, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
-import { isTriggerPaused } from './rows.ts';
+import { isTriggerPaused } from '../occasions/rows.ts';
 
 /** The end of a period that has not ended. */
 const OPEN = TRIGGER_TIME_MAX;

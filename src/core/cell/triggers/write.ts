@@ -16,8 +16,8 @@ import { decodeValue, encodeValue } from '../tables/values.ts';
 import { closeAlerts } from './alerts.ts';
 import { dismiss } from './marks.ts';
 import { advance, settleProgress } from './progress.ts';
-import { isTriggerPaused, triggerRow, triggerValueOf } from './rows.ts';
-import { decodeStoredRun } from './stored-run.ts';
+import { isTriggerPaused, triggerRow, triggerValueOf } from '../occasions/rows.ts';
+import { decodeStoredRun } from '../occasions/stored-run.ts';
 import { fileTriggers } from './watchers.ts';
 import { endPauses, withdrawFrom } from './withdrawals.ts';
 

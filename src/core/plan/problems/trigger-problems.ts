@@ -14,11 +14,11 @@ import { isRunFinal, type CellState, type RunRecord } from '../../cell/state/sta
 import { isHeldByRestore, triggerIdOf } from '../../cell/state/trigger-runs.ts';
 import type { Row } from '../../cell/tables/table.ts';
 import { openAlertsOf } from '../../cell/triggers/alerts.ts';
-import { blockedOccasions } from '../../cell/triggers/blocked.ts';
+import { blockedOccasions } from '../../cell/occasions/blocked.ts';
 import { dismissedAt, rejectionsOf } from '../../cell/triggers/marks.ts';
 import { outlineOf } from '../../cell/triggers/outline.ts';
-import { isTrusted, progressOf } from '../../cell/triggers/progress.ts';
-import { isTriggerPaused, leavesSchedules, triggerValueOf } from '../../cell/triggers/rows.ts';
+import { isTrusted, progressOf } from '../../cell/occasions/progress.ts';
+import { isTriggerPaused, leavesSchedules, triggerValueOf } from '../../cell/occasions/rows.ts';
 import { watchersOf } from '../../cell/triggers/watchers.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { wallText } from '../../lib/wall-text.ts';

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { read } from '../../../../src/core/cell/notifications/rows.ts';
 import type { Outcome, Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
-import { encodeStoredRun } from '../../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import { webhookBody } from '../../../../src/io/notify/bodies.ts';
 import { messageOf } from '../../../../src/io/notify/message.ts';
 import type { Notification } from '../../../../src/ports/notifier.ts';

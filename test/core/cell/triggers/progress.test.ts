@@ -1,7 +1,8 @@
 /** Goal: two records of one trigger occasion are combined into the same entry in either order. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { progressOf, record } from '../../../../src/core/cell/triggers/progress.ts';
+import { progressOf } from '../../../../src/core/cell/occasions/progress.ts';
+import { record } from '../../../../src/core/cell/triggers/progress.ts';
 import { TestCell } from '../support/cells.ts';
 
 test('keeps the newest record of a webhook delivery despite decades of clock skew', () => {

@@ -5,7 +5,7 @@ import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import type { Reply } from '../../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { rememberFile, seenCount, seenIn } from '../../../../src/core/cell/triggers/seen-files.ts';
-import { encodeStoredRun } from '../../../../src/core/cell/triggers/stored-run.ts';
+import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import { Hasher } from '../../../../src/core/lib/hash.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import {

@@ -14,7 +14,7 @@ import { isRunFinal, type CellState } from '../../state/state.ts';
 import { findTombstone } from '../../state/tombstones.ts';
 import { start } from '../fire.ts';
 import { heldUntil } from '../holds.ts';
-import { leavesSchedules, triggerRow, triggerValueOf } from '../rows.ts';
+import { leavesSchedules, triggerRow, triggerValueOf } from '../../occasions/rows.ts';
 import { timeKey, timeStatuses } from './ran-times.ts';
 import { backfillOf, backfillsOf, nextTimeOf, storeBackfill } from './rows.ts';
 import { firstAfter, seriesOf, timesOf } from './series.ts';

@@ -11,7 +11,7 @@ import type { CellState } from '../../state/state.ts';
 import { deleteRows } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { heldUntil } from '../holds.ts';
-import { triggerRow } from '../rows.ts';
+import { triggerRow } from '../../occasions/rows.ts';
 import { backfillsOf, isUnfinished, nextTimeOf, storeBackfill } from './rows.ts';
 import { lastOf, seriesOf, timesOf } from './series.ts';
 

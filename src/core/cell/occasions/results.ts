@@ -7,7 +7,7 @@ import type { RunSpec } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired, occasionKey, triggerIdOf } from '../state/trigger-runs.ts';
-import { progressOf, rankOfResult, record, recordSuccess } from './progress.ts';
+import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';
 import { overlapOf, triggerRow, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { workOfChanges, workOfRepeat } from './subject.ts';
@@ -52,7 +52,7 @@ export function recordRepeat(state: CellState, run: RunRecord): void {
   const newest = progressOf(state, trigger).history.find(({ outcome }) => outcome === 'fired');
   const time = Math.min(Math.max(state.now, (newest?.time ?? 0) + 1), TRIGGER_TIME_MAX);
   const entry = { id: repeatId(run), time, since: time, run: run.runId, detail: '' };
-  record(state, trigger, {
+  addOccasion(state, trigger, {
     kind: 'manual',
     outcome: 'fired',
     ...entry,
@@ -91,7 +91,7 @@ export function recordResult(state: CellState, run: RunRecord): void {
   const { result: known = result, corrections = 0 } = entry.ending ?? {};
   const isCorrection = rankOfResult(result) < rankOfResult(known);
   const ending = { result, corrections: corrections + Number(isCorrection) };
-  record(state, trigger, { ...entry, ending });
+  addOccasion(state, trigger, { ...entry, ending });
 }
 
 /** Returns the best result of the duplicate runs of one occasion, or undefined if it is still open. */

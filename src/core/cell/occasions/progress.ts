@@ -1,0 +1,127 @@
+/**
+ * Keeps the progress of triggers. Progress is not a write: copies are combined instead of one
+ * winning, and `combine` is commutative, associative and idempotent. See `tables/combined.ts`.
+ */
+import {
+  FETCHING_PER_TRIGGER_MAX,
+  TRIGGER_HISTORY_MAX,
+} from '../../../records/automation/trigger-limits.ts';
+import {
+  runResults,
+  type Occasion,
+  type RunResult,
+  type TriggerProgress,
+} from '../../../records/automation/trigger.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
+import type { CellState } from '../state/state.ts';
+import { copiesAt, storeCombined } from '../tables/combined.ts';
+import { subjectText } from './subject.ts';
+
+/** Progress that is further ahead of the wall clock than this was made by a wrong clock. */
+const TRUSTED_AHEAD_MS = 86_400_000;
+
+const none: TriggerProgress = { firedUpTo: 0, history: [] };
+
+/** Returns a trigger's progress. The object stays the same until the progress changes. */
+export function progressOf(state: CellState, id: string): TriggerProgress {
+  return copiesAt(state, 'triggerProgress', id)[0] ?? none;
+}
+
+/** Whether a recorded time can be believed when the wall clock shows `wall`. */
+export function isTrusted(time: number, wall: number): boolean {
+  return time <= wall + TRUSTED_AHEAD_MS;
+}
+
+/** Adds an entry to the history, or combines it with the one for the same occasion. */
+export function addOccasion(state: CellState, id: string, occasion: Occasion): void {
+  const progress = progressOf(state, id);
+  // A delivery that is sent again after a pause must be visible until it has a run.
+  const isResent = occasion.outcome === 'fetching' && supports(state.level, 'triggerResults');
+  const history = progress.history.filter(
+    (entry) => !isResent || entry.outcome !== 'paused' || keyOf(entry) !== keyOf(occasion),
+  );
+  storeProgress(
+    state,
+    id,
+    combine(state.level, { ...progress, history }, { ...none, history: [occasion] }),
+  );
+}
+
+/** Records the time of a success, which replaces one that cannot be trusted. */
+export function recordSuccess(state: CellState, id: string, time: number): void {
+  const progress = progressOf(state, id);
+  const { succeededAt = 0 } = progress;
+  if (time > succeededAt || !isTrusted(succeededAt, Math.max(time, state.now)))
+    storeProgress(state, id, { ...progress, succeededAt: time });
+}
+
+export function storeProgress(state: CellState, id: string, progress: TriggerProgress): void {
+  storeCombined(state, 'triggerProgress', id, progress);
+}
+
+/** Combines the copies that a merge has left. */
+export function combineCopies(state: CellState): void {
+  for (const id of state.tables.triggerProgress.rows.keys()) {
+    const values = copiesAt(state, 'triggerProgress', id);
+    if (values.length === 1) continue;
+    const isDropped = mutant(state.hooks, 'trigger-progress-not-merged');
+    storeProgress(
+      state,
+      id,
+      isDropped ? values[0]! : values.reduce((a, b) => combine(state.level, a, b)),
+    );
+  }
+}
+
+function combine(level: number, a: TriggerProgress, b: TriggerProgress): TriggerProgress {
+  const best = new Map<string, Occasion>();
+  for (const occasion of [...a.history, ...b.history]) {
+    const other = best.get(keyOf(occasion));
+    best.set(keyOf(occasion), other === undefined ? occasion : combineAccounts(occasion, other));
+  }
+  // Runs and skips have separate budgets, so that a long pause does not hide the last run. So do
+  // open deliveries, which must stay until they have an outcome.
+  const room = {
+    fired: TRIGGER_HISTORY_MAX,
+    skipped: TRIGGER_HISTORY_MAX,
+    fetching: FETCHING_PER_TRIGGER_MAX,
+  };
+  const keepsOpen = supports(level, 'triggerResults');
+  const budgetOf = ({ outcome }: Occasion): keyof typeof room =>
+    outcome === 'fired' || (outcome === 'fetching' && keepsOpen) ? outcome : 'skipped';
+  const history = [...best.values()]
+    .sort((one, other) => other.time - one.time || (keyOf(one) < keyOf(other) ? -1 : 1))
+    .filter((entry) => room[budgetOf(entry)]-- > 0);
+  const succeededAt = Math.max(a.succeededAt ?? 0, b.succeededAt ?? 0);
+  const firedUpTo = Math.max(a.firedUpTo, b.firedUpTo);
+  return { firedUpTo, history, ...(succeededAt > 0 && { succeededAt }) };
+}
+
+/** Combines two accounts of one occasion. Either of them may have the result of its run. */
+function combineAccounts(a: Occasion, b: Occasion): Occasion {
+  const winner = outranks(a, b) ? a : b;
+  const { ending } = endingRank(a) > endingRank(b) ? a : b;
+  return ending === undefined ? winner : { ...winner, ending };
+}
+
+function endingRank({ ending }: Occasion): number {
+  return ending ? ending.corrections * runResults.length + rankOfResult(ending.result) : -1;
+}
+
+/** A better result has a higher rank. */
+export function rankOfResult(result: RunResult): number {
+  return runResults.indexOf(result);
+}
+
+/** An entry for several times has its own key, so that it outlives a run at the last of them. */
+function keyOf({ kind, id, since, time }: Occasion): string {
+  return `${kind} ${time - since} ${id}`;
+}
+
+/** Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last. */
+function outranks(a: Occasion, b: Occasion): boolean {
+  const rank = ({ outcome, time, run, detail, subject }: Occasion): string =>
+    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${String(time).padStart(16, '0')} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}`;
+  return rank(a) > rank(b);
+}
