@@ -26,6 +26,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Use the token that registered the worker, or choose another ID. If that token was replaced, an admin can free the ID with `skein worker remove ID`.',
   CLAIM_NOT_FOUND: 'Use the `claimId` that `POST /api/v1/claims` returned.',
   CLAIM_STALE: 'Stop working on this claim, and poll for the next one.',
+  RUN_KEPT: 'Release it first with `skein runs release RUN`.',
   RUN_LIVE: 'Wait for the run with `skein runs wait RUN`, or cancel it.',
   RUN_SUCCEEDED: 'Omit --failed to run all modules again.',
   RUN_SPEC_GONE: 'Submit the pipeline again with `skein run FILE`.',

@@ -20,7 +20,8 @@ export const errorCodes = {
   MODULE_NOT_FOUND:
     'The run has no module with this name, or the prefix matches more than one module.',
   RUN_FINAL: 'The run has already finished, so the request has no effect.',
-  RUN_LIVE: 'The run is still in progress; only finished runs can be rerun or removed.',
+  RUN_LIVE: 'The run is still in progress; only finished runs can be rerun, kept or removed.',
+  RUN_KEPT: 'The run is kept, so it cannot be removed.',
   RUN_SUCCEEDED: 'The run has no failed modules to rerun.',
   RUN_SPEC_GONE: 'The specification of the run is no longer stored, so it cannot be rerun.',
   WAIT_NOT_FOUND: 'The run has no approval or event with this name.',

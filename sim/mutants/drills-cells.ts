@@ -34,6 +34,8 @@ import { backfillApart, backfillFailover } from '../scenarios/automation/backfil
 import { withdrawnApart } from '../scenarios/automation/withdrawn-apart.ts';
 import { expiredApart } from '../scenarios/merged-runs/expired-apart.ts';
 import { removedApart } from '../scenarios/merged-runs/removed-apart.ts';
+import { keptApart } from '../scenarios/merged-runs/kept-apart.ts';
+import { lastingFiles } from '../scenarios/storage/lasting-files.ts';
 import { shutMidMerge } from '../scenarios/merges/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/merges/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/merges/work-goes-along.ts';
@@ -114,6 +116,8 @@ export const cellDrills = {
   rerunApart,
   partMeetsStrangers,
   removedApart,
+  keptApart,
+  lastingFiles,
   expiredApart,
   withdrawnApart,
   backfillFailover,

@@ -51,3 +51,14 @@ export function release(scene: Scene, node: SimNode, modules: ModuleSpec[], key?
   scene.run(1000);
   return submitted;
 }
+
+/** Makes a leader retire a run early. */
+export function expire(scene: Scene, node: SimNode, key: string): void {
+  const { number, runId } = scene.runOf(key, node)!;
+  const replica = scene.replica(node);
+  scene.cluster.checkers.ages.expired.add(runId);
+  node.incarnation!.process.run(() =>
+    replica.propose({ type: 'retire', now: replica.stamp(), runs: [number] }),
+  );
+  scene.run(100);
+}

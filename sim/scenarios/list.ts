@@ -27,6 +27,8 @@ import { backfillApart, backfillFailover } from './automation/backfill.ts';
 import { withdrawnApart } from './automation/withdrawn-apart.ts';
 import { expiredApart } from './merged-runs/expired-apart.ts';
 import { removedApart } from './merged-runs/removed-apart.ts';
+import { keptApart } from './merged-runs/kept-apart.ts';
+import { lastingFiles } from './storage/lasting-files.ts';
 import { shutMidMerge } from './merges/shut-mid-merge.ts';
 import { twinComesLate } from './merges/twin-comes-late.ts';
 import { twinsMoveOn } from './merges/twins-move-on.ts';
@@ -167,6 +169,8 @@ export const scenarios: readonly Scenario[] = [
   partMeetsStrangers,
   twinComesLate,
   removedApart,
+  keptApart,
+  lastingFiles,
   expiredApart,
   withdrawnApart,
   backfillFailover,

@@ -52,6 +52,7 @@ export const commandGroups: Readonly<Record<string, CommandGroup>> = {
   'Storage commands': {
     blob: async () => (await import('./commands/blob.ts')).blobCommand,
     cache: async () => (await import('./commands/cache.ts')).cacheCommand,
+    retention: async () => (await import('./commands/runs/retention.ts')).retentionCommand,
     backup: async () => (await import('./commands/service/backup.ts')).backupCommand,
     restore: async () => (await import('./commands/service/backup.ts')).restoreCommand,
   },

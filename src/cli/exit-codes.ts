@@ -56,6 +56,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   CLAIM_NOT_FOUND: usage,
   CLAIM_STALE: conflict,
   RUN_LIVE: conflict,
+  RUN_KEPT: conflict,
   RUN_SUCCEEDED: conflict,
   RUN_SPEC_GONE: conflict,
   KEY_EXPIRED: conflict,

@@ -27,6 +27,7 @@ import { metricsOperations } from './routes/metrics.ts';
 import { nodeOperations } from './routes/node.ts';
 import { placementOperations } from './routes/placement.ts';
 import { queueOperations } from './routes/queue.ts';
+import { retentionOperations } from './routes/retention.ts';
 import { runOperations } from './routes/runs.ts';
 import { sessionOperations } from './routes/session.ts';
 import { specOperations } from './routes/spec.ts';
@@ -55,6 +56,7 @@ export const operations = [
   ...specOperations,
   ...queueOperations,
   ...placementOperations,
+  ...retentionOperations,
   ...triggerOperations,
   ...backfillOperations,
   ...nodeOperations,

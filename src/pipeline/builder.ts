@@ -698,6 +698,13 @@ export interface PipelineDefinition<
   readonly deadline?: Duration;
   /** The receivers of notifications about the runs of this pipeline. */
   readonly notify?: NotifyDefinition | readonly NotifyDefinition[];
+  /**
+   * How long finished runs are retained. A duration such as `90d` is the `age`.
+   * @default the cluster's retention
+   */
+  readonly retention?:
+    | string
+    | { readonly age?: string; readonly 'keep-last'?: number; readonly 'max-runs'?: number };
   /** What must be edited first. Every module fails instead of running. */
   readonly todo?: string | readonly string[];
   /**

@@ -128,3 +128,15 @@ export const HISTORY_PAGE_MAX = 500;
 export const DEADLINE_MS_MIN = 1000;
 /** The longest `deadline` of a run. */
 export const DEADLINE_MS_MAX = 365 * 86_400_000;
+/** Retention time of a finished run, at least. @limit cluster */
+export const RUN_AGE_MIN_MS = 10 * 60_000;
+/** Retention time of a finished run, at most. @limit cluster */
+export const RUN_AGE_MAX_MS = 1000 * 24 * 3_600_000;
+/** Value of the retention setting `keep-last`. @limit cluster */
+export const KEEP_LAST_MAX = 1000;
+/** Value of the retention setting `max-runs`. @limit cluster */
+export const MAX_RUNS_MAX = 10_000;
+/** Number of runs kept with `skein runs keep`. @limit cluster */
+export const KEPT_RUNS_MAX = 1000;
+/** The number of triggers and pipelines for which an overridden retention is remembered. */
+export const RETENTION_OVERRIDES_MAX = 100;

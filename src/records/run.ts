@@ -23,6 +23,7 @@ import { scriptOf } from './actions.ts';
 import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
 import { runOccasion, runTrigger } from './automation/trigger.ts';
+import { retentionSettings } from './retention.ts';
 
 export const runPolicy = struct({
   /**
@@ -207,6 +208,8 @@ export const runRest = struct({
   occasion: added(6, runOccasion),
   /** The time after its submission at which the run fails, if it has not finished. */
   deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX)),
+  /** How long the run is retained after it has finished. Absent settings are the cluster's. */
+  retention: added(6, retentionSettings),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -11,11 +11,13 @@ import { HISTORY_SEGMENTS_MAX, historyMark, historySegment } from './history.ts'
 import { WORKERS_MAX, workerValue } from './http-workers.ts';
 import {
   CPU_PER_MODULE_MAX,
+  KEPT_RUNS_MAX,
   NAME_LENGTH_MAX,
   OFFLINE_NODES_MAX,
   OWED_MAX,
   RECEIVERS_MAX,
   RERUN_EFFECTS_LENGTH_MAX,
+  RETENTION_OVERRIDES_MAX,
 } from './limits.ts';
 import { PLACEMENT_KEY, placementPolicies } from './placement.ts';
 import { added, choice, flag, struct, text, whole, type StructShape } from './shape.ts';
@@ -35,6 +37,7 @@ import {
   triggerWithdrawals,
 } from './automation/trigger.ts';
 import { uploadValue } from './upload.ts';
+import { keptRunValue, RETENTION_KEY, retentionOverride, retentionSettings } from './retention.ts';
 
 export interface TableDefinition {
   /**
@@ -339,6 +342,30 @@ export const tables = {
     isPrivate: true,
   },
   historyDeletions: { kind: 'flag', key: 'none', value: struct({}), keysMax: 0, isPrivate: true },
+  retention: {
+    kind: 'object',
+    key: `the word "${RETENTION_KEY}"`,
+    value: retentionSettings,
+    keysMax: 1,
+    isSetting: true,
+    since: 6,
+    isPrivate: true,
+  },
+  /** Only the reducer writes the next two, from level 6 on (`core/cell/retention`). */
+  keptRuns: {
+    kind: 'flag',
+    key: 'run id and request key',
+    value: keptRunValue,
+    keysMax: KEPT_RUNS_MAX,
+    isPrivate: true,
+  },
+  retentionOverrides: {
+    kind: 'object',
+    key: 'trigger or pipeline name',
+    value: retentionOverride,
+    keysMax: RETENTION_OVERRIDES_MAX,
+    isPrivate: true,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;

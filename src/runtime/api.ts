@@ -108,7 +108,7 @@ export interface NodeApi {
   ): Promise<SubmitAnswer>;
   /**
    * Deletes a finished run and its module records from all nodes.
-   * @throws SkeinError RUN_LIVE
+   * @throws SkeinError RUN_LIVE, RUN_KEPT
    */
   remove(run: string): Promise<RunSummary>;
   /**

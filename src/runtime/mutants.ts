@@ -72,6 +72,7 @@ export type RuntimeMutant =
   | 'alert-at-once'
   | 'stall-repeated'
   | 'pin-ignored'
+  | 'kept-runs-not-sent'
   | 'no-repair'
   | 'voter-sleeps'
   | 'sole-copy-sleeps'

@@ -7,6 +7,7 @@ import { clusterApi } from './resources/cluster.ts';
 import { historyApi } from './resources/history.ts';
 import { nodesApi } from './resources/nodes.ts';
 import { queueApi } from './resources/queue.ts';
+import { retentionApi } from './resources/retention.ts';
 import { runReadsApi } from './resources/run-reads.ts';
 import { runWritesApi } from './resources/run-writes.ts';
 import { streamsApi } from './resources/streams.ts';
@@ -25,6 +26,7 @@ function resources(runtime: NodeRuntime) {
     ...historyApi(client),
     ...streamsApi(client, runtime),
     ...queueApi(client),
+    ...retentionApi(client, runtime),
     ...tablesApi(client, runtime),
     ...nodesApi(client, runtime),
     ...clusterApi(client, runtime),

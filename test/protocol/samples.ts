@@ -437,6 +437,8 @@ export const commands: Command[] = [
   { type: 'unpack', now: 3, run: 5, cid: 'b' as Cid, content: '{"k":{"a":1}}' },
   { type: 'claimBatch', now: 3, claims: [{ run: 5, module: 2, session: 9 }], ahead: true },
   { type: 'start', now: 3, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
+  { type: 'keep', now: 3, run: 5, on: true, reason: 'release', write: 'w' },
+  { type: 'retire', now: 3, runs: [5], overrides: [{ name: 'nightly', limit: 'modules' }] },
   { type: 'packLost', now: 3, run: 5, cid: 'b' as Cid },
   {
     type: 'archive',

@@ -66,6 +66,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'partition-kill-remove',
   'pins-apart',
   'placement-apart',
+  'kept-apart',
+  'lasting-files',
   'power-loss-and-pauses',
   'prevote-deadlock',
   'queue-at-holder',

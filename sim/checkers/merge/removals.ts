@@ -1,6 +1,7 @@
 /**
- * S103: once the deletion of a run has reached a cell, the run does not exist there. If a deleted or
- * expired run had succeeded, no copy or duplicate repeats its effects.
+ * S103: once the deletion of a run has reached a cell, the run does not exist there, unless a user
+ * has kept it on another side. If a deleted or expired run had succeeded, no copy or duplicate repeats
+ * its effects.
  * S35: a merge removes no other run.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
@@ -34,6 +35,8 @@ export class RemovalChecker implements Checker, LogListener {
   /** The removals, by request key. */
   readonly #removals = new Map<string, Removal[]>();
   readonly #removedIds = new Set<string>();
+  /** The runs that a user has asked any cell to keep. */
+  readonly #keptIds = new Set<string>();
   /** The removals in any log, committed or not. */
   readonly #logged: (SeenRun & Position)[] = [];
   /** The cells that have applied an entry. */
@@ -68,6 +71,8 @@ export class RemovalChecker implements Checker, LogListener {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     if (!this.#cells.has(cell)) this.#founded(positionOf(applied), state);
+    if (command?.type === 'keep' && command.on)
+      for (const id of this.#seen.get(`${cell} ${command.run}`)?.ids ?? []) this.#keptIds.add(id);
     for (const event of events) {
       if (event.type !== 'runRetired') continue;
       const run = this.#seen.get(`${cell} ${event.run}`);
@@ -88,6 +93,7 @@ export class RemovalChecker implements Checker, LogListener {
       if (ids.length > 1) this.#aliases.set(runId, ids);
       this.#seen.set(`${cell} ${number}`, { requestKey, ids, hasSucceeded: phase === 'succeeded' });
       if (
+        !ids.some((id) => this.#keptIds.has(id)) &&
         this.#knownTo(cell, run).some(
           (removal) => removal.isDeleted && removal.ids.some((id) => ids.includes(id)),
         )

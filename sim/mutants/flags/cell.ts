@@ -335,6 +335,16 @@ export const cellMutants = [
     breaks: 'A run continues although its duplicate succeeded and was removed.',
   },
   {
+    name: 'retained-logs-expire',
+    rule: 'retention',
+    breaks: 'The logs of the last runs expire like other files, and are not repaired.',
+  },
+  {
+    name: 'merge-removes-kept-run',
+    rule: 'retention',
+    breaks: 'A merge removes a kept run that the other side has removed.',
+  },
+  {
     name: 'expiry-deletes-copies',
     rule: 'merges: import',
     breaks: 'A run that has expired on one side is removed on both, even if it is still running.',
@@ -795,6 +805,11 @@ export const reducerMutants = [
     name: 'reruns-not-migrated',
     rule: 'merges: migration',
     breaks: 'A run continues although it was rerun before an upgrade.',
+  },
+  {
+    name: 'last-runs-expire',
+    rule: 'retention',
+    breaks: 'The last runs of a trigger expire like any others.',
   },
   {
     name: 'removed-run-awaited',

@@ -373,6 +373,11 @@ export const runtimeMutants = [
     breaks: 'Each execution uses the image that its own node has resolved.',
   },
   {
+    name: 'kept-runs-not-sent',
+    rule: 'retention',
+    breaks: 'A merge source omits a kept run that has not changed since the split.',
+  },
+  {
     name: 'no-repair',
     rule: 'claims: repair',
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',

@@ -1,9 +1,7 @@
 /** Runs expire early on each side of a partition, as they would under a wrong clock. */
-import type { SimNode } from '../../sim-node.ts';
 import { scheduledRun } from '../../workload/triggering.ts';
-import { chain, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
+import { chain, expire, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
-import type { Scene } from '../scene.ts';
 
 export const expiredApart: Scenario = {
   name: 'expired-apart',
@@ -30,13 +28,3 @@ export const expiredApart: Scenario = {
     );
   },
 };
-
-function expire(scene: Scene, node: SimNode, key: string): void {
-  const { number, runId } = scene.runOf(key, node)!;
-  const replica = scene.replica(node);
-  scene.cluster.checkers.ages.expired.add(runId);
-  node.incarnation!.process.run(() =>
-    replica.propose({ type: 'retire', now: replica.stamp(), runs: [number] }),
-  );
-  scene.run(100);
-}

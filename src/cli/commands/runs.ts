@@ -18,6 +18,7 @@ import { view } from './runs/view.ts';
 import { history } from './runs/history.ts';
 import { findExpiredRun } from '../client/history.ts';
 import { list } from './runs/list.ts';
+import { keep, kept, release } from './runs/keep.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
 import type { Client } from '../client/client.ts';
@@ -201,6 +202,9 @@ export const runsCommand = defineCommand({
     results,
     rerun,
     remove,
+    keep,
+    release,
+    kept,
     watch,
     wait,
     download,

@@ -234,7 +234,12 @@ export function summaryBlock(
  * Formats the scheduling settings of a run that differ from the defaults, or returns '' if none do.
  */
 export function policyLine(
-  { policy, paused, concurrency }: Pick<RunJson, 'policy' | 'paused' | 'concurrency'>,
+  {
+    policy,
+    paused,
+    concurrency,
+    kept,
+  }: Pick<RunJson, 'policy' | 'paused' | 'concurrency' | 'kept'>,
   now: number,
   paint: Paint,
 ): string {
@@ -244,6 +249,7 @@ export function policyLine(
     policy.barrier === 'none' ? '' : 'waves are barriers',
     concurrency === undefined ? '' : `group ${oneLine(concurrency.group)}`,
     paused === null ? '' : paint('yellow', `paused ${pausedText(paused, now)}`),
+    kept === undefined ? '' : `kept until released${kept.reason && ` (${oneLine(kept.reason)})`}`,
   ];
   return parts.filter((part) => part !== '').join(', ');
 }

@@ -47,6 +47,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   CLAIM_NOT_FOUND: 404,
   CLAIM_STALE: 409,
   RUN_LIVE: 409,
+  RUN_KEPT: 409,
   RUN_SUCCEEDED: 409,
   RUN_SPEC_GONE: 410,
   KEY_EXPIRED: 409,

@@ -97,6 +97,10 @@ export const runSummaryShape = {
     })
     .exactOptional()
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
+  kept: z
+    .strictObject({ reason: z.string(), at: time })
+    .exactOptional()
+    .meta({ description: 'Present while the run is kept' }),
 };
 
 export const filesRef = z

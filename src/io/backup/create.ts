@@ -5,7 +5,8 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { allRoots } from '../../runtime/blobs/roots.ts';
+import { allRoots, expiredRoots } from '../../runtime/blobs/roots.ts';
+import { retentionMsOf } from '../../runtime/blobs/quota.ts';
 import { run } from '../../runtime/flow.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { VERSION } from '../../version.ts';
@@ -35,6 +36,8 @@ interface CapturedState {
   readonly runs: number;
   /** The blobs that runs, triggers and the history refer to. The value is true for a file list. */
   readonly refs: Map<Cid, boolean>;
+  /** Those of `refs` that are past their retention, so that their absence is expected. */
+  readonly expired: Set<Cid>;
   readonly segments: readonly HistorySegment[];
 }
 
@@ -56,13 +59,17 @@ function noState(): SkeinError {
 async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGenerator<BackupRecord> {
   const { api, blobs, runtime } = source;
   const stale = !(await catchUp(source, signal));
-  const { sections, runs, refs, segments } = await capture(runtime);
+  const { sections, runs, refs, expired, segments } = await capture(runtime);
   const createdAt = new Date().toISOString();
   for (const section of sections) yield recordOf('section', section);
 
   const lists = [...refs.keys()].filter((cid) => refs.get(cid));
   for await (const list of fetched(source, lists, signal))
-    for (const { cid } of await blobs.files(list, signal)) if (!refs.has(cid)) refs.set(cid, false);
+    for (const { cid } of await blobs.files(list, signal)) {
+      if (!expired.has(list)) expired.delete(cid);
+      else if (!refs.has(cid)) expired.add(cid);
+      if (!refs.has(cid)) refs.set(cid, false);
+    }
   const unsaved = new Map(segments.map(({ cid, runs: count }) => [cid, count]));
   let files = 0;
   let bytes = 0;
@@ -71,6 +78,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     const { size, content } = await blobs.open(cid, signal);
     yield { type: 'blob', size, content };
     unsaved.delete(cid);
+    expired.delete(cid);
     files += 1;
     bytes += size;
   }
@@ -82,6 +90,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     files,
     bytes,
     missingFiles: refs.size - files,
+    ...(expired.size > 0 && { expiredFiles: expired.size }),
     ...(unsaved.size > 0 && { missingSummaries: [...unsaved.values()].reduce((a, b) => a + b) }),
     unreachableNodes: api
       .nodes()
@@ -123,7 +132,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
       inTurns(
         context,
         (slice) => new SnapshotImage().encode(state, slice),
-        (sections) => resolve(captured(state, sections)),
+        (sections) => resolve(captured(state, sections, context)),
         () => reject(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
       ),
     );
@@ -135,13 +144,23 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
     ).unref();
     replica.capture(({ sections }) => {
       clearTimeout(timer);
-      resolve(captured(replica.state, sections));
+      resolve(captured(replica.state, sections, context));
     });
   });
 }
 
-function captured(state: CellState, sections: readonly Uint8Array[]): CapturedState {
-  return { sections, runs: state.runs.size, refs: allRoots(state), segments: segmentsOf(state) };
+function captured(
+  state: CellState,
+  sections: readonly Uint8Array[],
+  context: NodeRuntime['context'],
+): CapturedState {
+  return {
+    sections,
+    runs: state.runs.size,
+    refs: allRoots(state),
+    expired: expiredRoots(state, retentionMsOf(context)),
+    segments: segmentsOf(state),
+  };
 }
 
 /** Yields each blob once it is on this node, and skips those that no reachable node has. */

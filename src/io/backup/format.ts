@@ -42,6 +42,8 @@ export interface BackupSummary {
   readonly bytes: number;
   /** The number of files that runs or triggers refer to but no reachable node has. */
   readonly missingFiles: number;
+  /** How many of the missing files are past their retention. It is absent if there are none. */
+  readonly expiredFiles?: number;
   /** The number of runs whose summaries are in missing files. It is absent if there are none. */
   readonly missingSummaries?: number;
   /** The names of the nodes that were unreachable, and so may have the missing files. */

@@ -6,7 +6,7 @@
 /**
  * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.
  */
-export const reservedPipelineKeys: readonly string[] = ['secrets', 'retention'];
+export const reservedPipelineKeys: readonly string[] = ['secrets'];
 export const reservedModuleKeys: readonly string[] = ['prefer', 'volumes', 'verify'];
 
 /**

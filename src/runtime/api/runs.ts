@@ -76,6 +76,8 @@ export interface RunSummary {
   readonly concurrency?: { readonly group: string; readonly waitsFor: RunId | '' };
   /** The git checkout that the run was submitted from, if any. */
   readonly git?: GitFacts;
+  /** Set while a user keeps the run. `at` is in Unix milliseconds. */
+  readonly kept?: { readonly reason: string; readonly at: number };
   /** Set if the run was submitted through the job queue API. */
   readonly job?: RunJob & {
     /** The HTTP worker or node that runs or ran the only module, or ''. */

@@ -44,7 +44,7 @@ export interface Eviction {
 }
 
 /**
- * Whether a user pinned the blob or an unfinished run refers to it. Such a blob is never removed.
+ * Whether a user pinned the blob or an unfinished or kept run refers to it. Such a blob is never removed.
  */
 export function isPinned({ blob, need }: BlobUsage): boolean {
   return blob.pinned || need?.live === true;
@@ -75,12 +75,13 @@ function isLeftover({ blob, need, founded }: BlobUsage, now: number): boolean {
 }
 
 function byWorth(a: BlobUsage, b: BlobUsage): number {
-  return Number(b.isCache === true) - Number(a.isCache === true) || a.blob.usedAt - b.blob.usedAt;
+  const worth = ({ isCache, need }: BlobUsage): number => (need?.lasting ? 2 : isCache ? 0 : 1);
+  return worth(a) - worth(b) || a.blob.usedAt - b.blob.usedAt;
 }
 
 /**
  * Selects all expired blobs. If that frees too little, adds unpinned blobs: caches first, then the
- * least recently used.
+ * least recently used, and last the logs that should last as long as their runs.
  */
 export function selectEvictions(
   standings: readonly BlobUsage[],
@@ -94,7 +95,7 @@ export function selectEvictions(
   if (freed >= bytes) return chosen;
   const others: Eviction[] = [];
   for (const standing of loose.toSorted(byWorth)) {
-    if (freed >= bytes + slack) break;
+    if (freed >= bytes + (standing.need?.lasting ? 0 : slack)) break;
     if (
       gone.has(standing) ||
       standing.blob.size === 0 ||

@@ -29,6 +29,7 @@ import {
   type RetentionTimes,
   type Eviction,
 } from './eviction.ts';
+import { formatCount } from '../../core/text/count.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
@@ -54,8 +55,8 @@ export interface SweepReport {
 }
 
 /**
- * The retention status of a blob. `pinned`: a user pinned it. `live`: an unfinished run refers to
- * it. `kept`: it has not expired. `expired`: the next sweep will remove it.
+ * The retention status of a blob. `pinned`: a user pinned it. `live`: an unfinished or kept run
+ * refers to it. `kept`: it has not expired. `expired`: the next sweep will remove it.
  */
 export type RetentionStatus = 'pinned' | 'live' | 'kept' | 'expired';
 
@@ -200,7 +201,7 @@ export class Housekeeper {
         : `${Math.round(quota.share * 100)} % of the disk, ${sizeText(quotaBytes)}`;
     const why =
       cause === undefined
-        ? 'the remaining blobs are pinned, recently used or needed by unfinished runs, or hold the values and logs of retained runs. Free disk space, raise --blob-quota, or delete large runs with `skein runs rm`'
+        ? 'the remaining blobs are pinned, recently used or needed by unfinished or kept runs, or hold the values and logs of retained runs. Free disk space, raise --blob-quota, release kept runs, or delete large runs with `skein runs rm`'
         : cause.message;
     return new SkeinError(
       'BLOB_DISK_FULL',
@@ -297,7 +298,19 @@ export class Housekeeper {
         'blobs-removed',
         `removed ${done.removed.length} unused blobs and ${done.parts} partial downloads, freeing ${sizeText(done.bytes)}`,
       );
+    this.#warnOfLogs(done.removed, standings);
     return done;
+  }
+
+  #warnOfLogs(removed: readonly Eviction[], standings: readonly BlobUsage[]): void {
+    const lasting = new Set(standings.filter(({ need }) => need?.lasting).map(({ blob }) => blob));
+    const count = removed.filter(({ blob }) => lasting.has(blob)).length;
+    if (count > 0)
+      this.#init.context.note(
+        'warn',
+        'retained-logs-evicted',
+        `evicted ${formatCount(count, 'log')} of retained runs, because nothing else could free enough space; free disk space or raise --blob-quota`,
+      );
   }
 
   /**

@@ -3,7 +3,7 @@
  * query.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
-import { blobRefs } from '../../core/cell/state/blob-refs.ts';
+import { blobRefs, logRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
@@ -15,9 +15,11 @@ import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 import { isSegment, wasSegment } from '../../core/cell/history/segments.ts';
+import { isKept } from '../../core/cell/retention/kept.ts';
+import { retainsLogs } from '../../core/cell/retention/series.ts';
 
 export interface Need {
-  /** Whether an unfinished run or a trigger refers to the blob, or it is a run's result pack. */
+  /** Whether an unfinished or kept run or a trigger refers to the blob, or it is a result pack. */
   readonly live: boolean;
   /** The latest finish time among the runs that refer to the blob; 0 if none has finished. */
   readonly finishedAt: number;
@@ -25,6 +27,8 @@ export interface Need {
   readonly tree: boolean;
   /** Set if the blob's run was deleted and no other run refers to it, so it need not be kept. */
   readonly removed?: true;
+  /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
+  readonly lasting?: true;
 }
 
 export interface NeedsAnswer {
@@ -58,7 +62,7 @@ export interface NeedsClock {
 
 /**
  * Answers a `blobNeeds` query. For each queried blob that a run refers to, the response has a
- * `[position, live, finishedAt, tree]` tuple, with `true` appended if the run was deleted.
+ * `[position, live, finishedAt, tree]` tuple, followed by `removed` and `lasting` if either is set.
  * `finishedAt` is corrected for forward jumps of the log's clock, which would otherwise make files
  * expire before their run does.
  */
@@ -83,13 +87,16 @@ export function answerNeeds(
   for (const [position, cid] of argument.entries()) {
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
-    const { live, finishedAt, tree, removed } = need;
-    const endedAt = index.hasRunFrom(cid as Cid, divergedAt)
-      ? clock.now + DIVERGED_AHEAD_MS
-      : finishedAt === 0
-        ? 0
-        : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
-    needs.push([position, live, endedAt, tree, ...(removed ? [true] : [])]);
+    const { live, finishedAt, tree, removed, lasting } = need;
+    // An older node does not know `lasting`, but it keeps the files of a run that has yet to end.
+    const endedAt =
+      lasting || index.hasRunFrom(cid as Cid, divergedAt)
+        ? clock.now + DIVERGED_AHEAD_MS
+        : finishedAt === 0
+          ? 0
+          : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
+    const flags = lasting ? [false, true] : removed ? [true] : [];
+    needs.push([position, live, endedAt, tree, ...flags]);
   }
   const { now, leaptMs } = clock;
   return { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
@@ -137,6 +144,7 @@ interface IndexedRun {
   readonly refs: ReadonlyMap<Cid, boolean>;
   /** The result packs among them, which are part of the run's record and never expire before it. */
   readonly packs: readonly Cid[];
+  readonly logs: ReadonlySet<Cid>;
 }
 
 /**
@@ -184,11 +192,13 @@ class NeedsIndex {
     let need: Need | undefined =
       tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
     for (const number of this.#byCid.get(cid) ?? []) {
-      const live = !this.#state.finished.has(number) || this.#runs.get(number)!.packs.includes(cid);
+      const run = this.#state.runs.get(number)!;
+      const { refs, packs, logs } = this.#runs.get(number)!;
       need = mergeNeeds(need, {
-        live,
-        finishedAt: this.#state.runs.get(number)!.finishedAt,
-        tree: this.#runs.get(number)!.refs.get(cid)!,
+        live: !this.#state.finished.has(number) || packs.includes(cid) || isKept(this.#state, run),
+        finishedAt: run.finishedAt,
+        tree: refs.get(cid)!,
+        ...(logs.has(cid) && retainsLogs(this.#state, run) && { lasting: true }),
       });
     }
     if (isSegment(this.#state, cid))
@@ -208,6 +218,7 @@ class NeedsIndex {
       revision: run.revision,
       refs,
       packs: [...packsOfRun(run).keys()],
+      logs: new Set(run.modules.flatMap((module) => Array.from(logRefs(module), ({ cid }) => cid))),
     });
   }
 
@@ -229,6 +240,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
         finishedAt: Math.max(a.finishedAt, b.finishedAt),
         tree: a.tree || b.tree,
         ...(a.removed === true && b.removed === true ? { removed: true } : {}),
+        ...((a.lasting ?? b.lasting) && { lasting: true }),
       };
 }
 
@@ -249,7 +261,7 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   )
     throw wrong;
   const read = needs.map((item): [Cid, Need] => {
-    const [position, live, finishedAt, tree, removed] = Array.isArray(item)
+    const [position, live, finishedAt, tree, removed, lasting] = Array.isArray(item)
       ? (item as readonly Json[])
       : [];
     const cid = typeof position === 'number' ? cids[position] : undefined;
@@ -260,7 +272,8 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
       typeof tree !== 'boolean'
     )
       throw wrong;
-    return [cid, { live, finishedAt, tree, ...(removed === true ? { removed } : {}) }];
+    const flags = { ...(removed === true && { removed }), ...(lasting === true && { lasting }) };
+    return [cid, { live, finishedAt, tree, ...flags }];
   });
   return { cell, founded, now: numberOr0(now), leaptMs: numberOr0(leaptMs), needs: read };
 }

@@ -1,6 +1,8 @@
 /** Selects the roots whose copies the leader audits and repairs. */
 import { rootsOf, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
-import type { RunRecord } from '../../core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import { isKept } from '../../core/cell/retention/kept.ts';
+import { retainsLogs } from '../../core/cell/retention/series.ts';
 
 /**
  * Returns the roots of one part of a run, without the checkpoint of an unfinished module. That is
@@ -9,4 +11,11 @@ import type { RunRecord } from '../../core/cell/state/state.ts';
  */
 export function retainedBy(run: RunRecord, index: number): BlobRoot[] {
   return rootsOf(run, index).filter(({ isTransient }) => isTransient !== true);
+}
+
+/** Whether a blob lasts as long as its run, whatever the retention of files. */
+export function lastsWithRun(state: CellState, run: RunRecord, blob: BlobRoot): boolean {
+  return (
+    blob.isPack === true || isKept(state, run) || (blob.isLog === true && retainsLogs(state, run))
+  );
 }

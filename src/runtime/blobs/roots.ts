@@ -3,14 +3,21 @@
  * in the lists among them, are what is retained (`needs.ts`), repaired (`leader/repair`) and backed
  * up. The first two follow the runs and the triggers separately, to avoid a scan of the whole state.
  */
-import type { CellState } from '../../core/cell/state/state.ts';
+import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import type { Version } from '../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, RunNumber } from '../../core/lib/ids.ts';
-import { blobRefs, submittedWith, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
+import {
+  blobRefs,
+  rootsOf,
+  SUBMITTED,
+  submittedWith,
+  type BlobRoot,
+} from '../../core/cell/state/blob-refs.ts';
 import { segmentsOf } from '../../core/cell/history/segments.ts';
+import { lastsWithRun } from './retained.ts';
 
 /** The pseudo run number that owns the blobs of all triggers. */
 export const TRIGGERS: RunNumber = -1;
@@ -32,6 +39,20 @@ export function allRoots(state: CellState): Map<Cid, boolean> {
   for (const refs of [triggerBlobs(state).values(), ...Array.from(state.runs.values(), blobRefs)])
     for (const { cid, tree } of refs) roots.set(cid, tree || roots.get(cid) === true);
   return roots;
+}
+
+/** Returns the roots that are past the retention of files, although their runs are retained. */
+export function expiredRoots(state: CellState, retentionMs: number): Set<Cid> {
+  const expired = new Set<Cid>();
+  const needed = new Set(triggerBlobs(state).keys());
+  for (const run of state.runs.values()) {
+    const isOld = isRunFinal(run.phase) && state.now - run.finishedAt > retentionMs;
+    for (let index = SUBMITTED; index < run.modules.length; index++)
+      for (const blob of rootsOf(run, index))
+        (isOld && !lastsWithRun(state, run, blob) ? expired : needed).add(blob.cid);
+  }
+  for (const cid of needed) expired.delete(cid);
+  return expired;
 }
 
 /** Returns the segments of the history of runs. */

@@ -12,6 +12,7 @@ const subjects = {
   history: 'summaries of expired runs',
   backfills: 'backfills',
   placement: 'placement policies',
+  retention: 'retention settings and kept runs',
 } satisfies Partial<Record<Feature, string>>;
 
 export type NamedFeature = keyof typeof subjects;

@@ -36,6 +36,7 @@ import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 import type { PackAccess } from '../packs/pack-store.ts';
 import { withReadableValues } from '../packs/filled.ts';
 import { tombstoneHorizon } from '../../core/cell/state/tombstones.ts';
+import { keptRuns } from '../../core/cell/retention/kept.ts';
 
 /**
  * The limits on the number and total size of runs in transit. A single run may exceed the size
@@ -165,6 +166,10 @@ export class MergeSource {
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
+    // The target may have removed a kept run, or discarded it before it learned of the keep. From
+    // now on no run can be kept here, and the tables arrive first.
+    if (!mutant(this.#context.init, 'kept-runs-not-sent'))
+      for (const { number } of keptRuns(replica.state)) sent.delete(number);
     for (;;) {
       if (mutant(this.#context.init, 'closed-unsent'))
         for (const { number, revision } of replica.state.runs.values()) sent.set(number, revision);

@@ -197,6 +197,7 @@ export class Leader {
     });
     this.#retirement = new Retirement(
       replica,
+      context,
       () => this.#packer.pendingBytes(),
       (run) => this.#archiver.mayRetire(run),
     );

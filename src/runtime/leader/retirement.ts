@@ -2,18 +2,27 @@
  * Removes finished runs from the replicated state when they are too old or too numerous, so that
  * the state stays small.
  */
-import { retirable } from '../../core/cell/rules/retention.ts';
+import { retirable, type DueRun } from '../../core/cell/retention/due.ts';
+import { LOAD_MAX } from '../../core/cell/retention/load.ts';
+import type { RetentionOverride } from '../../core/cell/retention/overrides.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
+import { RETENTION_OVERRIDES_MAX } from '../../records/limits.ts';
+import type { StateLimit } from '../../records/retention.ts';
+import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
 const RETIRE_EVERY_MS = 1000;
 const RETIRED_PER_ENTRY = 1000;
+const WARN_EVERY_MS = 3_600_000;
 
 export class Retirement {
   readonly #replica: Replica;
+  readonly #context: Pick<NodeContext, 'note'>;
   readonly #pendingBytes: () => number;
   readonly #mayRetire: (run: RunRecord) => boolean;
   #retireAt = 0;
+  #warnAt = -Infinity;
 
   /**
    * @param pendingBytes Returns the bytes of finished runs that are about to move to blobs.
@@ -21,12 +30,14 @@ export class Retirement {
    */
   constructor(
     replica: Replica,
+    context: Pick<NodeContext, 'note'>,
     pendingBytes: () => number = () => 0,
     mayRetire: (run: RunRecord) => boolean = () => true,
   ) {
-    this.#mayRetire = mayRetire;
-    this.#pendingBytes = pendingBytes;
     this.#replica = replica;
+    this.#context = context;
+    this.#pendingBytes = pendingBytes;
+    this.#mayRetire = mayRetire;
   }
 
   /**
@@ -38,15 +49,40 @@ export class Retirement {
     this.#retireAt = now + RETIRE_EVERY_MS;
     const { state, ages } = this.#replica;
     const due = retirable(state, (finishedAt) => ages.of(finishedAt), this.#pendingBytes()).filter(
-      (run) => this.#mayRetire(state.runs.get(run)!),
+      ({ run }) => this.#mayRetire(run),
     );
     if (due.length === 0) return;
-    const runs = due.slice(0, RETIRED_PER_ENTRY);
+    const batch = due.slice(0, RETIRED_PER_ENTRY);
+    const overrides = overridesIn(batch);
+    if (overrides.length > 0) this.#warn(now, overrides);
+    const isRecorded = overrides.length > 0 && supports(state.level, 'retention');
+    const fields = { runs: batch.map(({ run }) => run.number), ...(isRecorded && { overrides }) };
     this.#retireAt = Infinity;
-    this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), runs }, (answer) => {
+    this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), ...fields }, (answer) => {
       // The rest follows at the next tick, or runs could finish faster than they are removed.
-      const hasMore = answer !== undefined && due.length > runs.length;
+      const hasMore = answer !== undefined && due.length > batch.length;
       this.#retireAt = hasMore ? 0 : now + RETIRE_EVERY_MS;
     });
   }
+
+  #warn(now: number, overrides: readonly Override[]): void {
+    if (now < this.#warnAt) return;
+    this.#warnAt = now + WARN_EVERY_MS;
+    const { name, limit } = overrides[0]!;
+    this.#context.note(
+      'warn',
+      'retention-overridden',
+      `runs of ${name} are removed before their retention ends, because finished runs have reached the limit of ${LOAD_MAX[limit]} ${limit}; see \`skein retention view\``,
+    );
+  }
+}
+
+type Override = Omit<RetentionOverride, 'at'>;
+
+function overridesIn(due: readonly DueRun[]): Override[] {
+  const limits = new Map<string, StateLimit>();
+  for (const { run, overriddenBy } of due)
+    if (overriddenBy !== undefined)
+      limits.set(run.spec.trigger?.name ?? run.spec.name, overriddenBy);
+  return Array.from(limits, ([name, limit]) => ({ name, limit })).slice(0, RETENTION_OVERRIDES_MAX);
 }

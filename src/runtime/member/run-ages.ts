@@ -8,7 +8,7 @@
  * restarts, and a member without any treats all runs as new. See docs/internals/leases.md.
  */
 import type { CellId } from '../../core/lib/ids.ts';
-import { FINISHED_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';
+import { FINISHED_AGE_MAX_MS, RUN_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import { readAges, writeAges, type AgeMark } from '../storage/ages-file.ts';
@@ -18,6 +18,9 @@ import { readAges, writeAges, type AgeMark } from '../storage/ages-file.ts';
  * run's age.
  */
 const MARK_EVERY_MS = 30 * 60_000;
+/** Marks are recent for this long. Of the older ones, one per `OLD_MARK_EVERY_MS` is kept. */
+const RECENT_MS = FINISHED_AGE_MAX_MS;
+const OLD_MARK_EVERY_MS = 24 * 3_600_000;
 /**
  * The retry interval for recording the first `AgeMark`. It is short because a new log has no
  * timestamp until its first entries arrive.
@@ -35,7 +38,7 @@ export class RunAges {
   readonly #logNow: () => number;
   /**
    * The recorded pairs of log time and uptime, oldest first. Only the first can be older than the
-   * retention period for runs.
+   * longest retention period for runs.
    */
   #marks: AgeMark[];
   readonly #ranBefore: number;
@@ -67,8 +70,8 @@ export class RunAges {
   }
 
   /**
-   * Returns a finished run's age in milliseconds. For a run older than the retention period, the
-   * result may be too low, but is at least that period.
+   * Returns a finished run's age in milliseconds. For a run older than the longest retention period,
+   * the result may be too low, but is at least that period.
    * @param stamp The log time at which the run finished.
    */
   of(stamp: number): number {
@@ -83,13 +86,22 @@ export class RunAges {
    */
   get leaptMs(): number {
     if (this.#isBlank) return 0;
-    const first = this.#marks[0]!;
+    const first = this.#marks[this.#lastOlderThan(RECENT_MS)]!;
     const leaptMs = this.#logNow() - first.stamp - (this.#ranMs - first.ranMs);
     return leaptMs < LEAP_MS_MIN ? 0 : leaptMs;
   }
 
   get #isBlank(): boolean {
     return this.#marks[0]!.stamp === 0;
+  }
+
+  /** Returns the position of the last mark that is this much older than the newest one, or 0. */
+  #lastOlderThan(ms: number): number {
+    const { ranMs } = this.#marks.at(-1)!;
+    return Math.max(
+      0,
+      this.#marks.findLastIndex((mark) => ranMs - mark.ranMs > ms),
+    );
   }
 
   #mark(): void {
@@ -99,8 +111,12 @@ export class RunAges {
       return;
     }
     this.#marks.push({ stamp: this.#logNow(), ranMs });
-    const oldest = this.#marks.findLastIndex((mark) => ranMs - mark.ranMs > FINISHED_AGE_MAX_MS);
-    if (oldest > 0) this.#marks = this.#marks.slice(oldest);
+    const [oldest, recent] = [this.#lastOlderThan(RUN_AGE_MAX_MS), this.#lastOlderThan(RECENT_MS)];
+    const dayOf = (mark: AgeMark): number => Math.floor(mark.ranMs / OLD_MARK_EVERY_MS);
+    this.#marks = this.#marks.filter(
+      (mark, at, all) =>
+        at === oldest || at >= recent || (at > oldest && dayOf(mark) !== dayOf(all[at - 1]!)),
+    );
     if (this.#writing) return;
     this.#writing = true;
     writeAges(this.#context.ports.disk, this.#cell, this.#marks, () => (this.#writing = false));

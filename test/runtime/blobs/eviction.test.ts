@@ -175,3 +175,18 @@ test('evicts caches before other blobs, even if the caches were used more recent
   assert.deepEqual(gone(10), ['older cache']);
   assert.deepEqual(gone(25), ['older cache', 'cache', 'old']);
 });
+
+test('evicts the logs of the last runs after all other blobs, and never to gain slack', () => {
+  const one = (cid: string, age: number, isLasting: boolean): BlobUsage => ({
+    blob: { cid: cid as Cid, size: 10, usedAt: NOW - age * RECENT_MS, pinned: false },
+    need: { live: false, finishedAt: NOW, tree: false, ...(isLasting && { lasting: true }) },
+    founded: 0,
+    aheadMs: 0,
+  });
+  const standings = [one('log', 20, true), one('artifact', 2, false)];
+  const times = { now: NOW, retentionMs: RETENTION, recentMs: RECENT_MS, slack: 100 };
+  const gone = (bytes: number): string[] =>
+    selectEvictions(standings, { ...times, bytes }).map(({ blob }) => blob.cid);
+  assert.deepEqual(gone(10), ['artifact']);
+  assert.deepEqual(gone(11), ['artifact', 'log']);
+});

@@ -6,14 +6,21 @@ import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { Retirement } from '../../../src/runtime/leader/retirement.ts';
 import type { ProposalDone } from '../../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../../src/runtime/member/replica.ts';
+import { emptyTables } from '../../../src/core/cell/tables/snapshot.ts';
 
 const TICK_MS = 100;
 const RUNS_PER_TICK = 300;
 
+function stateWith(finished: ReadonlyMap<number, unknown>) {
+  const counts = { finishedModules: 0, finishedBytes: 0, appliedIndex: 0 };
+  return { finished, ...counts, tables: emptyTables(), hooks: {} };
+}
+
 test('at 3,000 runs a second, the number of retained runs exceeds the limit by at most 3,000', () => {
   const finished = new Map<number, unknown>();
+  const state = stateWith(finished);
   const replica = {
-    state: { finished, finishedModules: 0, finishedBytes: 0 },
+    state,
     ages: { of: () => 0 },
     stamp: () => 0,
     propose: (command: Command, done?: ProposalDone) => {
@@ -22,11 +29,12 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
       done?.({ reply: { type: 'ok' }, index: 1 });
     },
   };
-  const retirement = new Retirement(replica as unknown as Replica);
-  const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
+  const run = { spec: { name: 'a' }, finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
   let number = 0;
   for (let now = 0; now < 15_000; now += TICK_MS) {
     for (let i = 0; i < RUNS_PER_TICK; i++) finished.set(++number, { ...run, number });
+    state.appliedIndex++;
     retirement.tick(now);
     assert.ok(finished.size <= FINISHED_RUNS_MAX + 3000, `${finished.size} runs at ${now} ms`);
   }
@@ -34,13 +42,13 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
 });
 
 test("the leader does not propose a run's removal again while the first proposal is pending", (t) => {
-  const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const run = { spec: { name: 'a' }, finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
   const runs = Array.from({ length: FINISHED_RUNS_MAX + 1 }, (_, number) => ({ ...run, number }));
   const finished = new Map(runs.map((each) => [each.number, each]));
   const propose = t.mock.fn((_command: Command, _done: ProposalDone) => {});
-  const state = { finished, finishedModules: 0, finishedBytes: 0 };
+  const state = stateWith(finished);
   const replica = { state, ages: { of: () => 0 }, stamp: () => 0, propose };
-  const retirement = new Retirement(replica as unknown as Replica);
+  const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
   for (const now of [0, 2000, 4000]) retirement.tick(now);
   assert.equal(propose.mock.callCount(), 1);
   propose.mock.calls[0]!.arguments[1](undefined);

@@ -89,3 +89,13 @@ test("a run's age survives a restart and excludes the downtime", () => {
   story.restart(cellId('another'));
   assert.equal(story.ages.of(ended), 0, 'marks of another cell say nothing');
 });
+
+test("a run's age keeps growing for months, and a jump long ago does not count as recent", () => {
+  const story = new Story();
+  story.fake.pass(3 * DAY_MS);
+  const ended = story.logNow;
+  story.leaptMs = 300 * DAY_MS;
+  story.fake.pass(40 * DAY_MS);
+  near(story.ages.of(ended), 40 * DAY_MS, DAY_MS);
+  assert.equal(story.ages.leaptMs, 0);
+});

@@ -167,8 +167,8 @@ function contents({ runs, files, bytes }: BackupSummary): string {
 
 /** Reports what the backup lacks. Returns a failure if a later backup could be more complete. */
 function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
-  const { stale, missingFiles, unreachableNodes } = summary;
-  const mayExist = missingFiles > 0 && unreachableNodes.length > 0;
+  const { stale, missingFiles, expiredFiles = 0, unreachableNodes } = summary;
+  const mayExist = missingFiles > expiredFiles && unreachableNodes.length > 0;
   if (stale)
     line(io.stderr, 'The node had no quorum, so the backup may lack the most recent changes.');
   if (missingFiles > 0) {

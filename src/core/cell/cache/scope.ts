@@ -62,6 +62,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'paths',
   'notify',
   'keepFailed',
+  'retention',
   'job',
   'occasion',
   'unplaceable',

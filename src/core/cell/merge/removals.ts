@@ -1,6 +1,7 @@
 /**
  * Applies the tombstones of removed runs in a merge, whichever side still has a copy. A deletion
- * removes every copy. An expiry is only one side's housekeeping, so each copy has its own retention.
+ * removes every copy, unless a user keeps the run. An expiry is only one side's housekeeping, so each
+ * copy has its own retention.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelRun } from '../rules/finish.ts';
@@ -22,9 +23,19 @@ import {
   type Removal,
 } from '../state/tombstones.ts';
 import type { MergeHeader } from './chunks.ts';
+import { isKept } from '../retention/kept.ts';
+import { keepLastOf } from '../retention/series.ts';
+import { hasLongRetention } from '../retention/settings.ts';
 
-/** Whether retention would have removed a run by now, had it finished at its last activity. */
-function isPastRetention({ now, finished }: CellState, run: RunRecord): boolean {
+/**
+ * Whether retention would have removed a run by now, had it finished at its last activity. Whether
+ * an unfinished run is stale does not depend on the settings.
+ */
+function isPastRetention(state: CellState, run: RunRecord): boolean {
+  const { now, finished } = state;
+  // The leader decides about these once it has all runs of their series.
+  if (isRunFinal(run.phase) && (keepLastOf(state, run) > 0 || hasLongRetention(state, run)))
+    return false;
   const activeAt = run.modules.reduce(
     (latest, { startedAt, finishedAt }) => Math.max(latest, startedAt, finishedAt),
     Math.max(run.submittedAt, run.finishedAt),
@@ -47,6 +58,7 @@ export function removeObsolete(state: CellState, events: CellEvent[]): void {
   for (const run of state.runs.values()) {
     const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
     if (removal === undefined || !isObsolete(state, run, removal)) continue;
+    if (isKept(state, run) && !mutant(state.hooks, 'merge-removes-kept-run')) continue;
     // The run has finished in the other cell, including any clean-up.
     if (!isRunFinal(run.phase)) cancelRun(state, run, sentence('removedElsewhere'), events, false);
     events.push(forgetRun(state, run, removal.cause === 'deleted'));
@@ -67,6 +79,7 @@ export function discardIfRemoved(
 ): boolean {
   const removal = findTombstone(state, run.requestKey, homes);
   if (removal === undefined && !wasHere) return false;
+  if (isKept(state, run, homes) && !mutant(state.hooks, 'merge-removes-kept-run')) return false;
   if (removal?.cause === 'expired' && !isObsolete(state, run, removal)) return false;
   const tombstone = tombstoneOf(state, run, homes, removal?.cause ?? 'unknown');
   const isConclusive = tombstone.isConclusive || removal?.isConclusive === true;
@@ -109,7 +122,7 @@ export function pauseUnknownToSource(
   { requests, tombstoneHorizon }: MergeHeader,
   events: CellEvent[],
 ): void {
-  const kept = new Set(requests.filter(({ isKept }) => isKept).map(({ key }) => key));
+  const kept = new Set(requests.filter((one) => one.isKept).map(({ key }) => key));
   for (const run of state.runs.values())
     if (run.submittedAt < tombstoneHorizon && !kept.has(run.requestKey))
       pauseStale(state, run, events);

@@ -1,13 +1,8 @@
-/** Decides how long finished runs are retained, and removes them. */
+/** Removes finished runs. `../retention` decides which ones. */
 import type { RunNumber } from '../../lib/ids.ts';
 import { supports } from '../spec/level.ts';
 import { forgetResultsOf } from './cache.ts';
-import {
-  FINISHED_AGE_MAX_MS,
-  FINISHED_BYTES_MAX,
-  FINISHED_MODULES_MAX,
-  FINISHED_RUNS_MAX,
-} from '../spec/limits.ts';
+import { isKept } from '../retention/kept.ts';
 import { producedBlobRefs } from '../state/blob-refs.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { forgetOrigin, originsOf } from '../state/lineage.ts';
@@ -22,45 +17,11 @@ import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 import { deleteSummaryOf } from '../history/deletions.ts';
 
-/**
- * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
- * oldest first. The leader proposes a `retire` command for them.
- * @param ageOf Returns the age in ms of a run that finished at the given log time, allowing for
- * clock jumps since.
- * @param pendingBytes The bytes that do not count, because they are about to move to blobs.
- */
-export function retirable(
-  state: CellState,
-  ageOf: (finishedAt: number) => number,
-  pendingBytes = 0,
-): RunNumber[] {
-  const list: RunNumber[] = [];
-  let runs = state.finished.size;
-  let modules = state.finishedModules;
-  let bytes = state.finishedBytes - pendingBytes;
-  // A merge appends the runs that it imports, however old they are.
-  for (const run of [...state.finished.values()].sort((a, b) => a.finishedAt - b.finishedAt)) {
-    const old = ageOf(run.finishedAt) > FINISHED_AGE_MAX_MS;
-    if (
-      !old &&
-      runs <= FINISHED_RUNS_MAX &&
-      modules <= FINISHED_MODULES_MAX &&
-      bytes <= FINISHED_BYTES_MAX
-    )
-      break;
-    list.push(run.number);
-    runs--;
-    modules -= run.modules.length;
-    bytes -= run.valuesBytes + run.tailsLength;
-  }
-  return list;
-}
-
-/** Removes finished runs. Live and unknown runs are ignored. */
+/** Removes finished runs. Live and unknown runs are ignored, and so are those kept in the meantime. */
 export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
   for (const number of numbers) {
     const run = state.finished.get(number);
-    if (run !== undefined) events.push(forgetRun(state, run, false));
+    if (run !== undefined && !isKept(state, run)) events.push(forgetRun(state, run, false));
   }
 }
 
@@ -73,6 +34,7 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
       'RUN_LIVE',
       `run ${run.shortId} has not finished yet; only finished runs can be removed`,
     );
+  if (isKept(state, run)) return rejected('RUN_KEPT', `run ${run.shortId} is kept`);
   return { reply: ok, events: [forgetRun(state, run, true)] };
 }
 
@@ -95,7 +57,9 @@ export function tombstoneOf(
   origins: Tombstone['origins'],
   cause: Tombstone['cause'],
 ): Tombstone {
-  const at = Math.max(run.submittedAt, run.finishedAt || state.now);
+  // Only the newest tombstones are stored, and the deletion of an old run must be among them.
+  const endedAt = cause === 'deleted' ? state.now : run.finishedAt || state.now;
+  const at = Math.max(run.submittedAt, endedAt);
   return {
     requestKey: run.requestKey,
     origins,

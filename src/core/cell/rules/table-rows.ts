@@ -1,5 +1,6 @@
 /** The log commands `put` and `delete`, and the import of another cell's tables. */
 import { PLACEMENT_KEY } from '../../../records/placement.ts';
+import { RETENTION_KEY } from '../../../records/retention.ts';
 import {
   isTableName,
   PAUSE_KEY,
@@ -176,6 +177,8 @@ const LEVEL_6_TABLES = [
   'historySegments',
   'historyMarks',
   'historyDeletions',
+  'keptRuns',
+  'retentionOverrides',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */
@@ -186,6 +189,7 @@ function isWritable({ level }: CellState, name: string): name is TableName {
 function isValidKey(name: TableName, key: string): boolean {
   if (name === 'pauses') return key === PAUSE_KEY;
   if (name === 'placement') return key === PLACEMENT_KEY;
+  if (name === 'retention') return key === RETENTION_KEY;
   return key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
 }
 

@@ -52,10 +52,12 @@ import {
   AUDIT_BATCH_MAX,
   ITEMS_PER_ENTRY_MAX,
   MODULES_PER_RUN_MAX,
+  RETENTION_OVERRIDES_MAX,
   ROW_VALUE_LENGTH_MAX,
 } from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
 import { answerFields } from '../../../records/automation/wait.ts';
+import { stateLimits } from '../../../records/retention.ts';
 
 /** The maximum length of a user-supplied reason in a command. The state stores a shorter prefix. */
 const REASON_LENGTH_MAX = 4096;
@@ -346,7 +348,19 @@ export const commands = {
     request: { position: 2, name: 'drain' },
   },
   /** Removes finished runs that exceed the retention limits. */
-  retire: { since: 0, ...anyTime, fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) } },
+  retire: {
+    since: 0,
+    ...anyTime,
+    fields: {
+      now,
+      runs: values(run, ITEMS_PER_ENTRY_MAX),
+      /** The triggers and pipelines whose settings would have retained some of the runs. */
+      overrides: added(
+        6,
+        list(struct({ name, limit: choice(...stateLimits) }), RETENTION_OVERRIDES_MAX),
+      ),
+    },
+  },
   /**
    * Closes this cell, whose nodes then join the merge target `senior`. It is refused while the
    * target lacks any of this cell's runs.
@@ -746,6 +760,13 @@ export const commands = {
   },
   /** Counts the runs of a backfill that have ended, and starts at most one more. */
   backfillStep: { since: 6, ...newWork, fields: { now, id: name, legacyKeys } },
+  /** Keeps a finished run and its files, or releases it. */
+  keep: {
+    since: 6,
+    ...newWork,
+    fields: { now, run, on: flag, reason, write },
+    request: { position: 24 },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -82,6 +82,8 @@
  *      `recall`.
  *    - Small blobs are made durable by a journal, and travel in the message `push`.
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
+ *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
+ *      the command `keep`.
  */
 export const LEVEL = 6;
 
@@ -208,6 +210,8 @@ export const featureLevels = {
   claimsAhead: 6,
   /** The table `placement`. */
   placement: 6,
+  /** Retention settings and kept runs. */
+  retention: 6,
   /** A list may have more than 10,000 items, and a message may be split into parts. */
   longLists: 6,
   /** Triggers keep results and count reruns, and notifications tell separate work apart. */

@@ -73,14 +73,20 @@ export const EARLIER_CLAIMS_MAX = 16;
 export const LIVE_RUNS_MAX = 10_000;
 /** Total number of modules in unfinished runs. @limit cluster */
 export const LIVE_MODULES_MAX = 500_000;
-/** Number of finished runs retained; the oldest are removed first. @limit cluster */
+/** Number of finished runs retained. @limit cluster */
 export const FINISHED_RUNS_MAX = 10_000;
 /** Total number of modules in finished runs, including `foreach` items. @limit cluster */
 export const FINISHED_MODULES_MAX = 300_000;
 /** Total size of the output values and log tails that finished runs keep in memory. @limit cluster */
 export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
-/** Retention time of a finished run. @limit cluster */
+/** Default retention time of a finished run. @limit cluster */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
+/** Default number of runs that each trigger retains, however old they are. @limit cluster */
+export const KEEP_LAST_DEFAULT = 25;
+/** Total number of modules in kept runs. @limit cluster */
+export const KEPT_MODULES_MAX = 120_000;
+/** Total size of the output values and log tails that kept runs hold in memory. @limit cluster */
+export const KEPT_BYTES_MAX = 48 * 1024 * 1024;
 /**
  * The size of the output values, and the length of the log tails, that the state holds for one
  * finished run. Those of a larger run are packed. Below level 6, the excess is dropped.

@@ -191,6 +191,7 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
+  { since: 6, name: '`retention`', usage: ({ retention }) => retention },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

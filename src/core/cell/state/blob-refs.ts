@@ -24,6 +24,8 @@ export interface BlobRoot extends BlobRef {
   readonly holders: readonly NodeId[];
   /** Set for a result pack, which is kept as long as its run, whatever the retention of files. */
   readonly isPack?: true;
+  /** Set for a log, its index or the log of a service. */
+  readonly isLog?: true;
   /** Set for the checkpoint of an unfinished module, which the next checkpoint replaces. */
   readonly isTransient?: true;
 }
@@ -78,7 +80,14 @@ function ofFiles(ref: FilesRef, holders: readonly NodeId[]): BlobRoot[] {
 }
 
 function ofLog(log: LogRef, holders: readonly NodeId[]): BlobRoot[] {
-  return blobsOfLog(log).map(({ cid, size }) => ({ cid, tree: false, size, files: 1, holders }));
+  return blobsOfLog(log).map(({ cid, size }) => ({
+    cid,
+    tree: false,
+    size,
+    files: 1,
+    holders,
+    isLog: true,
+  }));
 }
 
 /**

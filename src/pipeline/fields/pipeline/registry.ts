@@ -14,6 +14,7 @@ import { notifyField } from './notify.ts';
 import { outputsField } from './outputs.ts';
 import { paramsField } from './params.ts';
 import { runPolicyField } from './policy.ts';
+import { retentionField } from './retention.ts';
 import { schemaField } from './schema.ts';
 import { pipelineSourceField } from './source.ts';
 import { pipelineTodoField } from './todo.ts';
@@ -30,6 +31,7 @@ export const pipelineFields = [
   deadlineField,
   onField,
   notifyField,
+  retentionField,
   outputsField,
   modulesField,
   schemaField,

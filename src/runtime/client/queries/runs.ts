@@ -24,7 +24,11 @@ import { listOfRuns } from '../views/run-list.ts';
 import { runTable } from '../views/run-table.ts';
 import { listRuns, moduleView, runSummary, runViewInSlices } from '../views/views.ts';
 import { modulePositions, moduleQuery, runQuery } from './find.ts';
-import { type QueryTools, fields, listOf, query, text } from './query.ts';
+import { type QueryTools, fields, listOf, nothing, query, text } from './query.ts';
+import { keptRuns } from '../../../core/cell/retention/kept.ts';
+import { recentOverrides } from '../../../core/cell/retention/overrides.ts';
+import { clusterRetention } from '../../../core/cell/retention/settings.ts';
+import { blobRefs } from '../../../core/cell/state/blob-refs.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -74,6 +78,20 @@ export const runQueries = {
       dryRun(state, spec, context().evaluateCondition, slice, fill),
     );
   }),
+  keptRuns: query(
+    nothing,
+    (state) =>
+      keptRuns(state)
+        .sort((a, b) => b.submittedAt - a.submittedAt)
+        .map((run) => runSummary(state, run)),
+    { since: 'retention' },
+  ),
+  retention: query(
+    nothing,
+    (state) => ({ ...clusterRetention(state), overrides: recentOverrides(state) }),
+    { since: 'retention' },
+  ),
+  runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
   module: moduleQuery((state, module, { context, packs }) => {
     const whole = readableModule(module, packs);

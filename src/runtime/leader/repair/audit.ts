@@ -17,7 +17,7 @@ import {
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
-import { retainedBy } from '../../blobs/retained.ts';
+import { lastsWithRun, retainedBy } from '../../blobs/retained.ts';
 import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
 import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
 import { historyBlobs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
@@ -216,7 +216,8 @@ export class Audit {
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
     const silent = suspects.filter((node) => !item.answers.has(node));
     const holder = online ?? silent[0];
-    const ageMs = item.run === undefined || blob.isPack ? 0 : ageOf(item.run);
+    const isLasting = item.run !== undefined && lastsWithRun(state(), item.run, blob);
+    const ageMs = item.run === undefined || isLasting ? 0 : ageOf(item.run);
     // Every node that had the blob has removed it, so there is nothing left to protect.
     if (holder === undefined) {
       if (isWithinRetention(ageMs, retentionMsOf(context))) this.#missingIn = this.#number;
@@ -232,7 +233,7 @@ export class Audit {
       tree: blob.tree,
       size: blob.size,
       files: blob.files,
-      ...(blob.isPack && { isPack: true }),
+      ...((isLasting || (known?.isLasting && known.audit === this.#number)) && { isLasting: true }),
       holder,
       coHolders,
       offline: online === undefined,

@@ -69,7 +69,7 @@ export class CopyRound {
   #add(blob: ShortBlob): Batch | undefined {
     const { state, targets } = this.#init;
     const { cid, tree, size, holder: source } = blob;
-    const ageMs = blob.isPack ? 0 : ageOfOwner(this.#init, blob.run);
+    const ageMs = blob.isLasting ? 0 : ageOfOwner(this.#init, blob.run);
     if (ageMs === undefined || !state().sessionOfNode.has(source)) return undefined;
     const others = [...this.#stocks].filter(([node]) => node !== source && targets().has(node));
     const keeping = others.filter(([, { retentionMs }]) => isWithinRetention(ageMs, retentionMs));

@@ -6,7 +6,7 @@
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
-import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import { backoffMs } from '../../../core/lib/backoff.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
@@ -88,6 +88,7 @@ export class Repair {
   #hasRunEnded = false;
   /** The blobs of the triggers at the last tick. */
   #triggerBlobs: ReturnType<typeof triggerBlobs>;
+  #keepChanges: number;
   /** The temporary nodes that have asked to leave, in that order. */
   readonly #leavingForGood = new Set<NodeId>();
   #stopped = false;
@@ -105,6 +106,7 @@ export class Repair {
     };
     this.#audit = new Audit(this.#parts);
     this.#triggerBlobs = triggerBlobs(init.state());
+    this.#keepChanges = keepChanges(init.state());
   }
 
   stop(): void {
@@ -163,9 +165,8 @@ export class Repair {
       case 'runRetired':
         for (const blob of this.#shortfall.ofRun(event.run)) {
           this.#shortfall.delete(blob);
-          // An older run may still refer to this blob, so audit again. That is possible only after
-          // a user removed the run, since automatic retirement goes oldest first.
-          if (event.asked && blob.shared) this.#auditLater();
+          // An older run may still refer to this blob, so audit again.
+          if (blob.shared) this.#auditLater();
         }
         return;
       default:
@@ -247,6 +248,9 @@ export class Repair {
     const ofTriggers = triggerBlobs(this.#init.state());
     if (ofTriggers !== this.#triggerBlobs) this.#upset();
     this.#triggerBlobs = ofTriggers;
+    const keeps = keepChanges(this.#init.state());
+    if (keeps !== this.#keepChanges) this.#upset();
+    this.#keepChanges = keeps;
     // A missing blob can reappear when another run happens to store the same content, for example
     // as an intermediate checkpoint. Audit again after a run ends, so that such a blob gets its
     // second copy.
@@ -367,6 +371,11 @@ export class Repair {
         items: changes.slice(from, from + HOLDERS_PER_ENTRY_MAX),
       });
   }
+}
+
+/** Returns a number that changes whenever a run is kept or released. */
+function keepChanges({ tables: { keptRuns } }: CellState): number {
+  return keptRuns.rows.size + 2 * keptRuns.tombstones.size;
 }
 
 function* changedOwners(

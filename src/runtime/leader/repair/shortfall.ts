@@ -4,8 +4,8 @@ import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { keyOf } from '../../blobs/inventory-requests.ts';
 
 export interface ShortBlob extends BlobRef {
-  /** See `BlobRoot.isPack`. */
-  readonly isPack?: true;
+  /** Set if the blob lasts as long as a run that refers to it (`lastsWithRun`). */
+  readonly isLasting?: true;
   readonly size: number;
   readonly files: number;
   /** The only node that has the blob. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { retirable } from '../../../../src/core/cell/rules/retention.ts';
+import { retirable } from '../../../../src/core/cell/retention/due.ts';
 import { FINISHED_AGE_MAX_MS } from '../../../../src/core/cell/spec/limits.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
@@ -155,7 +155,7 @@ test('run retention removes an old imported run before newer local runs', () => 
   finish(laptop, laptop.submit([module('build')]));
   const { state, now } = merged(laptop, office);
   assert.deepEqual(
-    retirable(state, (at) => now - at),
+    retirable(state, (at) => now - at).map(({ run }) => run.number),
     [state.requests.get('pay')!.run],
   );
 });

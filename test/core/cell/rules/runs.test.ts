@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { findRun, runsNewestFirst } from '../../../../src/core/cell/state/accessors.ts';
 import { apply } from '../../../../src/core/cell/cell.ts';
-import { retirable } from '../../../../src/core/cell/rules/retention.ts';
+import { retirable } from '../../../../src/core/cell/retention/due.ts';
 import { learnedDurationMs } from '../../../../src/core/cell/state/history/duration-history.ts';
 import * as limits from '../../../../src/core/cell/spec/limits.ts';
 import { createCell } from '../../../../src/core/cell/state/state.ts';
@@ -270,13 +270,12 @@ test('run retention selects the oldest runs when the age or module count limit i
     runs.push(cell.submit([module('a')]));
     cell.apply({ type: 'cancel', run: runs[i]!, reason: '' });
   }
-  assert.deepEqual(retirable(cell.state, agesAt(cell.now)), []);
-  assert.deepEqual(
-    retirable(cell.state, agesAt(start + 2_000 + limits.FINISHED_AGE_MAX_MS + 1)),
-    runs.slice(0, 2),
-  );
+  const dueAt = (now: number): number[] =>
+    retirable(cell.state, agesAt(now)).map(({ run }) => run.number);
+  assert.deepEqual(dueAt(cell.now), []);
+  assert.deepEqual(dueAt(start + 2_000 + limits.FINISHED_AGE_MAX_MS + 1), runs.slice(0, 2));
   cell.state.finishedModules = limits.FINISHED_MODULES_MAX + 1;
-  assert.deepEqual(retirable(cell.state, agesAt(cell.now)), runs.slice(0, 1));
+  assert.deepEqual(dueAt(cell.now), runs.slice(0, 1));
 });
 
 const module0 = module('a');

@@ -1,4 +1,4 @@
-/** The commands that cancel or remove a run. */
+/** The commands that cancel, keep or remove a run. */
 import type { CommandOf } from '../../spec/commands.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../spec/limits.ts';
 import { type Applied, ok, rejected, rejectedAsFinal } from '../../spec/reply.ts';
@@ -7,8 +7,10 @@ import { recordCancel } from '../../state/requests/facts.ts';
 import { type CellState, isRunFinal } from '../../state/state.ts';
 import { cancelRun } from '../finish.ts';
 import { removeRun, retire } from '../retention.ts';
+import { keep } from '../../retention/kept.ts';
+import { recordOverride } from '../../retention/overrides.ts';
 
-export const runRules = { cancel, remove, retire: retireRuns };
+export const runRules = { cancel, keep, remove, retire: retireRuns };
 
 function cancel(state: CellState, { run: number, reason }: CommandOf<'cancel'>): Applied {
   const run = state.runs.get(number);
@@ -29,5 +31,6 @@ function retireRuns(state: CellState, command: CommandOf<'retire'>): Applied {
     return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
   const events: CellEvent[] = [];
   retire(state, command.runs, events);
+  for (const { name, limit } of command.overrides ?? []) recordOverride(state, name, limit);
   return { reply: ok, events };
 }

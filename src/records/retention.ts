@@ -1,0 +1,32 @@
+/** The settings that decide how long finished runs are retained, and the rows about kept runs. */
+import { KEEP_LAST_MAX, MAX_RUNS_MAX, RUN_AGE_MAX_MS, RUN_AGE_MIN_MS } from './limits.ts';
+import { added, choice, struct, text, whole, type Infer } from './shape.ts';
+
+/** The only key in the `retention` table. */
+export const RETENTION_KEY = 'runs';
+
+/** Maximum length of the reason for keeping a run, in characters. */
+export const KEEP_REASON_LENGTH_MAX = 240;
+
+/** The retention of a cluster or a pipeline. An absent field is inherited. */
+export const retentionSettings = struct({
+  /** How long a run is retained after it has finished. */
+  ageMs: added(6, whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS)),
+  /** How many of the newest runs are retained with their logs, however old they are. */
+  keepLast: added(6, whole(0, KEEP_LAST_MAX)),
+  /** How many runs of one trigger or pipeline are retained at most, or 0 for no limit. */
+  maxRuns: added(6, whole(0, MAX_RUNS_MAX)),
+});
+export type RetentionSettings = Infer<typeof retentionSettings>;
+
+/** The bounds on the finished runs in the replicated state. */
+export const stateLimits = ['runs', 'modules', 'bytes'] as const;
+export type StateLimit = (typeof stateLimits)[number];
+
+/** A row of the table `retentionOverrides`: the last time that a bound removed a run early. */
+export const retentionOverride = struct({
+  limit: choice(...stateLimits),
+  at: whole(0, Number.MAX_SAFE_INTEGER),
+});
+
+export const keptRunValue = struct({ reason: text(KEEP_REASON_LENGTH_MAX) });
