@@ -84,6 +84,8 @@ export const errorCodes = {
   MODULE_CONDITION:
     'The `if` condition of a module cannot be evaluated with the outputs of its dependencies.',
   MODULE_REJECTED: 'The approval was rejected.',
+  MODULE_NODE_UNAVAILABLE:
+    'A module with `foreach: nodes` could not run on one of its nodes, or found no node to run on.',
   MODULE_FOREACH: 'The `foreach` list is invalid, or one of its items failed.',
   MODULE_INPUT:
     'An input file of the module could not be fetched, or its name cannot be used on the node.',

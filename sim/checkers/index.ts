@@ -55,6 +55,7 @@ import { TriggerChecker } from './automation/triggers.ts';
 import { WriteChecker } from './writes.ts';
 import { WaitChecker } from './automation/waits.ts';
 import { QueueChecker } from './scheduling/queues.ts';
+import { checkPinned } from './scheduling/every-node.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -199,7 +200,10 @@ export class Checkers {
     this.httpWorkers = new HttpWorkerChecker(report, ledger);
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     const gpus = new GpuChecker(report);
-    ledger.onStarted = (execution, record) => gpus.started(execution, record);
+    ledger.onStarted = (execution, record) => {
+      gpus.started(execution, record);
+      checkPinned(report, execution, nodeOf(record.node)?.name ?? '');
+    };
     this.#calls = callsOf(this.#all);
   }
 

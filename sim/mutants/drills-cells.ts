@@ -49,6 +49,7 @@ import { pinsApart } from '../scenarios/merged-runs/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/gpus-apart.ts';
 import { secretsApart } from '../scenarios/automation/secrets-apart.ts';
 import { idleCluster } from '../scenarios/membership/idle-cluster.ts';
+import { everyNode } from '../scenarios/scheduling/every-node.ts';
 import { offlineListed } from '../scenarios/membership/offline-listed.ts';
 import { schedulesApart } from '../scenarios/automation/schedules-apart.ts';
 import { triggerEditsRace } from '../scenarios/automation/trigger-edits-race.ts';
@@ -156,6 +157,7 @@ export const cellDrills = {
   schedulesApart,
   triggerEditsRace,
   offlineListed,
+  everyNode,
   idleCluster,
   notifiedAgain,
   nobodyLooks,

@@ -59,6 +59,8 @@ import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
 import { pinsApart } from './merged-runs/pins-apart.ts';
 import { gpusApart } from './merged-runs/gpus-apart.ts';
+import { everyNode } from './scheduling/every-node.ts';
+import { everyNodeApart } from './merged-runs/every-node-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
 import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
@@ -198,6 +200,8 @@ export const scenarios: readonly Scenario[] = [
   placementApart,
   pinsApart,
   gpusApart,
+  everyNode,
+  everyNodeApart,
   resumeAfterFailure,
   replacedApart,
   rowsWithoutRuns,

@@ -583,9 +583,15 @@ export interface ModuleDefinition extends PassthroughFields {
   /**
    * Runs the module once for each item, available as `${{ item }}`. The items come from a list,
    * from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from
-   * `${{ fromJSON(params.NAME) }}`.
+   * `${{ fromJSON(params.NAME) }}`. `nodes` runs it once on every node that meets `requires`.
    */
   readonly foreach?: string | readonly Json[];
+  /**
+   * With `foreach: 'nodes'`, what happens to the item of a node that is offline, asleep, drained or
+   * without slots.
+   * @default 'fail'
+   */
+  readonly offline?: 'fail' | 'skip' | 'wait';
   /**
    * Runs the module once for each combination of a matrix, as in GitHub Actions. The values are
    * available as `${{ matrix.NAME }}`, including in `requires`.
@@ -601,7 +607,7 @@ export interface ModuleDefinition extends PassthroughFields {
   };
   /**
    * Cancels the remaining items of `foreach` when one item fails its last attempt.
-   * @default true
+   * @default true, but false with `foreach: 'nodes'`
    */
   readonly 'fail-fast'?: boolean | ItemExpression;
   /**

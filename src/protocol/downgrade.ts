@@ -7,7 +7,7 @@ import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files
 import { withoutLongTexts } from '../core/cell/spec/lists/long-lists.ts';
 import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
-import type { Command, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
+import type { Command, ModuleSpec, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
 import { kindOf } from '../records/actions.ts';
 import { changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
@@ -41,11 +41,23 @@ const UNKNOWN_ACTION = {
  * a run, including those that it could not execute.
  */
 export function specForWorker(given: RunSpec, level: number): RunSpec {
-  const spec = supports(level, 'longLists') ? given : withoutLongTexts(given);
+  const listed = supports(level, 'everyNode') ? given : withoutNodeLists(given);
+  const spec = supports(level, 'longLists') ? listed : withoutLongTexts(listed);
   const modules = changed(spec.modules, (module) =>
     (kindOf(module.action).since ?? 0) > level ? { ...module, action: UNKNOWN_ACTION } : module,
   );
   return specAtLevel(modules === spec.modules ? spec : { ...spec, modules }, level);
+}
+
+/** An older worker is never assigned such a module, because it lacks `EVERY_NODE_TOOL`. */
+function withoutNodeLists(spec: RunSpec): RunSpec {
+  const modules = changed(spec.modules, (module): ModuleSpec => {
+    const { foreach } = module;
+    if (foreach?.source.type !== 'nodes') return module;
+    const source = { type: 'list', values: [] } as const;
+    return { ...module, action: UNKNOWN_ACTION, foreach: { ...foreach, source } };
+  });
+  return modules === spec.modules ? spec : { ...spec, modules };
 }
 
 /**

@@ -226,6 +226,10 @@ const checkpoint = struct({
   everyMs: number(limits.CHECKPOINT_EVERY_MS_MIN, limits.CHECKPOINT_EVERY_MS_MAX),
 });
 
+/** What happens to the item of a node that cannot run it. */
+export const offlinePolicies = ['fail', 'skip', 'wait'] as const;
+export type OfflinePolicy = (typeof offlinePolicies)[number];
+
 /**
  * The source of the items of a `foreach`. Where a variant names a `module`, that module must be a
  * dependency. If the dependency has its own `foreach`, the outputs of all its items are used, in
@@ -282,6 +286,11 @@ const foreachSource = union({
     /** For a Python function, the types of each item (`core/lib/value-types.ts`). */
     types: added(6, jsonList(limits.FOREACH_ITEMS_MAX)),
   }),
+  /**
+   * One item per node that meets the module's requirements (`core/cell/rules/every-node`). It exists
+   * from level 6 on.
+   */
+  nodes: struct({ offline: choice(...offlinePolicies) }),
 });
 
 const foreach = struct(

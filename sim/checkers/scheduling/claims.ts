@@ -622,6 +622,10 @@ export class ClaimChecker implements Checker {
     if (source.type === 'param')
       return listedCid(filesOfParam(run.spec.params, source.param)?.cid, item) ?? null;
     if (source.type === 'list') return source.values[item] ?? null;
+    if (source.type === 'nodes') {
+      const template = run.spec.modules.findIndex(({ name }) => name === reader.name);
+      return run.expansions.get(template)?.nodes?.[item]?.name ?? null;
+    }
     const expansion = run.expansions.get(source.module);
     const producers = this.#givers(
       cell,

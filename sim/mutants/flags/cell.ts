@@ -455,6 +455,16 @@ export const cellMutants = [
     breaks: 'A module whose files were lost runs again without a new generation.',
   },
   {
+    name: 'pin-ignored',
+    rule: 'claims: every node',
+    breaks: "A node's item of `foreach: nodes` runs on any node with capacity.",
+  },
+  {
+    name: 'offline-node-unlisted',
+    rule: 'claims: every node',
+    breaks: '`foreach: nodes` silently leaves out the nodes that are offline.',
+  },
+  {
     name: 'retry-anywhere',
     rule: 'planner placement',
     breaks: 'A retry goes to the emptiest node, even if the module failed there.',

@@ -6,6 +6,7 @@ import { submittedBlobs } from '../../core/cell/spec/files.ts';
 import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { needsLongLists } from '../../core/cell/spec/lists/long-lists.ts';
 import {
+  EVERY_NODE_FEATURE,
   LONG_LISTS,
   needsNewer,
   reducedTo,
@@ -52,6 +53,7 @@ import { HashedFiles } from '../../io/blobs/hashed-files.ts';
 import { sendWithFallback } from '../../pipeline/compile/fallback.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
+import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -291,6 +293,8 @@ export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promis
         ? unknownAt(featureLevels.newestActions - 1, spec)
         : undefined;
       if (newAction !== undefined) throw needsNewer(newAction);
+      if (/source\.type\b/.test(error.message) && spec.modules.some(runsOnEveryNode))
+        throw needsNewer(EVERY_NODE_FEATURE);
       // An older node refuses a long list by its own limit, with the message of its schema library.
       if (needsLongLists(spec) && /\bToo big\b/.test(error.message)) throw needsNewer(LONG_LISTS);
       if (!/Unrecognized key/.test(error.message)) throw error;

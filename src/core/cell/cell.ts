@@ -53,6 +53,7 @@ import { commandPart } from './packs/parts.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';
 import { overtakeStalled } from './rules/requests/group-order.ts';
 import { start } from './rules/ahead/start.ts';
+import { nodesUnavailable } from './rules/every-node/unavailable.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -160,6 +161,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   claimBatch: (state, command, index) => claimBatch(state, index, command),
   hedgeBatch: (state, { claims }, index) => hedgeBatch(state, index, claims),
   start,
+  nodesUnavailable,
   release,
   results,
   reuse,

@@ -1,6 +1,6 @@
 /** Decides which offline nodes to wake for the modules that wait for capacity. */
 import type { Sleeper } from '../../records/automation/elastic.ts';
-import { fits, gpusOn, totalMilliCpu } from '../cell/spec/matching.ts';
+import { gpusOn, nodeFits, totalMilliCpu } from '../cell/spec/matching.ts';
 import type { Capabilities } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import type { Demand } from './demands.ts';
@@ -40,7 +40,7 @@ export function planWakes(
   for (const [node, sleeper] of offline.toSorted(([, a], [, b]) => b.wakes - a.wakes)) {
     if (left.length === 0) break;
     if (wakeObstacle(sleeper, wall) !== '') continue;
-    const rest = afterFilling(left, sleeper.wakeable!.capabilities);
+    const rest = afterFilling(left, node, sleeper.wakeable!.capabilities);
     if (rest === undefined) continue;
     waking.push(node);
     left = rest;
@@ -49,13 +49,18 @@ export function planWakes(
 }
 
 /** Returns the demands that remain once an idle node is full, or undefined if it takes none. */
-function afterFilling(demands: readonly Demand[], node: Capabilities): Demand[] | undefined {
+function afterFilling(
+  demands: readonly Demand[],
+  nodeId: NodeId,
+  node: Capabilities,
+): Demand[] | undefined {
   let free = [totalMilliCpu(node), node.memory, node.gpuDevices?.length ?? 0];
   let isUsed = false;
   const rest = demands.flatMap(({ requirement, count }) => {
     const needs = [requirement.milliCpu, requirement.memory, gpusOn(requirement, node)?.count ?? 0];
     const room = needs.map((need, at) => (need === 0 ? count : Math.floor(free[at]! / need)));
-    const taken = node.slots > 0 && fits(requirement, node) ? Math.min(count, ...room) : 0;
+    const taken =
+      node.slots > 0 && nodeFits(requirement, nodeId, node) ? Math.min(count, ...room) : 0;
     free = free.map((amount, at) => amount - taken * needs[at]!);
     isUsed ||= taken > 0;
     return taken === count ? [] : [{ requirement, count: count - taken }];

@@ -213,9 +213,10 @@ function itemScope(
   { foreach, hasItems }: ModuleDraft,
   files: ReadonlySet<string>,
   params: Pipeline['params'],
-): Pick<Scope, 'item' | 'list'> {
+): Pick<Scope, 'item' | 'list' | 'isEveryNode'> {
   if (foreach === undefined) return { item: hasItems ? 'value' : 'none', list: '' };
   const { source } = foreach.foreach;
+  if (source.type === 'nodes') return { item: 'value', list: '', isEveryNode: true };
   const param = source.type === 'expression' ? fileParam(source.text) : undefined;
   if (param !== undefined && Object.hasOwn(params, param) && isFileType(params[param]!.type))
     return { item: 'file', list: '' };

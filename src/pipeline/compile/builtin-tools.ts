@@ -1,10 +1,15 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
-import { needsIndexes, requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import {
+  needsIndexes,
+  requiresOfItems,
+  runsOnEveryNode,
+} from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { newerNamesOf } from '../../records/expression-names.ts';
 import {
   CONTEXTS_TOOL,
   ENGINE_TOOL,
+  EVERY_NODE_TOOL,
   ITEM_INDEXES_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
@@ -39,6 +44,7 @@ export function withBuiltinTools(
   const { requires, foreach, files } = module;
   const own = {
     ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
+    ...(runsOnEveryNode(module) && { [EVERY_NODE_TOOL]: '*' }),
     ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true

@@ -238,8 +238,9 @@ function twoMeanings(module: string): SkeinError {
 
 function notKnown(module: string, name: string, source: ForeachSource): SkeinError {
   const isParam = source.type === 'param';
+  const list = source.type === 'nodes' ? 'the list of nodes' : "another module's output";
   return usageError(
-    `--only: ${quote(name)} is an item of ${isParam ? 'a file parameter' : "another module's output, which is not known yet"}`,
+    `--only: ${quote(name)} is an item of ${isParam ? 'a file parameter' : `${list}, which is not known yet`}`,
     isParam
       ? `pass only that file: \`--only ${module} -p ${source.param}=FILE\``
       : `\`--only ${module}\` runs all items; to rerun one item of a finished run, use \`skein runs rerun RUN --module ITEM\``,

@@ -48,6 +48,8 @@ export interface Scope {
    * Whether `item` is a file or a value here, or `none` if the module has no `foreach` or matrix.
    */
   readonly item: 'none' | 'file' | 'value';
+  /** Set if the module has `foreach: nodes`. */
+  readonly isEveryNode?: true;
   /** Set if the module has `strategy`. */
   readonly matrix?: MatrixScope;
   /**

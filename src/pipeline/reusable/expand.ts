@@ -566,7 +566,7 @@ class Assembly {
     const { name } = part;
     const foreach =
       given.requires === null ? given : { ...given, requires: renamedNode(given.requires, rename) };
-    if (foreach.source.type === 'list') return foreach;
+    if (foreach.source.type === 'list' || foreach.source.type === 'nodes') return foreach;
     if (foreach.source.type === 'need')
       return {
         ...foreach,

@@ -4,7 +4,7 @@
  * new leader neither repeats it nor resets its count.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import { fits } from '../../core/cell/spec/matching.ts';
+import { nodeFits } from '../../core/cell/spec/matching.ts';
 import { nodeProblem } from '../../core/cell/state/node-capacity.ts';
 import { allSleepers, isResting } from '../../core/cell/tables/sleepers.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
@@ -110,7 +110,7 @@ export class Scaler {
     const failed: string[] = [];
     for (const [node, row] of offline) {
       const isWanted = backlog.some(({ requirement }) =>
-        fits(requirement, row.wakeable!.capabilities),
+        nodeFits(requirement, node, row.wakeable!.capabilities),
       );
       const mayBeStarting =
         row.wakes > 0 && replica.stamp() - row.at < WAKE_AGAIN * baseStalledMs(context.timing);
@@ -122,7 +122,10 @@ export class Scaler {
     const text = `${failed.join(', ')} did not respond to ${WAKES_MAX} Wake-on-LAN attempts`;
     if (failed.length > 0)
       context.troubles.report('wake-ignored', text, baseStalledMs(context.timing));
-    return planWakes(backlog, offline, replica.wall).left;
+    // A new node cannot take what is pinned to another.
+    return planWakes(backlog, offline, replica.wall).left.filter(
+      ({ requirement }) => requirement.node === undefined,
+    );
   }
 
   /** Counts an attempt. The one after the last sends nothing, and marks the node as given up. */

@@ -56,6 +56,7 @@ import { supports } from '../../core/cell/spec/level.ts';
 import { PauseReplies } from './ahead/pause-replies.ts';
 import type { StateBlobAccess } from '../blobs/state-blobs.ts';
 import { Archiver } from '../history/archiver.ts';
+import { NodeWatch } from '../every-node/node-watch.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;
@@ -93,6 +94,7 @@ export class Leader {
   readonly #reuse: Reuse;
   readonly #conditions: Conditions;
   readonly #waits: WaitKeeper;
+  readonly #nodeWatch: NodeWatch;
   readonly #uploads: UploadWatch;
   readonly #runDeadlines: RunDeadlines;
   readonly #scaler: Scaler;
@@ -215,6 +217,9 @@ export class Leader {
       replica.propose({ type: 'waits', now: replica.stamp(), runs }),
     );
     this.#runDeadlines = new RunDeadlines(replica);
+    this.#nodeWatch = new NodeWatch((run, modules) =>
+      replica.propose({ type: 'nodesUnavailable', now: replica.stamp(), run, modules }),
+    );
     this.#uploads = new UploadWatch({
       context,
       replica,
@@ -267,6 +272,7 @@ export class Leader {
     this.planning.rebuild();
     this.#reuse.rebuild(replica.state);
     this.#waits.rebuild(replica.state);
+    this.#nodeWatch.rebuild(replica.state, context.now());
     if (!mutant(context.init, 'conditions-left-open')) this.#conditions.rebuild();
     this.#deadlines.rebuild(replica.state, context.now());
     this.#copies.rebuild();
@@ -340,6 +346,7 @@ export class Leader {
     for (const event of events) this.#onEvent(event);
     this.#reuse.onEvents(this.#state, events);
     this.#waits.onEvents(this.#state, events);
+    this.#nodeWatch.onEvents(this.#state, events, this.#context.now());
     this.#conditions.onEvents(events);
     this.planning.onEvents(events);
     this.#pauseReplies.check();
@@ -658,6 +665,7 @@ export class Leader {
     this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
     if (!this.planning.isDelayed) this.#runDeadlines.tick(now);
+    if (!this.planning.isDelayed) this.#nodeWatch.tick(this.#state, now, stamp);
     this.#uploads.tick(now);
     this.#packer.tick(now);
     this.#retirement.tick(now);

@@ -7,6 +7,8 @@ import { waitingFor } from '../support/pipelines.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
+import { Workspace } from '../support/workspace.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 
 // The test profile's countdown is so short that a client on a busy host can miss it.
 const options = { size: 2, profile: 'default' } as const;
@@ -98,4 +100,59 @@ scenario('an offline node is listed until it is removed', options, async (cluste
       await offlineOn(cluster.node('worker'));
     },
   );
+});
+
+const PRUNE = `name: prune
+modules:
+  prune:
+    foreach: nodes
+    run: echo "\${{ item }} on \${{ node.name }}" >> "$LOG"
+    env: { LOG: LOG_FILE }
+`;
+
+scenario('a module or a command runs once on every node', { size: 3 }, async (cluster, step) => {
+  const user = new Workspace(cluster);
+  const log = join(user.cwd, 'log');
+  writeFileSync(join(user.cwd, 'prune.yaml'), PRUNE.replace('LOG_FILE', log));
+  const logged = (): string[] => user.read('log').trimEnd().split('\n').sort();
+  const names = cluster.alive.map(({ name }) => name).sort();
+  const lost = cluster.others(await cluster.leader())[0]!;
+  const rest = names.filter((name) => name !== lost.name);
+
+  await step("exec labels the output, and keeps each node's files apart", async () => {
+    const script = 'echo one; printf two; echo "$SKEIN_NODE" > name.txt';
+    const { code, stdout } = await user.run(`skein exec --all-nodes --shell -- '${script}'`);
+    assert.equal(code, 0);
+    assert.equal(stdout, names.map((name) => `${name}: one\n${name}: two\n`).join(''));
+    for (const name of names)
+      assert.equal(user.read(user.find(`skein-*/${name}/name.txt`)[0]!), `${name}\n`);
+  });
+
+  await step('an offline node fails the run, unless it may be skipped', async () => {
+    await cluster.kill(lost);
+    const [ran, skipped, failed] = await Promise.all([
+      user.run('skein run prune.yaml'),
+      user.run('skein exec --all-nodes --offline skip -- true'),
+      user.run('skein exec --all-nodes -- true'),
+    ]);
+    assert.deepEqual([ran.code, skipped.code, failed.code], [1, 0, 125]);
+    for (const { stdout, stderr } of [ran, skipped, failed])
+      assert.match(stdout + stderr, new RegExp(`node ${lost.name} is offline`));
+    assert.deepEqual(
+      logged(),
+      rest.map((name) => `${name} on ${name}`),
+    );
+  });
+
+  await step('a rerun repeats only the node that has returned', async () => {
+    const { runs } = await (
+      await cluster.launch(lost.name)
+    ).get<{ runs: RunJson[] }>('/api/v1/runs');
+    const { runId } = runs.find(({ name }) => name === 'prune')!;
+    assert.equal((await user.run(`skein runs rerun ${runId} --failed`)).code, 0);
+    assert.deepEqual(
+      logged(),
+      names.map((name) => `${name} on ${name}`),
+    );
+  });
 });

@@ -105,6 +105,7 @@ export async function planRun(
             foreach: kind === 'files' ? `\${{ params.${name} }}` : ['value'],
             'fail-fast': false,
           }),
+          ...(flags.allNodes === true && { foreach: 'nodes', offline: flags.offline }),
         },
       ]),
     ),

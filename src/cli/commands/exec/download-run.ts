@@ -18,6 +18,8 @@ import { Delivery } from './results.ts';
 import { STDOUT } from './invocation.ts';
 import { OrderedStdout } from './stdout.ts';
 import { storedLayout } from './stored-layout.ts';
+import { runsOnEveryNode } from '../../../core/cell/spec/foreach-spec.ts';
+import { deliverByNode } from './node-results.ts';
 
 export { isExecSpec } from './stored-layout.ts';
 
@@ -29,11 +31,9 @@ interface ExecRun {
   readonly only?: ReadonlySet<string> | undefined;
 }
 
-export async function downloadExecRun(
-  io: CliIo,
-  client: Client,
-  { view, spec, folder, only }: ExecRun,
-): Promise<ExitCode> {
+export async function downloadExecRun(io: CliIo, client: Client, run: ExecRun): Promise<ExitCode> {
+  const { view, spec, folder, only } = run;
+  if (spec.modules.some(runsOnEveryNode)) return downloadByNode(io, client, run);
   const batch = new Batch();
   const delivery = new Delivery({ io, client, batch, home: folder, isConfined: true });
   const saveStdout = async (numbers: readonly number[]): Promise<void> => {
@@ -46,9 +46,7 @@ export async function downloadExecRun(
       .finish()
       .finally(() => file.end());
     await finished(file);
-    const saved = path.join(folder, `skein-${view.shortId}`, STDOUT);
-    if ((await backUpExisting(io, staged, saved)) !== 'same') await moveFile(staged, saved);
-    line(io.stderr, `Standard output is in ${saved}`);
+    await placeStdout(io, staged, path.join(folder, `skein-${view.shortId}`, STDOUT));
   };
   return savingFiles(io, async ({ signal }) => {
     const layout = await storedLayout(view.runId, spec, folder, new Trees(client, signal));
@@ -62,4 +60,30 @@ export async function downloadExecRun(
     line(io.stderr, `Downloaded ${formatCount(batch.results.size, 'file')} to ${folder}`);
     return delivery.hasLostResults ? exitCodes.runFailed : exitCodes.ok;
   }).finally(() => delivery.close());
+}
+
+/** Saves each node's files in a directory of its own, and its standard output beside that. */
+function downloadByNode(io: CliIo, client: Client, run: ExecRun): Promise<ExitCode> {
+  const { folder } = run;
+  return savingFiles(io, async ({ signal }) => {
+    const { files, isComplete } = await deliverByNode(io, client, {
+      ...run,
+      stagesIn: folder,
+      signal,
+      async onStdout({ directory, staging, write }) {
+        await ensureDirectory(staging.directory);
+        const staged = staging.newPath();
+        await write(createWriteStream(staged));
+        // No node's directory has a `+` in its name.
+        await placeStdout(io, staged, `${directory}+${STDOUT}`);
+      },
+    });
+    line(io.stderr, `Downloaded ${formatCount(files, 'file')} to ${folder}`);
+    return isComplete ? exitCodes.ok : exitCodes.runFailed;
+  });
+}
+
+async function placeStdout(io: CliIo, staged: string, saved: string): Promise<void> {
+  if ((await backUpExisting(io, staged, saved)) !== 'same') await moveFile(staged, saved);
+  line(io.stderr, `Standard output is in ${saved}`);
 }

@@ -12,6 +12,7 @@ export const execCommand = defineCommand({
     'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command.',
     'On a terminal, output is shown as it is printed. Otherwise the standard output of each command is written once, in the order of the items. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.',
     "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
+    "With `--all-nodes`, each line of output begins with its node's name, and each node's files go to `skein-RUN/NODE`.",
   ],
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
@@ -21,6 +22,10 @@ export const execCommand = defineCommand({
       'skein exec --in train.py --in data --out model.pt -- python3 train.py',
     ],
     ['Convert each file that a list names', 'skein exec -- flac {} < files.txt'],
+    [
+      'Run a command on every node that is online',
+      'skein exec --all-nodes --offline skip -- uptime',
+    ],
     ['Continue after Ctrl-C', 'skein exec --resume'],
     ['Use a shell, without a cluster', 'skein exec --local --shell -- "uname -a; uptime"'],
   ],

@@ -38,6 +38,7 @@ import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
+import { followAllNodes } from './all-nodes.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -64,6 +65,13 @@ export async function execute(
   if (foreign !== undefined) line(io.stderr, foreign);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
   const hasItems = isPlaced || flags.null === true || flags.values === true;
+  if (flags.allNodes === true && hasItems)
+    throw usageError(
+      '--all-nodes runs the command once on each node, so it takes no list of items',
+      'To pass {} to the command as it is, add --literal.',
+    );
+  if (flags.allNodes !== true && flags.offline !== undefined)
+    throw usageError('--offline can only be used with --all-nodes');
   const command = {
     words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
     flags: { ...flags, ...withValues(io, flags) },
@@ -175,7 +183,7 @@ async function jobOf(
     directories: local.directories.map((directory) => remotePath(local.root, directory)),
     hasStdin: flags.stdin === true,
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
-    capturesStdout: !(io.stdout.isTTY && io.stderr.isTTY),
+    capturesStdout: !(io.stdout.isTTY && (io.stderr.isTTY || flags.allNodes === true)),
   };
   const plan = await planRun(invocation, local, flags);
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
@@ -199,7 +207,11 @@ async function run(session: Session, job: Job): Promise<number> {
       });
     return runId;
   };
-  return session.run(job, sent, submit).finally(() => upload.stop());
+  const ended =
+    flags.allNodes === true
+      ? session.follow(async () => followAllNodes(session, job, spec, await submit()))
+      : session.run(job, sent, submit);
+  return ended.finally(() => upload.stop());
 }
 
 function checkWords(words: readonly string[], { shell }: ExecFlags): void {

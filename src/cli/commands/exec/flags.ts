@@ -4,6 +4,7 @@ import { PRIORITY_MAX, PRIORITY_MIN } from '../../../core/cell/spec/policy.ts';
 import { duration, repeatable, submitOptions, wholeNumber } from '../../options.ts';
 import { localOption } from '../../local/local-node.ts';
 import type { FlagsOf } from '../../flags.ts';
+import { offlinePolicies } from '../../../core/cell/spec/foreach-spec.ts';
 
 export const execOptions = {
   '--in <path>': repeatable('Send this file or directory to the command (repeatable)'),
@@ -22,6 +23,14 @@ export const execOptions = {
   '--resume': {
     help: 'Run only the items that have not finished; without a command, those of the last one in this directory',
     conflicts: ['stdin', 'literal', 'requestKey'],
+  },
+  '--all-nodes': {
+    help: 'Run the command once on every node that meets the requirements',
+    conflicts: ['null', 'values', 'resume'],
+  },
+  '--offline <action>': {
+    help: 'With --all-nodes, what to do about a node that is offline, asleep, drained or without slots (default: fail)',
+    choices: offlinePolicies,
   },
   '-j, --max-parallel <n>': {
     help: 'Run at most this many items at once',

@@ -60,13 +60,13 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
 }
 
 /** The error of an item begins with its name, or for a file with its `listedPath`. */
-function withoutItemName(message: string, { item }: ModuleJson): string {
+export function withoutItemName(message: string, { item }: ModuleJson): string {
   const named = `${item?.name}: `;
   if (message.startsWith(named)) return message.slice(named.length);
   return message.replace(/^\d{6}-\d+-[du]*\/.*?: /s, '');
 }
 
-function exitCodeOf({ error, exitCode }: ModuleJson): number {
+export function exitCodeOf({ error, exitCode }: ModuleJson): number {
   if (error?.code === 'MODULE_TIMEOUT') return exitCodes.timeout;
   const isOwn = error?.code === 'MODULE_EXIT' || error?.code === 'MODULE_MEMORY';
   return isOwn && exitCode !== null && exitCode > 0 ? exitCode : EXEC_FAILED;

@@ -39,6 +39,8 @@ interface Listed {
 
 interface DeliveryInit extends PlacerInit {
   readonly client: Client;
+  /** The parent of the temporary directory, by default `home`. */
+  readonly stagesIn?: string;
   /** Called when the files of more items are in place. */
   readonly onProgress?: () => void;
 }
@@ -59,7 +61,7 @@ export class Delivery {
 
   constructor(init: DeliveryInit) {
     this.#init = init;
-    this.staging = new Staging(init.io, init.client, init.home);
+    this.staging = new Staging(init.io, init.client, init.stagesIn ?? init.home);
     this.#placer = new Placer(init, this.staging);
     for (const { layout } of init.batch.runs.values()) this.#allow(layout);
   }
@@ -75,9 +77,9 @@ export class Delivery {
   }
 
   /** Selects the run whose commands `offer` and `complete` receive. */
-  begin(layout: Layout): void {
+  begin(layout: Layout, aside = `skein-${layout.runId.split('-')[0]}`): void {
     this.#run = indexOf(layout);
-    this.#placer.aside = `skein-${layout.runId.split('-')[0]}`;
+    this.#placer.aside = aside;
     this.#offered.clear();
     this.#allow(layout);
   }
@@ -128,8 +130,11 @@ export class Delivery {
     }
   }
 
-  /** Prints what is not in its place, and returns whether all results of successful commands are. */
-  report(): boolean {
+  /**
+   * Prints what is not in its place, and returns whether all results of successful commands are.
+   * @param label Precedes each message.
+   */
+  report(label = ''): boolean {
     const { io, batch } = this.#init;
     const { setAside } = this.#placer;
     const { problems: misplaced, merged } = this.#placer.findings();
@@ -139,14 +144,17 @@ export class Delivery {
       ...firstLines(merged, PROBLEMS_SHOWN_MAX, { noun: 'files' }),
       ...firstLines(problems, PROBLEMS_SHOWN_MAX, { noun: 'problems' }),
     ])
-      line(io.stderr, `skein: ${oneLine(text)}`);
+      line(io.stderr, `skein: ${oneLine(label + text)}`);
     for (const [top, own] of Map.groupBy(setAside, ([where]) => where.split(path.sep)[0])) {
       const count = formatCount(
         own.reduce((sum, [, files]) => sum + files, 0),
         'file',
       );
       const where = own.length === 1 ? `${own[0]![0]}/` : `${top}/, by item number`;
-      line(io.stderr, `skein: ${count} that may be incomplete or misplaced went to ${where}`);
+      line(
+        io.stderr,
+        `skein: ${oneLine(label + count)} that may be incomplete or misplaced went to ${where}`,
+      );
     }
     return problems.length === 0;
   }

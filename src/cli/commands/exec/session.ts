@@ -143,6 +143,13 @@ export class Session {
     }
   }
 
+  /** Runs `work`, which itself ends its run after the first stop signal. */
+  async follow(work: () => Promise<number>): Promise<number> {
+    this.signal.throwIfAborted();
+    this.#isFollowing = true;
+    return work();
+  }
+
   /** Writes the remaining standard output and the problems. Returns whether there were none. */
   async finish(): Promise<boolean> {
     const isComplete = this.delivery.report();

@@ -1,11 +1,13 @@
 /** Writes the redirected standard output of `skein exec`, in the order of the items. */
 import { fstatSync, ftruncateSync } from 'node:fs';
+import { Writable } from 'node:stream';
 import { errorMessage, isSkeinError, tryOr, usageError } from '../../../errors.ts';
 import { PACKED_BYTES_MAX } from '../../../io/blobs/pack.ts';
 import type { LogWriter } from '../../../terminal/output.ts';
 import type { Client } from '../../client/client.ts';
 import { readPack, waitForBlobQuietly } from '../../download/download.ts';
 import { hasColour, type CliIo } from '../../io.ts';
+import { oneLine } from '../../output/format.ts';
 import type { Batch, OutputFile, StdoutRef } from './batch.ts';
 
 /** The number of small outputs in one request or write. They cannot exceed a pack's size. */
@@ -13,6 +15,7 @@ const PACKED_MAX = 200;
 /** Beyond this size of the spool, small outputs stay in the cluster until it is their turn. */
 const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
 const SPOOL_READ_BYTES = 1024 * 1024;
+const NEWLINE = 0x0a;
 
 export class OrderedStdout {
   readonly #io: CliIo;
@@ -225,4 +228,26 @@ export function orderWarning(
       ? ''
       : '. To rewrite the file in order, run `skein exec --resume` again with > instead of >>';
   return `warning: items that run again, such as ${lines[late - 1]}, print after the earlier standard output, which keeps what they printed before${advice}`;
+}
+
+/** Returns a stream that writes each line to standard output after the node's name. */
+export function labelledStdout(io: CliIo, node: string): Writable {
+  const label = Buffer.from(`${oneLine(node)}: `);
+  let isMidLine = false;
+  const send = (bytes: Buffer, done: (error?: Error) => void): void =>
+    void io.stdout.copyUnsanitized(bytes).then(() => done(), done);
+  return new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      const parts: Buffer[] = [];
+      for (let from = 0; from < chunk.length;) {
+        const end = chunk.indexOf(NEWLINE, from) + 1 || chunk.length;
+        if (!isMidLine) parts.push(label);
+        parts.push(chunk.subarray(from, end));
+        isMidLine = chunk[end - 1] !== NEWLINE;
+        from = end;
+      }
+      send(Buffer.concat(parts), done);
+    },
+    final: (done) => (isMidLine ? send(Buffer.of(NEWLINE), done) : done()),
+  });
 }

@@ -52,7 +52,7 @@ export async function storedLayout(
   const tasks: Unnumbered[] = [];
   for (const module of spec.modules) {
     const { name, foreach, invocation } = module;
-    if (foreach === undefined) tasks.push({ module: name });
+    if (foreach === undefined || foreach.source.type === 'nodes') tasks.push({ module: name });
     else if (foreach.source.type === 'list')
       for (const [at, value] of (foreach.source.values as readonly string[]).entries()) {
         const item = invocation?.isNumbered === true ? itemOfNumberedValue(value) : undefined;

@@ -17,6 +17,8 @@ const listTexts = new WeakMap<ModuleSpec, string>();
 function listText(module: ModuleSpec): string {
   return getOrCreate(listTexts, module, () => {
     const { source } = module.foreach!;
+    // Two lists of nodes are decided separately, so they may differ.
+    if (source.type === 'nodes') return `nodes of ${module.name}`;
     const list =
       source.type === 'param'
         ? source.param

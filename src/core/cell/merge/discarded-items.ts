@@ -1,4 +1,4 @@
-/** Reports the work that a merge cannot record, because two `foreach` lists differ in length. */
+/** Reports the work that a merge cannot record, because two `foreach` lists differ. */
 import { sentence } from '../spec/sentences.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
@@ -6,6 +6,8 @@ import { clip, setNote } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { NAME_SHOWN_MAX, withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { nodeNames } from '../rules/every-node/summary.ts';
+import { counterpart } from './pairs.ts';
 
 /**
  * Adds a warning to the note of a `foreach` module. An unfinished module's note will be replaced,
@@ -38,9 +40,13 @@ function notedFor(template: ModuleRecord): ModuleRecord {
 function warningFor(template: ModuleRecord, other: RunRecord): string | undefined {
   const { run, index } = template;
   const [ours, theirs] = [run.expansions.get(index), other.expansions.get(index)];
-  if (ours === undefined || theirs === undefined || ours.count === theirs.count) return undefined;
-  const count = itemsOf(other, theirs).filter(({ startedAt }) => startedAt !== 0).length;
-  if (count === 0) return undefined;
+  if (ours === undefined || theirs === undefined) return undefined;
+  const lost = itemsOf(other, theirs).filter(
+    (item) => item.startedAt !== 0 && counterpart(item, run) === undefined,
+  );
+  if (lost.length === 0) return undefined;
   const module = clip(specOf(template).name, NAME_SHOWN_MAX);
-  return sentence('itemsDiscarded', { module, count, total: theirs.count });
+  return theirs.nodes === undefined
+    ? sentence('itemsDiscarded', { module, count: lost.length, total: theirs.count })
+    : sentence('nodeItemsDiscarded', { module, nodes: clip(nodeNames(lost), NAME_SHOWN_MAX) });
 }

@@ -23,6 +23,8 @@ import { ancestorsOfAll, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
 import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './pairs.ts';
 import { hasUsedOwnResult } from './used-results.ts';
+import { isUnreached } from '../state/lists/node-lists.ts';
+import { hasNoteCode } from '../state/note-codes.ts';
 
 export interface Fate {
   /** The record that is kept. */
@@ -139,6 +141,7 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
       const isRepeatable = !effectful || (foreach !== undefined && !run.expansions.has(position));
       const isMoot =
         (isRepeatable && (isBehind || spared.has(position) || theirs?.phase === 'expanded')) ||
+        (isUnreached(module) && mayReach(module, other)) ||
         (isUnsent(module) && theirs !== undefined && !isFinal(theirs.phase));
       if (!isSealed && (isMoot || (theirs !== undefined && outlives(theirs, module))))
         overruled.add(module.index).add(position);
@@ -164,6 +167,16 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
 /** Whether a module failed without running, because its side did not hear of its files' upload. */
 function isUnsent({ outcome, acceptedFence }: ModuleRecord): boolean {
   return outcome?.error?.code === 'MODULE_INPUT' && acceptedFence === 0;
+}
+
+/**
+ * Whether the other side may have the nodes that a module failed for, or knows that they do not
+ * match. The merged cell then decides again.
+ */
+function mayReach(module: ModuleRecord, other: RunRecord): boolean {
+  const theirs = counterpart(module, other);
+  if (theirs !== undefined) return !isFinal(theirs.phase) || hasNoteCode(theirs, 'nodeUnmatched');
+  return other.expansions.has(module.template) || !isFinal(other.modules[module.template]!.phase);
 }
 
 function isUnevaluable({ run, index, outcome }: ModuleRecord): boolean {
@@ -213,7 +226,9 @@ function sparedBy(run: RunRecord, other: RunRecord, spec: RunSpec): number[] {
   const found = new Set(run.spared);
   for (const at of skippedByCondition(run, spec))
     if (other.modules[at]!.phase !== 'skipped') found.add(at);
-  for (const [at, { count }] of run.expansions) {
+  for (const [at, { count, nodes }] of run.expansions) {
+    // What one node does is no second chance for another.
+    if (nodes !== undefined) continue;
     const items = producersOf(run, at);
     if (items.some(isFault)) found.delete(at);
     else if (count !== other.expansions.get(at)?.count && (count === 0 || items.some(hasBegun)))

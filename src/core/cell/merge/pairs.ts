@@ -4,11 +4,17 @@ import { wasRunning } from '../rules/carried-claims.ts';
 import { producersOf } from '../state/foreach.ts';
 import { valuesKey } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { itemOfNode, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 
-/** Returns the same module in another record. Lists of different lengths have no common items. */
+/**
+ * Returns the same module in another record. The items of nodes pair by node. Other lists have no
+ * common items if they differ in length.
+ */
 export function counterpart(module: ModuleRecord, other: RunRecord): ModuleRecord | undefined {
   const { run, template, item } = module;
   if (item === -1) return other.modules[template];
+  const node = nodeOfItem(module);
+  if (node !== undefined) return itemOfNode(other, template, node.nodeId);
   const { first = 0, count } = other.expansions.get(template) ?? {};
   return count === run.expansions.get(template)!.count ? other.modules[first + item] : undefined;
 }
@@ -19,6 +25,11 @@ export function pairs(
   other: RunRecord,
   at: number,
 ): [ModuleRecord, ModuleRecord][] {
+  if (nodesOf(own, at) !== undefined)
+    return producersOf(own, at).flatMap((module): [ModuleRecord, ModuleRecord][] => {
+      const theirs = counterpart(module, other);
+      return theirs === undefined ? [] : [[module, theirs]];
+    });
   if (own.expansions.get(at)?.count !== other.expansions.get(at)?.count) return [];
   return producersOf(own, at).map((module) => [module, counterpart(module, other)!]);
 }
@@ -27,6 +38,8 @@ export function sameResults(own: RunRecord, other: RunRecord, at: number): boole
   const { phase } = own.modules[at]!;
   if (!isFinal(phase) || phase !== other.modules[at]!.phase) return false;
   if (own.expansions.get(at)?.count !== other.expansions.get(at)?.count) return false;
+  const [ourNodes = [], theirNodes] = [nodesOf(own, at), nodesOf(other, at)];
+  if (ourNodes.some(({ nodeId }, item) => nodeId !== theirNodes?.[item]?.nodeId)) return false;
   return pairs(own, other, at).every(([ours, theirs]) => resultText(ours) === resultText(theirs));
 }
 

@@ -9,7 +9,7 @@ import { typesName } from '../../lib/value-types.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
 import { giveKey } from '../rules/cache.ts';
 import { endModule, expandAs, failList, failRun, moduleEvent } from '../rules/finish.ts';
-import { isOutdated, keepResult, resultOf } from '../rules/foreign-results.ts';
+import { addEndedItems, isOutdated, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { supersedeClaims } from '../rules/reopen.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { topologicalOrder } from '../spec/needs.ts';
@@ -21,7 +21,13 @@ import { keepHolders } from '../state/copies.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { editModule, keepPast, setNote, setOutcome } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
-import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import {
+  isFinal,
+  type CellState,
+  type ListedNode,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
 import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
@@ -29,6 +35,7 @@ import { keepPinsOf } from './images.ts';
 import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
 import { usedResults, warnOfUsedResult } from './used-results.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
+import { isSkippedOffline, isUnreached, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */
 export function takeResults(
@@ -55,7 +62,7 @@ export function takeResults(
     const fails = (one: ModuleRecord): boolean => stands(one) && (counts || isFault(one));
     if (foreach !== undefined && !isFinal(template.phase)) {
       const hasFailedItems = other.expansions.has(at) && producersOf(other, at).some(stands);
-      if (isSettled || producersOf(other, at).some(fails))
+      if (isSettled || producersOf(other, at).some(fails) || begunNodes(other, at) !== undefined)
         takeItems(state, template, other, events);
       if (fails(theirTemplate) && !hasFailedItems && !isFinal(template.phase))
         failList(state, template, theirTemplate.note, events);
@@ -84,6 +91,12 @@ export function takeResults(
     if (one.phase === 'cancelled' && one.fence !== one.countedFence)
       keepPast(state, one, one.fence, 'stopped');
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
+}
+
+/** Returns a record's list of nodes, if the item of one of them has begun. */
+function begunNodes(run: RunRecord, at: number): readonly ListedNode[] | undefined {
+  const nodes = nodesOf(run, at);
+  return nodes !== undefined && producersOf(run, at).some(hasBegun) ? nodes : undefined;
 }
 
 /** Returns a module that was waiting for a retry, as if its last attempt had been the final one. */
@@ -115,7 +128,11 @@ function takeItems(
   const theirs = other.expansions.get(template.index);
   if (theirs === undefined) return;
   const ours = template.run.expansions.get(template.index);
-  if (ours === undefined) {
+  if (theirs.nodes !== undefined) {
+    // A node that the other side skipped may be available here. Two lists of nodes may differ.
+    const skipped = theirs.nodes.map(() => false);
+    if (ours === undefined) expandAs(state, template, skipped, events, theirs.nodes);
+  } else if (ours === undefined) {
     const skipped = itemsOf(other, theirs).map(({ phase }) => phase === 'skipped');
     if (skipped.includes(false)) expandAs(state, template, skipped, events);
   } else if (theirs.count > 0 && specOf(template).effectful) {
@@ -175,6 +192,9 @@ export function keepResults(
     const { needs, wait } = own.spec.modules[at]!;
     const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[at]!)];
     const sameInputs = inputs.every((need) => same.has(need));
+    const nodes = begunNodes(other, at);
+    if (nodes !== undefined && !own.expansions.has(at))
+      addEndedItems(state, own.modules[at]!, nodes.length, nodes);
     for (const theirs of new Set([...producersOf(other, at), other.modules[at]!])) {
       const result = resultOf(theirs, sameInputs && !isOutdated(theirs));
       const changed = result === undefined ? undefined : keepResult(state, own, result);
@@ -184,6 +204,7 @@ export function keepResults(
     warnOfUsedResult(state, own.modules[at]!, other, used.get(at));
     for (const [module, theirs] of pairs(own, other, at)) {
       noteIfRanTwice(state, module, theirs);
+      warnIfSkipHidesFailure(state, module, theirs);
       mergeHistory(state, module, theirs);
     }
     warnOfDiscardedItems(state, own.modules[at]!, other);
@@ -199,6 +220,13 @@ function noteIfRanTwice(state: CellState, module: ModuleRecord, theirs: ModuleRe
   if (hasNoteCode(module, 'usedResultDiscarded')) return;
   const node = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
   setNote(state, module, sentence('ranTwice', { node }));
+}
+
+/** A run that has succeeded without a node stays so, even if the node has failed on its own side. */
+function warnIfSkipHidesFailure(state: CellState, item: ModuleRecord, theirs: ModuleRecord): void {
+  if (!isSkippedOffline(item) || theirs.phase !== 'failed' || isUnreached(theirs)) return;
+  const warning = sentence('nodeFailedElsewhere', { node: nodeOfItem(item)!.name });
+  setNote(state, item, { note: sentence('warning', { warning }), noteCodes: item.noteCodes });
 }
 
 /** Fails a run in which an unfinished module needs values that a finished record no longer had. */

@@ -45,6 +45,7 @@ import {
   type Ending,
   type Expansion,
   type Flow,
+  type ListedNode,
   type ModuleRecord,
   type RunRecord,
   type Waves,
@@ -58,6 +59,10 @@ import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-
 import { recordResult } from '../occasions/results.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
+import { runsOnEveryNode } from '../spec/foreach-spec.ts';
+import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
+import { matchingNodes } from './every-node/matching-nodes.ts';
+import { noNodeRan, skippedNodesNote } from './every-node/summary.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -334,18 +339,25 @@ function expand(
   // (`mutants.ts`).
   if (template.waitingOn > 0) return false;
   const { run } = template;
-  const count = countItems(run, specOf(template), foreachItemsMax(state.level));
+  const spec = specOf(template);
+  const nodes = runsOnEveryNode(spec) ? matchingNodes(state, template.requirement) : undefined;
+  const count =
+    nodes?.length === 0
+      ? { problem: sentence('noMatchingNode') }
+      : (nodes?.length ?? countItems(run, spec, foreachItemsMax(state.level)));
   const problem = typeof count !== 'number' ? count.problem : capacityProblem(state, run, count);
   if (typeof count !== 'number' || problem !== '') {
-    setOutcome(state, template, ownFailure('MODULE_FOREACH', problem), 0);
+    const code = nodes?.length === 0 ? NODE_UNAVAILABLE : 'MODULE_FOREACH';
+    setOutcome(state, template, ownFailure(code, problem), 0);
     closeModule(state, template, 'failed', problem, events);
     cancelTogether(state, template, events);
     if (run.flow !== null) return true;
     skipDescendants(state, template, events);
     return false;
   }
-  const { first } = addItems(state, template, count, events);
-  if (itemsUnder !== undefined) skipItems(state, template, itemsUnder, events);
+  const { first } = addItems(state, template, count, events, nodes);
+  if (itemsUnder !== undefined && nodes === undefined)
+    skipItems(state, template, itemsUnder, events);
   if (count > 0 && expansionOf(run.modules[first]!).open > 0) return false;
   setOutcome(state, template, gathered(state, template), 0);
   const note = sentence(count === 0 ? 'listEmpty' : 'conditionFalseForAll');
@@ -358,10 +370,14 @@ function addItems(
   template: ModuleRecord,
   count: number,
   events: CellEvent[],
+  nodes: readonly ListedNode[] | undefined,
 ): Expansion {
   const { run } = template;
   editModule(state, template).startedAt = state.now;
-  const expansion = appendItems(run, template, count);
+  const expansion = appendItems(run, template, count, nodes);
+  if (nodes !== undefined && mutant(state.hooks, 'pin-ignored'))
+    for (const item of itemsOf(run, expansion))
+      editModule(state, item).requirement = template.requirement;
   run.counts[phaseOrdinal.ready]! += count;
   state.liveModules += count;
   setPhase(state, template, 'expanded', '');
@@ -387,9 +403,10 @@ export function expandAs(
   template: ModuleRecord,
   skipped: readonly boolean[],
   events: CellEvent[],
+  nodes?: readonly ListedNode[],
 ): void {
   const { run } = template;
-  const expansion = addItems(state, template, skipped.length, events);
+  const expansion = addItems(state, template, skipped.length, events, nodes);
   run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
   for (const item of itemsOf(run, expansion)) {
     if (skipped[item.item]) {
@@ -470,9 +487,14 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
       if (!isFinal(other.phase)) cancelModule(state, other, note, events);
   }
   if (expansion.open > 0 || isFinal(template.phase)) return;
+  const unreached = noNodeRan(run, expansion);
+  if (unreached !== undefined) {
+    setOutcome(state, template, ownFailure(NODE_UNAVAILABLE, unreached), 0);
+    return endModule(state, template, 'failed', unreached, events);
+  }
   if (expansion.failed === 0) {
     setOutcome(state, template, gathered(state, template), 0);
-    return endModule(state, template, 'succeeded', '', events);
+    return endModule(state, template, 'succeeded', skippedNodesNote(run, expansion), events);
   }
   const failed = itemsOf(run, expansion).filter((other) => other.phase === 'failed');
   const first = failed.find(isFault) ?? failed[0]!;
@@ -501,7 +523,8 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;
-  const count = countItems(run, specOf(template), foreachItemsMax(state.level));
+  const count =
+    expansion.nodes?.length ?? countItems(run, specOf(template), foreachItemsMax(state.level));
   if (count !== expansion.count) {
     const before = expansion.count;
     const message =

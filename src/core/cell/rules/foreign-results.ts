@@ -15,6 +15,7 @@ import {
   forgetExecution,
   keepExecution,
   keepPast,
+  setNote,
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
@@ -24,6 +25,7 @@ import {
   phaseOrdinal,
   type CellState,
   type ForeignResult,
+  type ListedNode,
   type ModuleRecord,
   type RunRecord,
   type Writable,
@@ -33,6 +35,9 @@ import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
+import { itemOfNode, nodesOf } from '../state/lists/node-lists.ts';
+import { hasNoteCode } from '../state/note-codes.ts';
+import { skippedNodesNote } from './every-node/summary.ts';
 
 /**
  * The code that marks a successful execution in a module's history when a different result was
@@ -84,8 +89,12 @@ export function keepResult(
     return result.sameInputs && mayChange(known) ? record(state, run, result) : undefined;
   const template = run.modules[result.template]!;
   if (run.summary || mayChange(known ?? template)) return record(state, run, result);
+  const nodes = nodesOf(run, result.template);
+  if (nodes !== undefined && known === undefined) return undefined;
+  // The node may have another position in this cell's list.
+  const kept = nodes === undefined ? result : { ...result, item: known!.item, items: nodes.length };
   const deferred = (editRun(state, run).deferred ??= new Map());
-  if (!deferred.has(resultKey(result))) deferred.set(resultKey(result), result);
+  if (!deferred.has(resultKey(kept))) deferred.set(resultKey(kept), kept);
   return undefined;
 }
 
@@ -116,10 +125,12 @@ function mayChange({ run, template, phase }: ModuleRecord): boolean {
 
 /**
  * Returns the local module that a result belongs to, or undefined if the two `foreach` lists differ
- * in length.
+ * in length. In a list of nodes, a result belongs to the item of the node that produced it.
  */
 function moduleFor(run: RunRecord, result: ForeignResult): ModuleRecord | undefined {
   const expansion = run.expansions.get(result.template);
+  // The other side's success of the whole module says nothing about nodes that it did not list.
+  if (expansion?.nodes !== undefined) return itemOfNode(run, result.template, result.nodeId);
   if ((expansion?.count ?? -1) !== result.items) return undefined;
   return run.modules[result.item === -1 ? result.template : expansion!.first + result.item];
 }
@@ -130,6 +141,12 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
   if (lacksItems && template.phase !== 'succeeded') addEndedItems(state, template, result.items);
   const module = moduleFor(run, result);
   if (module === undefined || module.phase === 'succeeded') return undefined;
+  return recordAt(state, module, result);
+}
+
+function recordAt(state: CellState, module: ModuleRecord, result: ForeignResult): ModuleRecord {
+  const { run } = module;
+  const template = run.modules[module.template]!;
   const { outcome, fence, holders, nodeId, attempt, startedAt, finishedAt } = result;
   const node = state.nodeNames.get(nodeId as NodeId) ?? fallbackName(nodeId);
   const { phase } = module;
@@ -155,6 +172,9 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
   editRun(state, run).remade++;
   if (!result.sameInputs) writable.staleFence = Math.max(module.staleFence, fence);
   forgetDerived(state, module);
+  // The warning about skipped nodes must no longer name this one.
+  if (template.phase === 'succeeded' && phase === 'skipped' && nodesOf(run, template.index))
+    setNote(state, template, skippedNodesNote(run, expansionOf(module)));
   return module;
 }
 
@@ -174,17 +194,25 @@ export function isValidSuccess(module: ModuleRecord): boolean {
 export function completeLists(state: CellState, run: RunRecord): void {
   for (const [at, expansion] of run.expansions) {
     const items = itemsOf(run, expansion);
-    if (items.length === 0 || !items.every(isValidSuccess)) continue;
+    const isDone = (item: ModuleRecord): boolean =>
+      isValidSuccess(item) || hasNoteCode(item, 'nodeUnmatched');
+    if (!items.some(isValidSuccess) || !items.every(isDone)) continue;
     const template = run.modules[at]!;
     const outcome = { ...ownFailure('', ''), ok: true, error: null };
-    record(state, run, resultOf({ ...template, phase: 'succeeded', outcome }, true)!);
+    if (template.phase !== 'succeeded')
+      recordAt(state, template, resultOf({ ...template, phase: 'succeeded', outcome }, true)!);
   }
 }
 
 /** Adds the items of a `foreach` module that ended in this cell before its list was known. */
-function addEndedItems(state: CellState, template: ModuleRecord, count: number): void {
+export function addEndedItems(
+  state: CellState,
+  template: ModuleRecord,
+  count: number,
+  nodes?: readonly ListedNode[],
+): void {
   const { run } = template;
-  const expansion = appendItems(run, template, count);
+  const expansion = appendItems(run, template, count, nodes);
   run.counts[phaseOrdinal.ready]! += count;
   for (const item of itemsOf(run, expansion)) {
     setPhase(state, item, template.phase === 'skipped' ? 'skipped' : 'cancelled', template);

@@ -29,6 +29,7 @@ import {
 import { needsFiles } from './reuse.ts';
 import { valuesBytes } from './summary.ts';
 import { unlistFinished } from './retention.ts';
+import { isUnreached } from '../state/lists/node-lists.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -78,6 +79,8 @@ export function reopenRun(
     const isVoid = (module: ModuleRecord): boolean => {
       if (module.phase === 'failed') return overruled.has(module.index) && !isRejected(module);
       if (module.phase === 'cancelled') return !failedLists.has(at);
+      // A module that ran on no node has no failed item to take back.
+      if (module.phase === 'skipped' && isUnreached(template)) return overruled.has(at);
       if (module.phase === 'skipped')
         return (
           template.phase === 'skipped' &&
@@ -114,7 +117,7 @@ function restoreSpec(state: CellState, run: RunRecord, spec: RunSpec): void {
   state.liveModules += run.modules.length;
   const fresh = newRun(originOf(state, run.number), run.number, spec, run.requestKey, 0, 0);
   for (const [at, expansion] of run.expansions) {
-    const { limits } = appendItems(fresh, fresh.modules[at]!, expansion.count);
+    const { limits } = appendItems(fresh, fresh.modules[at]!, expansion.count, expansion.nodes);
     Object.assign(expansion, { limits });
   }
   const { flow, waves } = fresh;

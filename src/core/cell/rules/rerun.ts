@@ -13,7 +13,7 @@ import { specOf } from '../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../state/conditions.ts';
 import { isOutdated } from './foreign-results.ts';
 import { valuesBytes } from './summary.ts';
-import { appendItems, countItems, producersOf } from '../state/foreach.ts';
+import { appendItems, countItems, itemsOf, producersOf } from '../state/foreach.ts';
 import { orderInSlices } from '../spec/needs.ts';
 import { cachedNote, reused } from './reuse.ts';
 import { needsEvaluation, newRunInSlices } from '../state/run-record.ts';
@@ -38,6 +38,7 @@ import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
 import { withOccasion } from '../occasions/results.ts';
+import { isSkippedOffline } from '../state/lists/node-lists.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -111,7 +112,10 @@ export function* prepareRerun(
     run.images = inheritedPins(before, new Set(kept.map(({ template }) => template)));
   }
   const isDone =
-    run.flow !== null && before.phase === 'succeeded' && countOf(before, 'failed') === 0;
+    run.flow !== null &&
+    before.phase === 'succeeded' &&
+    countOf(before, 'failed') === 0 &&
+    !before.modules.some(isSkippedOffline);
   if (countOf(run, 'succeeded') === run.modules.length || (isDone && again.size === 0))
     return {
       code: 'RUN_SUCCEEDED',
@@ -262,8 +266,13 @@ function takeItems(
 ): 'all' | 'some' {
   const old = before.expansions.get(template);
   if (old === undefined) return 'all';
-  if (countItems(run, run.spec.modules[template]!) !== old.count) return 'some';
-  const expansion = appendItems(run, run.modules[template]!, old.count);
+  // A list of nodes is kept, unless the module ran on none of them.
+  const isStale =
+    old.nodes === undefined
+      ? countItems(run, run.spec.modules[template]!) !== old.count
+      : itemsOf(before, old).every(({ phase }) => phase === 'skipped');
+  if (isStale) return 'some';
+  const expansion = appendItems(run, run.modules[template]!, old.count, old.nodes);
   run.counts[phaseOrdinal.ready]! += old.count;
   // Copy the condition's result from the previous run, because the leader does not evaluate the
   // condition of an expanded module. The dependencies are the same, so the result is too.
@@ -272,7 +281,8 @@ function takeItems(
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;
-    if (isAnswered && source.phase === 'skipped' && hasNoteCode(source, 'conditionFalse')) {
+    const isLeftOut = isAnswered && hasNoteCode(source, 'conditionFalse');
+    if (source.phase === 'skipped' && (isLeftOut || hasNoteCode(source, 'nodeUnmatched'))) {
       const module = run.modules[expansion.first + item]!;
       initPhase(module, 'skipped');
       Object.assign(module, {

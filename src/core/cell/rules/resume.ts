@@ -22,6 +22,7 @@ import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
+import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -82,7 +83,12 @@ export function earlierResult(
   if (specOf(module).effectful && isRepeated(module.run.spec, module.template, item))
     return undefined;
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
-  const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
+  // The work of a node's item is identified by the node, wherever that is in the list.
+  const hasMoved =
+    entry.items === undefined &&
+    module.item !== -1 &&
+    item !== module.item &&
+    nodeOfItem(module) === undefined;
   const readsIndex = (spec: ModuleSpec): boolean =>
     usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
@@ -115,7 +121,8 @@ function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {
 
 /** Returns the index of the same item in the earlier run, or -1. */
 function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Comparison): number {
-  if (entry.items !== undefined) return entry.items[item.item]! - 1;
+  if (entry.items !== undefined && nodeOfItem(item) === undefined)
+    return entry.items[item.item]! - 1;
   const indexes = items.get(itemKey(item));
   if (indexes?.has(item.item) === true) return item.item;
   // Equal items at other indexes are ambiguous.
@@ -159,7 +166,8 @@ function compare(
     const earlier = earlierOf(need);
     return earlier !== undefined && isSameDependency(state, spec, run, need, before, earlier);
   });
-  const keys = entry.items === undefined ? earlierKeys(spec, before, earlierOf) : [];
+  const nodes = nodesOf(before, entry.earlier)?.map(({ nodeId }) => nodeId);
+  const keys = nodes ?? (entry.items === undefined ? earlierKeys(spec, before, earlierOf) : []);
   const items = new Map<string, Set<number>>();
   for (const [at, key] of keys.entries()) items.set(key, (items.get(key) ?? new Set()).add(at));
   const count = before.expansions.get(entry.earlier)?.count ?? 0;

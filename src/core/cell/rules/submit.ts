@@ -46,6 +46,8 @@ import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../occasions/results.ts';
+import { runsOnEveryNode } from '../spec/foreach-spec.ts';
+import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -108,6 +110,8 @@ function* prepareSpec(
   if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
     return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
   const before = spec.trigger && spec.resumes && findRun(state, spec.resumes.run);
+  if (!supports(state.level, 'everyNode') && spec.modules.some(runsOnEveryNode))
+    return { code: 'REQUEST_INVALID', message: needsNewer(EVERY_NODE_FEATURE).message };
   return yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },

@@ -57,6 +57,7 @@ import {
   type HedgeClaim,
   type ModuleRecord,
   type PastExecution,
+  type ListedNode,
   type Pause,
   type RunRecord,
   type Waves,
@@ -511,20 +512,30 @@ function readExpansions(run: RunRecord, list: readonly EncodedValue[], modulesMa
   for (const item of each(list, 'expansion')) {
     const template = run.modules[item.count()];
     const count = item.count();
+    const nodes =
+      item.remaining > 0 ? Array.from(each(item.list(), 'node'), readListedNode) : undefined;
     item.end();
     const foreach = template === undefined ? undefined : run.spec.modules[template.index]?.foreach;
     if (
       template === undefined ||
       template.item !== -1 ||
       (!run.summary && foreach === undefined) ||
+      (!run.summary && (foreach?.source.type === 'nodes') !== (nodes !== undefined)) ||
+      (nodes !== undefined && nodes.length !== count) ||
       count > FOREACH_ITEMS_MAX ||
       run.modules.length + count > modulesMax ||
       run.expansions.has(template.index)
     )
       throw damaged(`the foreach items of run ${run.number} are invalid`);
-    appendItems(run, template, count);
+    appendItems(run, template, count, nodes);
     run.counts[phaseOrdinal.ready]! += count;
   }
+}
+
+function readListedNode(reader: EncodedReader): ListedNode {
+  const node = { nodeId: reader.text() as NodeId, name: reader.text(), hasMatched: reader.flag() };
+  reader.end();
+  return node;
 }
 
 function readModule(

@@ -25,6 +25,7 @@ import {
   executionEnds,
   phaseOrdinal,
   type CellState,
+  type Expansion,
   type Flow,
   type ModuleRecord,
   type PastExecution,
@@ -181,7 +182,7 @@ function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedV
     pausePlain(run.paused),
     run.summary,
     spec,
-    [...run.expansions.values()].map(({ template, count }) => [template, count]),
+    [...run.expansions.values()].map(expansionPlain),
     modules,
     [...nodes.keys()],
     run.source,
@@ -190,6 +191,11 @@ function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedV
     ...(run.flow === null ? [] : [flowPlain(run.flow)]),
     ...(mergeFields === undefined ? (run.shared ? [true] : []) : [run.shared, mergeFields]),
   ];
+}
+
+function expansionPlain({ template, count, nodes }: Expansion): EncodedValue {
+  if (nodes === undefined) return [template, count];
+  return [template, count, nodes.map(({ nodeId, name, hasMatched }) => [nodeId, name, hasMatched])];
 }
 
 function flowPlain({ statuses: standings, answers, ending }: Flow): EncodedValue {

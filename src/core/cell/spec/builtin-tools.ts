@@ -26,6 +26,9 @@ export const ITEM_INDEXES_TOOL = 'skein:item-indexes';
 /** The tool that a node advertises if it can read the `itemDigests` of a long list. */
 export const LONG_LISTS_TOOL = 'skein:long-lists';
 
+/** The tool that a node advertises if it can read a module with `foreach: nodes`. */
+export const EVERY_NODE_TOOL = 'skein:every-node';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -91,6 +94,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [ITEM_PATHS_TOOL]: '',
   [ITEM_INDEXES_TOOL]: '',
   [LONG_LISTS_TOOL]: '',
+  [EVERY_NODE_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',

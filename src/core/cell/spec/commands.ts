@@ -767,6 +767,12 @@ export const commands = {
     fields: { now, run, on: flag, reason, write },
     request: { position: 24 },
   },
+  /** Fails or skips those of these items of `foreach: nodes` that their nodes still cannot run. */
+  nodesUnavailable: {
+    since: 6,
+    ...unlessMoving,
+    fields: { now, run, modules: values(count, ITEMS_PER_ENTRY_MAX) },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

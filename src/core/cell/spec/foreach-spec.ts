@@ -2,9 +2,10 @@
 import { filesOf, filesOfParam } from './files.ts';
 import type { ModuleSpec, Requires, RunSpec } from './types.ts';
 
-import type { ForeachSpec } from '../../../records/module.ts';
+import type { ForeachSpec, OfflinePolicy } from '../../../records/module.ts';
 
 export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
+export { offlinePolicies } from '../../../records/module.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**
@@ -17,6 +18,7 @@ export function foreachProblem(
 ): string {
   if (foreach === undefined || foreach.source.type === 'list') return '';
   const { source } = foreach;
+  if (source.type === 'nodes') return '';
   if (source.type !== 'value' && !kindOf(action).hasFiles)
     return `module ${name}: foreach iterates over files, which registered functions do not support`;
   if (source.type === 'param')
@@ -97,4 +99,15 @@ export function itemNameProblem(modules: readonly ModuleSpec[]): string {
   return clash === undefined
     ? ''
     : `module ${clash.name} has the same name as an item of a foreach`;
+}
+
+/** Returns the `offline` setting of a module with `foreach: nodes`, and otherwise undefined. */
+export function offlinePolicyOf({
+  foreach,
+}: Pick<ModuleSpec, 'foreach'>): OfflinePolicy | undefined {
+  return foreach?.source.type === 'nodes' ? foreach.source.offline : undefined;
+}
+
+export function runsOnEveryNode(module: Pick<ModuleSpec, 'foreach'>): boolean {
+  return offlinePolicyOf(module) !== undefined;
 }

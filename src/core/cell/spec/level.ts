@@ -76,6 +76,8 @@
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
  *    - Runs have `deadlineMs`, which the command `expire` enforces.
  *    - The modules of `skein exec` have an `invocation`.
+ *    - A `foreach` may run over `nodes`, which its expansion stores, with the command
+ *      `nodesUnavailable`.
  *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
  *      `upload` and `uploadFailed`. A submission has `awaitsFiles`.
  *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and
@@ -208,6 +210,8 @@ export const featureLevels = {
   dryRun: 6,
   /** Nodes queue claims that are granted ahead of a free slot. */
   claimsAhead: 6,
+  /** A `foreach` may run over the cell's nodes. */
+  everyNode: 6,
   /** The table `placement`. */
   placement: 6,
   /** Retention settings and kept runs. */

@@ -197,3 +197,9 @@ export const LOG_INDEX_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Smaller offsets are transfer delay or normal clock skew, and are not corrected. */
 export const CLOCKS_DIFFER_MS = 60_000;
+
+/**
+ * How long a node has to reconnect, or to find a required tool, before its item of `foreach: nodes`
+ * fails or is skipped.
+ */
+export const NODE_GRACE_MS = 10_000;

@@ -8,6 +8,7 @@ import { sizeText } from '../../text/size.ts';
 import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
+import type { NodeId } from '../../lib/ids.ts';
 
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
@@ -30,6 +31,8 @@ export interface Requirement {
   readonly anywhere: boolean;
   /** Whether the module may be assigned GPUs. `gpusOn` gives their number for one node. */
   readonly usesGpus: boolean;
+  /** The only node that may run the module. `fits` and `lacking` ignore it, but `nodeFits` does not. */
+  readonly node?: NodeId;
 }
 
 export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] };
@@ -63,6 +66,25 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
     anywhere,
     usesGpus: gpu !== undefined || requires.labels.some((label) => /^gpu(?:=|$)/.test(label)),
   };
+}
+
+/** Restricts a requirement to one node, if one is given. */
+export function pinnedTo(requirement: Requirement, node: NodeId | undefined): Requirement {
+  if (node === undefined) return requirement;
+  return { ...requirement, key: shorten(`${requirement.key}@${node}`), anywhere: false, node };
+}
+
+export function allowsNode({ node }: Requirement, candidate: NodeId): boolean {
+  return node === undefined || node === candidate;
+}
+
+/** Whether this node could run the module if it were idle. */
+export function nodeFits(
+  requirement: Requirement,
+  node: NodeId,
+  capabilities: Capabilities,
+): boolean {
+  return allowsNode(requirement, node) && fits(requirement, capabilities);
 }
 
 const ONE_GPU: GpuRequest = { count: 1, memory: 0 };

@@ -31,6 +31,8 @@ export type CellMutant =
   | 'unwatched-not-notified'
   | 'trigger-alert-repeated'
   | 'offline-nodes-forgotten'
+  | 'offline-node-unlisted'
+  | 'pin-ignored'
   | 'rows-do-not-establish'
   | 'run-pauses-not-merged'
   | 'resent-write-applied'

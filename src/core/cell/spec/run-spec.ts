@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from '../../../errors.ts';
 import { filesOfParam, inputsProblem } from './files.ts';
-import { foreachProblem, itemNameProblem } from './foreach-spec.ts';
+import { foreachProblem, itemNameProblem, runsOnEveryNode } from './foreach-spec.ts';
 import { isOwnKey } from './policy.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
@@ -161,6 +161,8 @@ function contradictionIn(module: ModuleSpec): string {
   if (module.wait !== undefined) return contradictionInWait(module);
   const unsupported = workerTypeOf(action) === undefined ? undefined : unsupportedByWorkers(module);
   if (unsupported !== undefined) return `is for HTTP workers, so it cannot have \`${unsupported}\``;
+  const movable = runsOnEveryNode(module) ? unsupportedOnEveryNode(module) : undefined;
+  if (movable !== undefined) return `runs on every node, so it cannot have \`${movable}\``;
   if (cache === true && !cacheable)
     return 'cannot be cached, because the code of a registered function is unknown';
   if (!hasFiles) {
@@ -195,6 +197,18 @@ function unsupportedByWorkers(module: ModuleSpec): string | undefined {
     'requires.tools': Object.keys(requires.tools).length > 0,
     'requires.os': requires.os.length > 0,
     'requires.arch': requires.arch.length > 0,
+  };
+  return Object.entries(isUsed).find(([, used]) => used)?.[0];
+}
+
+/** Returns the first key that would let one node's work stand in for another's. */
+function unsupportedOnEveryNode(module: ModuleSpec): string | undefined {
+  const isUsed = {
+    worker: workerTypeOf(module.action) !== undefined,
+    cache: module.cache === true,
+    hedge: (module.policy?.hedgeFactor ?? 0) !== 0,
+    checkpoint: module.checkpoint !== undefined,
+    affinity: module.affinity !== undefined,
   };
   return Object.entries(isUsed).find(([, used]) => used)?.[0];
 }

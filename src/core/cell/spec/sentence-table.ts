@@ -128,6 +128,24 @@ export const notes = {
     stored:
       '{module} had another list on one side of a partition; the results of its items are not recorded ({count} of {total} had started)',
   },
+  nodeOffline: { stored: 'node {node} is offline' },
+  nodeOfflineUnknown: { stored: 'node {node} is offline, and may meet the requirements' },
+  nodeAsleep: { stored: 'node {node} is asleep' },
+  nodeDrained: { stored: 'node {node} is drained' },
+  nodeWithoutSlots: { stored: 'node {node} has no CPU slots' },
+  nodeRemoved: { stored: 'node {node} is no longer in the cluster' },
+  nodeUnfit: { stored: 'node {node} cannot run it without {lacks}' },
+  nodeUnmatched: { stored: 'node {node} does not match: it lacks {lacks}' },
+  nodesSkipped: { stored: '{count} of {total} nodes could not run it: {nodes}' },
+  noMatchingNode: { stored: 'no node meets its requirements' },
+  noNodeRan: { stored: 'it ran on no node: {reasons}' },
+  nodeFailedElsewhere: {
+    stored: 'skipped as offline, but it ran and failed on {node} on the other side of a partition',
+  },
+  nodeItemsDiscarded: {
+    stored:
+      '{module} also started on {nodes} on one side of a partition; those results are not recorded',
+  },
   succeededElsewhere: {
     stored: 'succeeded during a partition, while the other side recorded it as {phase}',
   },

@@ -167,6 +167,9 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
 const warnings: readonly SentenceCode[] = [
   'failedValuesUnset',
   'itemsDiscarded',
+  'nodeFailedElsewhere',
+  'nodeItemsDiscarded',
+  'nodesSkipped',
   'usedResultDiscarded',
   'imageDoubtful',
   'valueLoses',

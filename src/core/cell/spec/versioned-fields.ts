@@ -8,7 +8,13 @@ import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams } from './files.ts';
-import { indexesOfItems, needsIndexes, requiresOf, requiresOfItems } from './foreach-spec.ts';
+import {
+  indexesOfItems,
+  needsIndexes,
+  offlinePolicyOf,
+  requiresOf,
+  requiresOfItems,
+} from './foreach-spec.ts';
 import { needsLongLists, withoutLongTexts } from './lists/long-lists.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
@@ -56,6 +62,8 @@ const executionFeatures: readonly {
 
 /** Below level 6, a list has at most 10,000 items, and fewer if their paths or digests are stored. */
 export const LONG_LISTS = 'a `foreach` over such a long list';
+
+export const EVERY_NODE_FEATURE = 'running on every node';
 
 const features: readonly VersionedFeature[] = [
   {
@@ -189,6 +197,7 @@ const features: readonly VersionedFeature[] = [
       needsIndexes(module) ? indexesOfItems(module.foreach) : undefined,
     ),
   },
+  { since: 6, name: EVERY_NODE_FEATURE, usage: ofModules(offlinePolicyOf) },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },

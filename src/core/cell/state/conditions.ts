@@ -33,12 +33,13 @@ export const SKIPPED = 4;
 export const CANCELLED = 8;
 
 /**
- * Whether any module uses a condition, `continue-on-error`, `after` or `together`. Such a run needs
- * a `Flow`.
+ * Whether any module uses a condition, `continue-on-error`, `after` or `together`, or may skip the
+ * items of some nodes. Such a run needs a `Flow`.
  */
 export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
-    ({ condition, continueOnError, excusedItems, after, together }) =>
+    ({ condition, continueOnError, excusedItems, after, together, foreach }) =>
+      foreach?.source.type === 'nodes' ||
       condition !== undefined ||
       continueOnError === true ||
       excusedItems !== undefined ||

@@ -13,9 +13,15 @@ import { specOf } from './accessors.ts';
 import { namesIn, pathsIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
-import type { Requirement } from '../spec/matching.ts';
+import { pinnedTo, type Requirement } from '../spec/matching.ts';
 import { newModule, internRequirement } from './run-record.ts';
-import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './state.ts';
+import {
+  isFinal,
+  type Expansion,
+  type ListedNode,
+  type ModuleRecord,
+  type RunRecord,
+} from './state.ts';
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { FilesRef, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
@@ -32,6 +38,7 @@ import {
   type ValueItem,
   type ValueSource,
 } from './lists/value-lists.ts';
+import { nodeOfItem } from './lists/node-lists.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
@@ -193,7 +200,7 @@ export function forgetGathered(template: ModuleRecord): void {
 
 /**
  * Returns the number of items of a `foreach` module, or why its list is invalid. The dependencies
- * must have ended.
+ * must have ended. A list of nodes does not follow from the run, so it has no length here.
  * @param max The limit, which is `foreachItemsMax` of the cell's level for anything that is stored.
  */
 export function countItems(
@@ -202,12 +209,14 @@ export function countItems(
   max = FOREACH_ITEMS_MAX,
 ): number | ListProblem {
   const { source } = module.foreach!;
+  if (source.type === 'nodes') return { problem: sentence('noMatchingNode') };
   const count = isFiles(source) ? countFiles(run, source) : countValues(run, module, source);
   if (typeof count !== 'number' || count <= max) return count;
   return { problem: sentence('listTooLong', { count, max }) };
 }
 
 type FilesSource = Extract<ForeachSource, { type: 'files' | 'param' }>;
+type ValuesSource = Extract<ForeachSource, { type: 'list' | 'value' }>;
 
 export function isFiles(source: ForeachSource): source is FilesSource {
   return source.type === 'files' || source.type === 'param';
@@ -289,7 +298,7 @@ function fileAt(run: RunRecord, source: FilesSource, item: number): ListedFile |
 function countValues(
   run: RunRecord,
   reader: ModuleSpec,
-  source: Exclude<ForeachSource, FilesSource>,
+  source: ValuesSource,
 ): number | ListProblem {
   if (source.type === 'list') return source.values.length;
   const expansion = run.expansions.get(source.module);
@@ -305,6 +314,7 @@ function countValues(
 export function itemSource(item: ModuleRecord): ItemSource {
   const { run } = item;
   const { source } = foreachOf(item);
+  if (source.type === 'nodes') return { type: 'value', value: nodeOfItem(item)!.name };
   if (!isFiles(source)) return valueItem(run, specOf(item), source, item.item);
   const found = fileAt(run, source, item.item);
   assert(found !== undefined, 'an item must have a file in its list');
@@ -314,7 +324,7 @@ export function itemSource(item: ModuleRecord): ItemSource {
 function valueItem(
   run: RunRecord,
   reader: ModuleSpec,
-  source: Exclude<ForeachSource, FilesSource>,
+  source: ValuesSource,
   at: number,
 ): ItemSource {
   if (source.type === 'list') return valueAt(source, at);
@@ -331,7 +341,7 @@ function valueItem(
 
 /**
  * Returns the items that a list of values will expand to, or none if the list is invalid or
- * consists of files.
+ * consists of files or nodes.
  */
 export function itemsAhead(
   run: RunRecord,
@@ -340,7 +350,7 @@ export function itemsAhead(
 ): readonly ItemSource[] {
   const { source } = module.foreach!;
   const count = countItems(run, module, max);
-  if (isFiles(source) || typeof count !== 'number') return [];
+  if (isFiles(source) || source.type === 'nodes' || typeof count !== 'number') return [];
   return Array.from({ length: count }, (_, at) => valueItem(run, module, source, at));
 }
 
@@ -401,9 +411,10 @@ function foreachOf(item: ModuleRecord): ForeachSpec {
   return foreach;
 }
 
-/** Hashes what distinguishes an item from the others: its value, or the digest of its file. */
+/** Hashes what distinguishes an item from the others: its value, node or the digest of its file. */
 export function hashItem(hasher: Hasher, item: ModuleRecord): void {
   const { source } = foreachOf(item);
+  if (source.type === 'nodes') return void hasher.word(3).text(nodeOfItem(item)!.nodeId);
   const isNoted = source.type === 'list' || (source.type === 'value' && source.noted === true);
   if (!isFiles(source)) {
     const itself = itemSource(item);
@@ -422,10 +433,11 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
 
 /**
  * Identifies an item of a dependency's list across runs, by its value or by the path and content of
- * its file.
+ * its file. The key of a node's item is the node's ID.
  */
 export function itemKey(item: ModuleRecord): string {
   const { source } = foreachOf(item);
+  if (source.type === 'nodes') return nodeOfItem(item)!.nodeId;
   if (!isFiles(source)) return valueKey(valueItem(item.run, specOf(item), source, item.item));
   const found = fileAt(item.run, source, item.item);
   return found === undefined ? '' : fileKey(found.files, found.digests, found.position);
@@ -511,13 +523,20 @@ function allListed(modules: readonly ModuleSpec[]): ReadonlyMap<number, readonly
 
 /**
  * Appends the items of a `foreach` module to the run.
+ * @param nodes For `foreach: nodes`, the node of each item.
  * @returns The new expansion. All its items are ready.
  */
-export function appendItems(run: RunRecord, template: ModuleRecord, count: number): Expansion {
-  const expansion = newExpansion(run, template.index, count);
+export function appendItems(
+  run: RunRecord,
+  template: ModuleRecord,
+  count: number,
+  nodes?: readonly ListedNode[],
+): Expansion {
+  const expansion = { ...newExpansion(run, template.index, count), ...(nodes && { nodes }) };
   const modules = run.modules as ModuleRecord[];
   const spec = specOf(template);
-  const requirements = requirementsOfItems(spec);
+  const requirements =
+    nodes?.map(({ nodeId }) => pinnedTo(template.requirement, nodeId)) ?? requirementsOfItems(spec);
   for (let item = 0; item < count; item++)
     modules.push(
       newModule(run, modules.length, spec, requirements?.[item] ?? template.requirement, {

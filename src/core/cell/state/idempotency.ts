@@ -7,12 +7,13 @@ import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
-import { moduleName } from './accessors.ts';
+import { moduleName, specOf } from './accessors.ts';
 import { paramsThatCount } from '../spec/files.ts';
 import { hashItem } from './foreach.ts';
 import { inputsHashOfModule } from './inputs.ts';
 import { declaredParams } from '../spec/source.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+import { nodeOfItem } from './lists/node-lists.ts';
 
 const requestDigests = new WeakMap<RunRecord, string>();
 
@@ -32,7 +33,8 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   // lists, and an external service must not mistake one item for another.
   const hasher = new Hasher().text(requestDigest(run));
   hashItem(hasher, module);
-  return `${hasher.hex()}/${name}`;
+  // A node may have another position in the other side's list.
+  return `${hasher.hex()}/${nodeOfItem(module) === undefined ? name : specOf(module).name}`;
 }
 
 /** Returns the idempotency key as versions before level 5 compute it. */

@@ -19,6 +19,7 @@ import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../spec/types.ts';
 import { legacyValueName, valueNames } from './names/value-names.ts';
+import { nodeOfItem } from './lists/node-lists.ts';
 
 /** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
@@ -29,6 +30,8 @@ const namesOfItems = new WeakMap<Expansion, readonly string[]>();
  */
 export function itemName(module: ModuleRecord): string {
   if (module.item === -1) return '';
+  const node = nodeOfItem(module);
+  if (node !== undefined) return node.name;
   const { itemNames, foreach } = specOf(module);
   if (itemNames !== undefined) return itemNames[module.item] ?? '';
   if (foreach === undefined) return '';
@@ -72,6 +75,7 @@ function titleOf(module: ModuleRecord, name: string): string {
  * because the names that `itemName` has memoised could differ between replicas.
  */
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
+  if (nodeOfItem(module) !== undefined) return moduleTitle(module);
   const { run, template, item } = module;
   const { foreach, itemNames } = run.spec.modules[template]!;
   if (run.summary && supports(level, 'mergeFacts')) return titleOf(module, itemNames?.[item] ?? '');
@@ -177,8 +181,8 @@ export function keptItemNames(
 ): (position: number) => Pick<ModuleSpec, 'itemNames'> {
   let left = SUMMARY_TEXT_LENGTH_MAX;
   const kept = new Map<number, readonly string[]>();
-  for (const { template, count } of run.expansions.values()) {
-    if (count > itemsMax) continue;
+  for (const { template, count, nodes } of run.expansions.values()) {
+    if (count > itemsMax || nodes !== undefined) continue;
     const { foreach } = run.spec.modules[template]!;
     if (foreach === undefined || (isFiles(foreach.source) && !supports(level, 'distinctItemNames')))
       continue;

@@ -1,6 +1,6 @@
 /** Checks whether a node can take a module, based on its capabilities and free resources. */
 import { canServeAll } from '../../lib/gpus/assignment.ts';
-import { fits, gpusOn, totalMilliCpu, type Requirement } from '../spec/matching.ts';
+import { allowsNode, fits, gpusOn, totalMilliCpu, type Requirement } from '../spec/matching.ts';
 import type { CellState, SessionRecord } from './state.ts';
 import { QUEUED_PER_SLOT_MAX } from '../spec/limits.ts';
 
@@ -8,6 +8,7 @@ const FITS_MEMO_MAX = 1_000;
 
 /** Whether a session's node could meet a requirement if it were idle. */
 export function sessionFits(session: SessionRecord, requirement: Requirement): boolean {
+  if (!allowsNode(requirement, session.nodeId)) return false;
   const known = session.fitsMemo.get(requirement.key);
   if (known !== undefined) return known;
   if (session.fitsMemo.size >= FITS_MEMO_MAX) session.fitsMemo.clear();

@@ -14,6 +14,8 @@ export const NOTE_CODES = {
   untypedResult: 16,
   itemsDiscarded: 32,
   usedResultDiscarded: 64,
+  nodeUnavailable: 128,
+  nodeUnmatched: 256,
 } as const;
 
 /**

@@ -1,6 +1,6 @@
 /** Raises the memory request of a module that ran out of memory (`retry: { memory: x2 }`). */
 import { specOf } from './accessors.ts';
-import { fits, requirementOf } from '../spec/matching.ts';
+import { nodeFits, pinnedTo, requirementOf } from '../spec/matching.ts';
 import {
   isRunFinal,
   type CellState,
@@ -28,7 +28,11 @@ function mostMemory(state: CellState, { requirement }: ModuleRecord): number {
   const without = { ...requirement, memory: 0 };
   let most = 0;
   for (const { nodeId, capabilities } of state.sessions.values())
-    if (capabilities.memory > most && !state.drained.has(nodeId) && fits(without, capabilities))
+    if (
+      capabilities.memory > most &&
+      !state.drained.has(nodeId) &&
+      nodeFits(without, nodeId, capabilities)
+    )
       most = capabilities.memory;
   return most;
 }
@@ -44,10 +48,13 @@ export function raiseMemory(module: ModuleRecord, memory: number): void {
   run.raised += Number(memory > 0) - Number(module.memoryRaised > 0);
   Object.assign(module, {
     memoryRaised: memory,
-    requirement: requirementOf({
-      requires: { ...module.requirement.requires, memory: memory || requires.memory },
-      action,
-    }),
+    requirement: pinnedTo(
+      requirementOf({
+        requires: { ...module.requirement.requires, memory: memory || requires.memory },
+        action,
+      }),
+      module.requirement.node,
+    ),
   } satisfies Partial<ModuleRecord>);
 }
 

@@ -281,6 +281,15 @@ export interface ModuleRecord {
   readonly valuesDigest: readonly number[] | null;
 }
 
+/** A node that has an item of a module with `foreach: nodes`. */
+export interface ListedNode {
+  readonly nodeId: NodeId;
+  /** The name of the item: that of the node, followed by the end of its ID if the name repeats. */
+  readonly name: string;
+  /** Whether the node was known to meet the module's requirements when it was listed. */
+  readonly hasMatched: boolean;
+}
+
 /** The items that a `foreach` module expanded into. */
 export interface Expansion {
   /** The position of the `foreach` module. */
@@ -288,6 +297,8 @@ export interface Expansion {
   /** The position of the first item. The other items follow it. */
   readonly first: number;
   readonly count: number;
+  /** For `foreach: nodes`, the node of each item. */
+  readonly nodes?: readonly ListedNode[];
   /** Derived: the number of items that are not final. */
   open: number;
   /** Derived: the number of claimed items. */

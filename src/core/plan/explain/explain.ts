@@ -64,6 +64,8 @@ import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
 import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { pinnedReason } from './pinned.ts';
+import { allowsNode } from '../../cell/spec/matching.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -86,6 +88,8 @@ export interface Explanation {
   readonly isForWorkers?: true;
   /** Set for a wait that has not opened. No node runs it, so it has no verdicts either. */
   readonly isUnopenedWait?: true;
+  /** The only node that may run the module. */
+  readonly pinnedTo?: NodeId;
 }
 
 /** Ready modules of a run that are blocked for the same reasons. */
@@ -176,6 +180,7 @@ export class Explainer {
       placement: this.#placement(module),
       ...(isForWorkers(module) && { isForWorkers: true }),
       ...(isUnopenedWait && { isUnopenedWait }),
+      ...(module.requirement.node !== undefined && { pinnedTo: module.requirement.node }),
     };
   }
 
@@ -206,7 +211,7 @@ export class Explainer {
         : admissionReasons(this.#state, module, this.#now, this.#isRejectedBy);
     const placement = isForWorkers(module)
       ? this.#workers.of(module, this.#now)
-      : this.#view(module).placement;
+      : (pinnedReason(this.#state, module) ?? this.#view(module).placement);
     const files = [...fileReasons(this.#state, module), ...memoryReason(module)];
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
     // Do not report full nodes for a module that is blocked anyway and could not use the capacity.
@@ -314,7 +319,9 @@ export class Explainer {
       const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
         competition: this.#competition,
-      }).concat(assessSleepers(this.#state, requirement, this.#now));
+      })
+        .concat(assessSleepers(this.#state, requirement, this.#now))
+        .filter(({ nodeId }) => allowsNode(requirement, nodeId));
       const placement = placementReason(stands, this.#competition.isTruncated, () =>
         offlineCandidates(this.#state, requirement, this.#capabilitiesOf),
       );

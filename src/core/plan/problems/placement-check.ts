@@ -1,5 +1,5 @@
 /** Finds the ready modules that no node or HTTP worker could take, however long they wait. */
-import { fits, type Requirement } from '../../cell/spec/matching.ts';
+import { nodeFits, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities } from '../../cell/spec/types.ts';
 import { isForWorkers, specOf } from '../../cell/state/accessors.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
@@ -12,14 +12,16 @@ import {
 import { allSleepers } from '../../cell/tables/sleepers.ts';
 import { WAKES_MAX } from '../../elastic/wake.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { pinnedReason } from '../explain/pinned.ts';
 import { unplaceable } from '../explain/unplaceable.ts';
 import { unfitWorkersReason } from '../explain/workers.ts';
 
 /** Remembers its answers, so it is valid only until the state changes. */
 export class PlacementCheck {
   readonly #state: CellState;
-  readonly #wakeable: readonly Capabilities[];
+  readonly #wakeable: readonly (readonly [NodeId, Capabilities])[];
   readonly #placeable = new Map<string, boolean>();
 
   constructor(state: CellState) {
@@ -27,7 +29,7 @@ export class PlacementCheck {
     // A node that is outside its hours counts, because it is woken once they begin.
     this.#wakeable = allSleepers(state).flatMap(([node, row]) =>
       row.wakeable?.onBattery === false && row.wakes <= WAKES_MAX && !state.drained.has(node)
-        ? [row.wakeable.capabilities]
+        ? [[node, row.wakeable.capabilities] as const]
         : [],
     );
   }
@@ -46,6 +48,8 @@ export class PlacementCheck {
   reasonFor(module: ModuleRecord): string {
     const state = this.#state;
     if (isForWorkers(module)) return unfitWorkersReason(state, module.requirement)?.text ?? '';
+    const pinned = pinnedReason(state, module);
+    if (pinned !== undefined) return pinned.text;
     const demand = { requires: module.requirement.requires, action: specOf(module).action };
     const nodes = Array.from(state.sessions.values(), (session) => ({
       ...session,
@@ -62,6 +66,6 @@ export class PlacementCheck {
         state.drained.has(session.nodeId) && !mutant(state.hooks, 'drained-node-fits');
       if (!isDrained && sessionFits(session, requirement)) return true;
     }
-    return this.#wakeable.some((capabilities) => fits(requirement, capabilities));
+    return this.#wakeable.some(([node, capabilities]) => nodeFits(requirement, node, capabilities));
   }
 }

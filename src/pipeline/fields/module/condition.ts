@@ -6,7 +6,7 @@ import { SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { SkeinError } from '../../../errors.ts';
 import { scriptOf } from '../../../records/actions.ts';
 import { compileCondition } from '../../expressions/condition.ts';
-import { renamed } from '../../expressions/renaming.ts';
+import { namesIn, renamed } from '../../expressions/renaming.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import { readsAny } from '../../params/placeholders.ts';
 import type { GivenParams } from '../../params/spec.ts';
@@ -169,6 +169,14 @@ function checkConditionOf(
   const label = `module ${quote(module)}: \`if\``;
   const before = problems.count;
   checkCondition(draft, text, { ...scope, label }, problems);
+  if (
+    problems.count === before &&
+    scope.isEveryNode === true &&
+    namesIn(draft.text).some(({ context }) => context === 'item')
+  )
+    problems.add(draft.span, `${label} cannot refer to \`item\` with \`foreach: nodes\``, {
+      hint: 'select the nodes with `requires`',
+    });
   if (problems.count > before || scope.needs === undefined || scope.needs.size > 0) return;
   let condition: Condition;
   try {

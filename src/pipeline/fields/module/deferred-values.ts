@@ -127,6 +127,7 @@ function checkOpenWords(
     const isByItem =
       word === 'continue-on-error' &&
       scope.item === 'value' &&
+      scope.isEveryNode !== true &&
       module.foreach?.source.type !== 'need';
     const known = isByItem ? ['params', 'git', 'item', 'matrix'] : ['params', 'git'];
     const other = namesIn(text).find(({ context }) => !known.includes(context));

@@ -91,7 +91,11 @@ class Prediction {
 
   constructor(state: CellState, run: RunRecord, slice: Slice, fill: FillValues) {
     this.#state = state;
-    this.#scratch = { ...createCell(state.hooks), level: state.level, now: state.now };
+    const empty = createCell(state.hooks);
+    // `foreach: nodes` reads the cell's nodes.
+    const { level, now, sessions, sessionOfNode } = state;
+    const tables = { ...empty.tables, nodes: state.tables.nodes, sleepers: state.tables.sleepers };
+    this.#scratch = { ...empty, level, now, sessions, sessionOfNode, tables };
     this.#run = run;
     this.#slice = slice;
     this.#fill = fill;

@@ -76,8 +76,9 @@ export function* runExplanation(
  * have no session with the leader.
  */
 export function withGossip<
-  E extends Pick<Explanation, 'nodes' | 'reasons' | 'isForWorkers' | 'isUnopenedWait'>,
->(explained: E, members: readonly NodeView[]): E {
+  E extends Pick<Explanation, 'nodes' | 'reasons' | 'isForWorkers' | 'isUnopenedWait' | 'pinnedTo'>,
+>({ pinnedTo, ...rest }: E, members: readonly NodeView[]): E {
+  const explained = rest as E;
   if (
     explained.isForWorkers === true ||
     explained.isUnopenedWait === true ||
@@ -101,7 +102,7 @@ export function withGossip<
   });
   const known = new Set(nodes.map(({ nodeId }) => nodeId));
   const strangers = members
-    .filter(({ nodeId }) => !known.has(nodeId))
+    .filter(({ nodeId }) => !known.has(nodeId) && (pinnedTo ?? nodeId) === nodeId)
     .map(({ nodeId, name, state, lastSeenMs, asleep }): NodeExplanation => {
       if (asleep) return { node: name, nodeId, verdict: 'closed', text: 'is asleep' };
       const text =

@@ -163,6 +163,7 @@ function compare(
     case 'upload':
     case 'uploadFailed':
     case 'expire':
+    case 'nodesUnavailable':
     case 'commandPart':
     case 'put':
     case 'delete':

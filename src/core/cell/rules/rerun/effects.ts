@@ -52,7 +52,7 @@ export function* withGuardedEffects(
         (one.item === -1 && (one.phase === 'cancelled' || (one.phase === 'skipped' && follows))));
     if (promised.has(position) && producers.some(isMissing)) return missingResult(name, before);
     if (needs.every(isTaken) || !producers.some(({ phase }) => phase === 'succeeded')) continue;
-    const isListed = foreach !== undefined && !('module' in foreach.source);
+    const isListed = foreach?.source.type === 'list' || foreach?.source.type === 'param';
     modules.push({
       module: position,
       earlier: position,

@@ -33,9 +33,11 @@ import type { Keys } from '../../value-types.ts';
 import * as types from '../../value-types.ts';
 import { kindOfAction, type PipelineAction } from '../action/action.ts';
 import type { PipelineFiles } from '../files.ts';
+import type { OfflinePolicy } from '../../../../records/module.ts';
+import { EVERY_NODE, readOffline } from './every-node.ts';
 
 const FORM =
-  '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, or a list';
+  '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, a list, or nodes';
 
 /** The `foreach` or matrix settings of a module that runs once per item. */
 export interface PipelineForeach {
@@ -55,6 +57,8 @@ export interface PipelineForeach {
       }
     /** An expression over parameters, without `${{ }}`. It is evaluated at submission. */
     | { readonly type: 'expression'; readonly text: string }
+    /** The nodes that meet the module's requirements. The cluster lists them. */
+    | { readonly type: 'nodes'; readonly offline: OfflinePolicy }
     /** A matrix that depends on parameters. Its combinations are computed at submission. */
     | { readonly type: 'matrix'; readonly matrix: Matrix };
   /**
@@ -87,7 +91,7 @@ export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
     type: types.anyOf(types.boolean, types.expression),
     description:
       'Cancels the remaining items when one item fails its last attempt. An expression may use `params`.',
-    default: '`true`',
+    default: '`true`, but `false` with `foreach: nodes`',
     expressions: true,
   },
   'max-parallel': {
@@ -112,7 +116,8 @@ export function matrixAsItem(alone?: string): Rename {
 
 export function checkForeach(fields: Fields, problems: Problems): ForeachDraft | undefined {
   const node = fields.get('foreach');
-  const failFast = fields.flag('fail-fast') ?? true;
+  const isEveryNode = node?.kind === 'scalar' && node.value === EVERY_NODE;
+  const failFast = fields.flag('fail-fast') ?? !isEveryNode;
   const parallelMax = fields.integer('max-parallel', { min: 1, max: PARALLEL_MAX }) ?? 0;
   if (node === undefined) {
     if (fields.get('fail-fast') !== undefined)
@@ -131,8 +136,9 @@ export function checkForeach(fields: Fields, problems: Problems): ForeachDraft |
     }
     return undefined;
   }
-  const source =
-    node.kind === 'list'
+  const source = isEveryNode
+    ? { type: 'nodes' as const, offline: readOffline(fields) }
+    : node.kind === 'list'
       ? listSource(node.items, fields, node, problems)
       : textSource(node, (says, hint) => {
           problems.add(node.span, `${fields.label('foreach')} ${says}`, {

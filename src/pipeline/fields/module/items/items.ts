@@ -25,6 +25,7 @@ import {
   withItemTypes,
 } from './lists.ts';
 import { checkStrategy, strategyType } from './strategy.ts';
+import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -45,10 +46,11 @@ export const itemsField = defineField({
     foreach: {
       type: types.anyOf(
         types.expression,
+        types.choice([EVERY_NODE]),
         types.list(types.anything, { maxItems: FOREACH_ITEMS_MAX }),
       ),
       description:
-        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from an expression over `params`.',
+        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
       expressions: true,
     },
     strategy: {
@@ -57,6 +59,7 @@ export const itemsField = defineField({
         'Runs the module once for each combination of a matrix, whose values are available as `${{ matrix.NAME }}`. It cannot be combined with `foreach`.',
     },
     ...itemKeys,
+    ...offlineKey,
   },
   draft: (fields, problems): ItemsDraft => ({
     foreach: withRequires(
@@ -66,7 +69,10 @@ export const itemsField = defineField({
     ),
     hasItems: fields.get('foreach') !== undefined || fields.get('strategy') !== undefined,
   }),
-  read: (_fields, _problems, { foreach }): Items => ({ foreach: foreach?.foreach ?? null }),
+  read(fields, problems, { foreach }): Items {
+    checkEveryNode(fields, problems);
+    return { foreach: foreach?.foreach ?? null };
+  },
   compile: ({ name, foreach }, context, { action }) =>
     foreach === null ? {} : compileForeach(name, foreach, context, action?.type === 'python'),
   toJson: ({ foreach }) => (foreach === null ? {} : foreachToJson(foreach)),
@@ -108,6 +114,7 @@ function foreachSource(
 ): ForeachSource {
   switch (source.type) {
     case 'list':
+    case 'nodes':
       return source;
     case 'expression':
       return isMatrix
@@ -161,6 +168,8 @@ function foreachToJson({
   switch (source.type) {
     case 'list':
       return { foreach: withRawNumbers(listAsValue(source)), ...rest };
+    case 'nodes':
+      return { foreach: EVERY_NODE, offline: source.offline, ...rest };
     case 'expression':
       return over(source.text);
     case 'matrix':

@@ -1,0 +1,54 @@
+/**
+ * Each side of a partition lists the nodes, runs its own item and gives up on the other or waits for
+ * it. After the merge every item has succeeded, and none has run twice.
+ */
+import type { OfflinePolicy } from '../../../src/records/module.ts';
+import { chain, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
+import type { Scenario } from '../scenario.ts';
+import { demandItems, onEveryNode } from '../scheduling/every-node.ts';
+
+export const everyNodeApart: Scenario = {
+  name: 'every-node-apart',
+  description:
+    "the other side's nodes count as offline during a partition, and the merge pairs items by node",
+  proof: { mutants: ['pin-ignored'], invariants: ['S145'] },
+  scenery: { ...TWO_NODES, slots: 16 },
+  play(scene) {
+    // The other node knows that it lacks this label, so only its side has this node's item first.
+    const labelled = scene.cluster.nodes[1]!;
+    labelled.capabilities = { labels: { disk: '' } };
+    scene.crash(labelled);
+    scene.boot(labelled);
+    scene.run(20_000);
+    const [server, laptop] = pairOf(scene);
+    const submit = (offline: OfflinePolicy, durationMs: number): string =>
+      scene.submit([...chain(8000), { ...onEveryNode(offline, durationMs), needs: [0] }], {
+        node: server,
+      });
+    const keys = [submit('fail', 100), submit('skip', 100), submit('wait', 100)] as const;
+    const running = submit('fail', 70_000);
+    const prune = onEveryNode('fail', 100);
+    const requires = { ...prune.requires, labels: ['disk'] };
+    const shifted = scene.submit([...chain(8000), { ...prune, requires, needs: [0] }]);
+    scene.run(500);
+    partition(scene, laptop);
+    for (const [here, there] of [
+      [server, laptop],
+      [laptop, server],
+    ] as const) {
+      const items = (phase: string) => [[here, 'succeeded'] as const, [there, phase] as const];
+      demandItems(scene, keys[0], 'failed', items('failed'), here);
+      demandItems(scene, keys[1], 'succeeded', items('skipped'), here);
+      demandItems(scene, keys[2], 'running', items('ready'), here);
+    }
+    merge(scene);
+    for (const key of [...keys, running])
+      demandItems(scene, key, 'succeeded', [
+        [server, 'succeeded'],
+        [laptop, 'succeeded'],
+      ]);
+    scene.demandSuccess(shifted, 30_000);
+    const count = scene.executionsOf(shifted).filter(({ name }) => name !== 'm0').length;
+    scene.demand('S146', count === 1, `the only matching node ran its item ${count} times`);
+  },
+};
