@@ -74,7 +74,7 @@ export type Ending =
   | 'summarised'
   | 'unfinished';
 
-type Trouble = 'failed' | 'missed' | 'blocked' | 'trigger' | 'stalled';
+type Trouble = 'failed' | 'missed' | 'blocked' | 'waiting' | 'unwatched' | 'stalled';
 
 /** A notification, in the workload's terms. */
 interface Notice {
@@ -88,11 +88,18 @@ interface Notice {
   readonly isSummary: boolean;
 }
 
+/** Maps the causes of unstarted runs and the codes of problems. Others explain no lost work. */
 const troubles: Readonly<Record<string, Trouble>> = {
   late: 'missed',
   overlap: 'blocked',
   full: 'blocked',
   replaced: 'blocked',
+  failed: 'failed',
+  refused: 'failed',
+  unplaceable: 'waiting',
+  stuck: 'waiting',
+  unwatched: 'unwatched',
+  'watch-failed': 'unwatched',
 };
 
 export interface Verdict {
@@ -193,11 +200,11 @@ class Audit {
     );
   }
 
-  /** Whether the same work failed, or was missed, in a way that was reported and has not ended. */
+  /** Whether the same work had the same trouble before, which was notified and has not ended. */
   #isRepeat(occasion: Occasion): boolean {
     const outage = this.#missedIn(occasion);
-    if (outage === undefined && !hasFailed(occasion)) return false;
-    const trouble = outage === undefined ? 'failed' : 'missed';
+    const trouble = outage === undefined ? this.#ownTrouble(occasion) : 'missed';
+    if (trouble === undefined) return false;
     const at = outage?.to ?? occasion.execution?.endedAt ?? occasion.answeredAt!;
     return this.#notices.some(
       (notice) =>
@@ -207,11 +214,34 @@ class Audit {
         at - notice.at < QUIET_MS &&
         !this.#successes.some(
           (success) =>
-            success.work === occasion.work &&
-            success.at > notice.about!.at &&
-            success.execution!.endedAt > notice.at &&
+            this.#isRecovery(success, notice) &&
             this.#committedBy(success.execution!.endedAt) < (outage?.from ?? at),
         ),
+    );
+  }
+
+  #ownTrouble(occasion: Occasion): Trouble | undefined {
+    if (hasFailed(occasion)) return 'failed';
+    return this.#isRefused(occasion) ? 'blocked' : undefined;
+  }
+
+  /** Whether the cluster answered a delivery without starting a run or a fetch. */
+  #isRefused({ answeredAt, runId, fetch }: Occasion): boolean {
+    const isAnswered = this.#account.kind === 'webhook' && answeredAt !== undefined;
+    return isAnswered && runId === undefined && fetch === undefined;
+  }
+
+  /** A success ends a trouble, unless newer work of its kind had that trouble in the meantime. */
+  #isRecovery(success: Occasion, { trouble, about, at }: Notice): boolean {
+    const { endedAt } = success.execution!;
+    if (success.work !== about?.work || endedAt <= at || firedAt(success) <= firedAt(about))
+      return false;
+    return !this.#account.occasions.some(
+      (other) =>
+        other.work === success.work &&
+        firedAt(other) > firedAt(success) &&
+        this.#ownTrouble(other) === trouble &&
+        (other.execution?.endedAt ?? firedAt(other)) <= this.#committedBy(endedAt),
     );
   }
 
@@ -227,11 +257,18 @@ class Audit {
   #isHeldUp(occasion: Occasion): boolean {
     const isLost =
       hasFailed(occasion) && this.#outageAt(occasion.execution?.endedAt ?? 0) === undefined;
-    if (isLost) return false;
+    if (isLost || this.#isRefused(occasion)) return false;
+    const { kind, overlap } = this.#account;
     return this.#notices.some(({ trouble, about, at }) => {
-      if (trouble !== 'blocked' && trouble !== 'trigger') return false;
-      const isOtherWork = about?.work !== occasion.work && this.#account.overlap !== 'replace';
-      if (trouble === 'blocked' && (isOtherWork || occasion.at - at >= QUIET_MS)) return false;
+      const applies = {
+        blocked: (kind === 'schedule' || overlap === 'replace') && occasion.at - at < QUIET_MS,
+        waiting: occasion.fetch === undefined,
+        unwatched: occasion.runId === undefined,
+        failed: false,
+        missed: false,
+        stalled: false,
+      }[trouble];
+      if (!applies) return false;
       const named = trouble === 'blocked' ? (about?.at ?? at) : at;
       const [from, to] = [Math.min(named, occasion.at), Math.max(named, occasion.at)];
       return !this.#successes.some((success) => from < success.at && success.at < to);
@@ -303,6 +340,10 @@ class Audit {
   }
 }
 
+function firedAt({ at, answeredAt }: Occasion): number {
+  return answeredAt ?? at;
+}
+
 function hasSucceeded({ execution }: Occasion): boolean {
   return execution?.ok === true;
 }
@@ -334,7 +375,7 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
   };
   if (event === 'stalled') return { ...notice, trouble: 'stalled' };
   if ((run ?? unstarted)?.trigger !== name) return undefined;
-  if (event === 'unplaceable' || problem !== undefined) return { ...notice, trouble: 'trigger' };
+  if (event === 'unplaceable') return { ...notice, trouble: 'waiting' };
   if (event !== 'failure') return undefined;
   if (unstarted === undefined)
     return {
@@ -343,10 +384,12 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
       about: occasions.find(({ runId }) => runId === run!.id),
     };
   const { cause = '', since, time } = unstarted;
+  const trouble = troubles[problem ?? cause];
+  if (trouble === undefined) return undefined;
   const isRange = cause === 'late' && since !== undefined && time !== undefined;
   return {
     ...notice,
-    trouble: troubles[cause] ?? 'failed',
+    trouble,
     about: occasions.find(({ id }) => unstarted.occasion === `${kind} ${id}`),
     times: isRange ? { from: since - WALL_EPOCH_MS, to: time - WALL_EPOCH_MS } : undefined,
   };

@@ -22,6 +22,7 @@ import { every } from '../../ports/schedule.ts';
 import { ScriptEnded } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { addReceiver } from '../notifying.ts';
+import { setSecret } from '../secrets.ts';
 import { TriggerClient } from '../triggering.ts';
 import { deliver, drawPush } from './deliveries.ts';
 import { Inbox, POLL_MS } from './inbox.ts';
@@ -40,7 +41,7 @@ const SET_UP_MS = 60_000;
 
 const WEBHOOK = {
   provider: 'github',
-  secret: 'HOOK',
+  secret: 'A',
   events: [],
   branches: [],
   tags: [],
@@ -82,6 +83,7 @@ export class Unattended {
     this.#random = random;
     this.#await('the current level', () => cluster.leader()?.replica?.state.level === LEVEL);
     this.write(addReceiver(cluster.leader()!, RECEIVER, DEFAULT_EVENTS));
+    this.write(setSecret(cluster.leader()!, WEBHOOK.secret, 1));
     // Starting just after a possible time leaves no doubt about which time is the first.
     this.run(PERIOD_UNIT_MS - (cluster.kernel.now % PERIOD_UNIT_MS) + 1);
     this.schedules = schedules.map(({ periodMs, overlap, catchUpMs }, index) => {

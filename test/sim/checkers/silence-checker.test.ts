@@ -20,7 +20,13 @@ const MINUTE_MS = 60_000;
 function occasionsOf(story: string, everyMs: number, works = ''): Occasion[] {
   return story.split('').map((letter, index) => {
     const at = index * everyMs;
-    const occasion = { id: String(index), work: works[index] ?? '', at, isOwed: true };
+    const occasion = {
+      id: String(index),
+      work: works[index] ?? '',
+      at,
+      answeredAt: at,
+      isOwed: true,
+    };
     if (letter === '-') return occasion;
     const skipped = /^-*/.exec(story.slice(index + 1))![0].length;
     const execution = {
@@ -98,6 +104,14 @@ test('a problem of the watch stands for waiting files, but not for failed or lat
   assert.equal(silent('---', options), undefined);
   assert.equal(silent('-f-', options), 1);
   assert.equal(silent('oo-', options), 2);
+});
+
+test('a skipped delivery is quiet only after one for the same branch was notified', () => {
+  const options = { kind: 'webhook', sent: { 1: 'overlap' } } as const;
+  assert.equal(silent('s-o', { kind: 'webhook' }), 1);
+  assert.equal(silent('s--', { ...options, works: 'abb' }), undefined);
+  assert.equal(silent('s--', { ...options, works: 'aba' }), 2);
+  assert.equal(silent('s-o-', { ...options, works: 'abbb' }), 3);
 });
 
 test('a run may wait in silence behind a hanging one for an hour', () => {
