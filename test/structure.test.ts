@@ -17,6 +17,7 @@ const layers = {
     'tables',
     'state',
     'occasions',
+    'retention',
     'history',
     'images',
     'secrets',

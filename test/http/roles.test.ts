@@ -27,6 +27,7 @@ const granted = {
     GET ~/workers ~/workers/{worker}
     GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
     GET /api/distributed/health /api/distributed/execute/{run}
+    GET ~/retention ~/retention/kept
     GET ~/session
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   worker: `
@@ -46,6 +47,7 @@ const granted = {
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
     POST /jobs /api/distributed/execute ~/triggers:compile
     DELETE ~/triggers/{trigger}
+    POST ~/runs/{run}:keep ~/runs/{run}:release
     POST ~/uploads:report
     GET ~/uploads/{upload} ~/secrets`,
 };

@@ -46,7 +46,7 @@ async function runsOf(node: TestNode, name: string): Promise<RunSummaryJson[]> {
   const { runs } = await node.get<{ runs: RunSummaryJson[] }>(
     `/api/v1/runs?name=${name}&limit=100`,
   );
-  return runs.filter(({ finishedAt }) => finishedAt !== null).reverse();
+  return runs.filter(({ finishedAt }) => finishedAt !== null).toReversed();
 }
 
 scenario(
@@ -68,7 +68,7 @@ scenario(
     const dates = times.map((time) => new Date(time).toISOString().slice(0, 10));
     const artifactOf = async (node: TestNode, { runId }: RunSummaryJson): Promise<string> => {
       const { moduleList } = await node.get<RunJson>(`/api/v1/runs/${runId}`);
-      return moduleList[0]!.files!['bill']!.cid;
+      return moduleList[0]!.files['bill']!.cid;
     };
     const assertYear = async (node: TestNode): Promise<void> => {
       const runs = await runsOf(node, 'monthly');

@@ -7,7 +7,7 @@ import {
   MAX_RUNS_MAX,
   RUN_AGE_MAX_MS,
   RUN_AGE_MIN_MS,
-} from '../../../records/limits.ts';
+} from '../../../core/cell/spec/limits.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, wholeNumber, writeOptions } from '../../options.ts';
 import { localTime, oneLine } from '../../output/format.ts';

@@ -118,7 +118,7 @@ function* fromLargestSeries(
     (a, b) => (b.weight - a.weight || oldestAt(a) - oldestAt(b)) < 0,
   );
   for (const own of Map.groupBy(runs, ({ series }) => series).values())
-    holders.push({ runs: own.reverse(), weight: loadOf(own.map(({ run }) => run))[limit] });
+    holders.push({ runs: own.toReversed(), weight: loadOf(own.map(({ run }) => run))[limit] });
   let left = excess;
   while (left > 0) {
     const holder = holders.pop();

@@ -7,7 +7,7 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { triggerIdOf } from '../state/trigger-runs.ts';
+import { isBackfilled, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt } from '../tables/combined.ts';
 import { isKept } from './kept.ts';
 import { clusterRetention, hasLongRetention, retentionAgeOf } from './settings.ts';
@@ -38,7 +38,7 @@ export function rankingOf(state: CellState): Ranking {
   const [runs, last, kept] = [[] as RankedRun[], new Set<RunRecord>(), [] as RunRecord[]];
   // A merge appends the runs that it imports, however old they are.
   const oldestFirst = [...state.finished.values()].sort((a, b) => a.finishedAt - b.finishedAt);
-  for (const run of oldestFirst.reverse()) {
+  for (const run of oldestFirst.toReversed()) {
     if (isKept(state, run)) {
       kept.push(run);
       continue;
@@ -52,19 +52,23 @@ export function rankingOf(state: CellState): Ranking {
     if (rank === 'last') last.add(run);
     runs.push({ run, series, rank });
   }
-  const ranking = { index: state.appliedIndex, runs: runs.reverse(), last, kept };
+  const ranking = { index: state.appliedIndex, runs: runs.toReversed(), last, kept };
   rankings.set(state, ranking);
   return ranking;
 }
 
-/** A trigger that is removed and added again continues the series of its name. */
+/**
+ * A trigger that is removed and added again continues the series of its name. Its backfills have a
+ * series of their own, so that they do not push out its scheduled runs.
+ */
 function seriesOf({ tables }: CellState, run: RunRecord): string {
   const { trigger, name } = run.spec;
-  if (trigger === undefined) return `/${name}`;
+  if (trigger === undefined) return `pipeline ${name}`;
+  const series = `${isBackfilled(run) ? 'backfill' : 'trigger'} ${trigger.name}`;
   const rows = tables.triggers.rows.get(trigger.name) ?? [];
-  if (rows.length <= 1) return trigger.name;
+  if (rows.length <= 1) return series;
   const id = triggerIdOf(run);
-  return `${trigger.name}/${rows.some((row) => row.id === id) ? id : rows[0]!.id}`;
+  return `${series} ${rows.some((row) => row.id === id) ? id : rows[0]!.id}`;
 }
 
 /** Returns how many runs of its series must be newer before a run can expire. */

@@ -117,6 +117,15 @@ testRule(
   },
 );
 
+test("a backfill does not push out a trigger's other runs", () => {
+  const cell = newCell();
+  const [, ...backfilled] = Array.from({ length: 27 }, addTrigger(cell, 'daily'));
+  for (const run of backfilled)
+    Object.assign(cell.state.runs.get(run)!.spec.trigger!, { backfill: true });
+  pass(cell, 8 * DAY_MS);
+  assert.deepEqual(due(cell), backfilled.slice(0, 1));
+});
+
 test('the runs of a removed trigger stay for one more period, or until it is added again', () => {
   const cell = newCell();
   const run = addTrigger(cell, 'monthly')();
