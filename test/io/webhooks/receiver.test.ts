@@ -56,7 +56,7 @@ class Bench {
     this.cell.apply({ type: 'trigger', action: 'put', wall, ...row });
   }
 
-  fire({ trigger, version, occasion, withheld }: FireRequest): FireAnswer {
+  fire({ trigger, version, occasion, withheld, push }: FireRequest): FireAnswer {
     this.beforeFire.shift()?.();
     const reply = this.cell.apply({
       type: 'fire',
@@ -68,6 +68,7 @@ class Bench {
       occasion: occasion.id,
       spec: '',
       ...(withheld && { withheld }),
+      ...(push && { push }),
     });
     if (reply.type === 'run')
       return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
@@ -75,9 +76,9 @@ class Bench {
     return { outcome: 'skipped', reason: reply.reason, message: reply.reason };
   }
 
-  async deliver(text = '{}', key = 'secret'): Promise<string> {
+  async deliver(text = '{}', key = 'secret', event = 'issues'): Promise<string> {
     const signature = createHmac('sha256', key).update(text).digest('hex');
-    const headers = { 'x-hub-signature-256': `sha256=${signature}`, 'x-github-event': 'issues' };
+    const headers = { 'x-hub-signature-256': `sha256=${signature}`, 'x-github-event': event };
     return (await this.#receiver.receive('hook', { headers, body: Buffer.from(text) })).status;
   }
 }
@@ -143,4 +144,18 @@ test('trigger history keeps one entry per webhook delivery, with the furthest st
       ['fired', 1],
     ],
   );
+});
+
+test('the history names the ref of a push, whether or not it starts a run', async () => {
+  const bench = new Bench();
+  bench.put({ runsMax: 1 });
+  const after = 'a'.repeat(40);
+  const push = (ref: string) => bench.deliver(JSON.stringify({ ref, after }), 'secret', 'push');
+  await push('refs/heads/main');
+  await assert.rejects(push('refs/tags/v1'), { code: 'LIMIT_EXCEEDED' });
+  const subjects = bench.trigger.history.map(({ outcome, subject }) => [outcome, subject]);
+  assert.deepEqual(Object.fromEntries(subjects), {
+    fired: { file: '', branch: 'main', tag: '', commit: after },
+    full: { file: '', branch: '', tag: 'v1', commit: after },
+  });
 });

@@ -38,6 +38,8 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
   readonly triggerId: string;
   readonly cause: UnstartedCause;
   readonly reason: string;
+  /** Whether it is reported even if the same work has failed recently. */
+  readonly isNew?: boolean;
 }
 
 /**
@@ -58,8 +60,8 @@ export function notifySkipped(
   if (fault !== 'failed' && !supports(state.level, 'triggerResults')) return;
   // A watcher offers a file again, and a user sees the answer to a manual request.
   if (fault === 'blocked' && (kind === 'files' || kind === 'manual')) return;
-  if (before.some((one) => faults[one.outcome] === fault && one.kind === kind && one.id === id))
-    return;
+  const earlier = before.filter((one) => one.kind === kind && one.id === id);
+  if (earlier.some((one) => faults[one.outcome] === fault)) return;
   const isTime = outcome === 'overlap' && kind === 'schedule';
   const lost = isTime ? blockedOccasions(progressOf(state, triggerId).history, kind) : [entry];
   if (lost.length === 0) return;
@@ -79,6 +81,8 @@ export function notifySkipped(
       triggerId,
       cause,
       reason: reasonOf(entry, lost.length),
+      // The sender may have been told that the delivery is pending, and its commit is never built.
+      isNew: earlier.some((one) => one.outcome === 'fetching'),
     },
   );
 }
@@ -124,7 +128,19 @@ function isMuted({ hooks }: CellState, fault: Fault): boolean | undefined {
 }
 
 function report(state: CellState, run: Subject, what: Unstarted): void {
-  const { trigger, triggerId, kind, id, cause, since, time, subject, work, reason } = what;
+  const {
+    trigger,
+    triggerId,
+    kind,
+    id,
+    cause,
+    since,
+    time,
+    subject,
+    work,
+    reason,
+    isNew = false,
+  } = what;
   const hasResults = supports(state.level, 'triggerResults');
   const pipeline = run.spec.name;
   const fault = faults[cause]!;
@@ -137,7 +153,7 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
     : { reason, unstarted: named };
   const ending = fault === 'failed' ? 'unstarted' : fault;
   const occasion = JSON.stringify([triggerId, named.occasion, ending]);
-  const failure = { time, isAutomatic: kind !== 'manual' };
+  const failure = { time, isAutomatic: kind !== 'manual', isNew };
   for (const receiver of receiversOf(state, run)) {
     const counts = extendStreak(state, streak, receiver, failure);
     if (counts === undefined || !receiver.on.includes('failure')) continue;

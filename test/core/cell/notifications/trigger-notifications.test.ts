@@ -202,6 +202,17 @@ test('reports a delivery that stays `fetching`, however many are skipped after i
   assert.deepEqual(clock.titles(), ['pipeline recovered after 1 failed run (tag v1)']);
 });
 
+test('a failed run does not hide a later push to its branch that is never built', () => {
+  const clock = new Watched();
+  clock.end(failed(), clock.deliver('red', branch('main')));
+  clock.deliver('fix', { ...branch('main'), withheld: fetching });
+  clock.pass(16 * MINUTE, MINUTE);
+  assert.deepEqual(clock.titles(), [
+    'pipeline failed (branch main)',
+    'Trigger t could not start its run (branch main)',
+  ]);
+});
+
 test('only the same branch, tag or parameters are a repeat or a recovery', () => {
   const works = [
     branch('main'),
