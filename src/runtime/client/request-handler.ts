@@ -23,6 +23,8 @@ import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
 import { storedRunAt } from '../../core/cell/occasions/stored-run.ts';
+import { triggerValue } from '../../records/automation/trigger.ts';
+import { atLevel } from '../../records/level.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { isClientWrite } from './request-origin.ts';
 
@@ -257,7 +259,8 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   if (value.on.expectMs !== undefined && level < featureLevels.triggerProblems) return undefined;
   const spec = storedRunAt(level, value.spec);
   if (spec === undefined) return undefined;
-  return { ...request, value: encodeValue('triggers', { ...value, spec }) };
+  const known = atLevel(triggerValue, level)({ ...value, spec });
+  return { ...request, value: encodeValue('triggers', known) };
 }
 
 /** Returns the lowest protocol level that supports this request. */
