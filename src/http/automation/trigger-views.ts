@@ -68,7 +68,9 @@ const summaryShape = {
   last: occasionSchema.nullable().meta({ description: 'The latest occasion, fired or skipped' }),
   lastRun: occasionSchema.exactOptional().meta({ description: 'The latest occasion with a run' }),
   lastSuccessAt: time.exactOptional().meta({ description: 'When one of its runs last succeeded' }),
-  liveRuns: z.array(z.string()).meta({ description: 'The IDs of its unfinished runs' }),
+  liveRuns: z
+    .array(z.string())
+    .meta({ description: 'The IDs of its unfinished runs, except those of backfills' }),
   conflicts: z
     .array(z.strictObject({ version: z.string(), by: z.string() }))
     .meta({ description: 'Updates that lost a merge. The next update clears them' }),

@@ -64,7 +64,7 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   readonly last: TriggerOccasion | null;
   /** When a run of the trigger last succeeded. */
   readonly succeededAt?: number;
-  /** The unfinished runs, oldest first. */
+  /** The unfinished runs, oldest first, except those of backfills. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;
   /** @default none */

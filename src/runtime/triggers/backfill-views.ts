@@ -33,7 +33,7 @@ export interface BackfillView {
 export function listBackfills(state: CellState, trigger: string): BackfillView[] {
   return backfillsOf(state, trigger)
     .map(({ id, backfill }) => viewOf(state, id, backfill))
-    .reverse();
+    .toReversed();
 }
 
 export function statusesOfTimes(

@@ -2,7 +2,7 @@
 import { parseRunId } from '../../core/cell/spec/run-id.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
-import { occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
+import { isBackfilled, occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
 import { progressOf } from '../../core/cell/occasions/progress.ts';
@@ -73,7 +73,7 @@ type LiveRuns = ReadonlyMap<string, readonly { readonly runId: RunId }[]>;
 
 function liveRuns({ runs }: CellState): LiveRuns {
   return Map.groupBy(
-    [...runs.values()].filter(({ phase }) => !isRunFinal(phase)),
+    [...runs.values()].filter((run) => !isRunFinal(run.phase) && !isBackfilled(run)),
     triggerIdOf,
   );
 }

@@ -135,7 +135,7 @@ for (const overlap of ['skip', 'queue', 'replace'] as const)
     const side = Object.assign(Backfills.hourly(), { endsRuns: false });
     side.put({ ...cron('0 * * * *'), overlap });
     side.add('first', hours(-9, 0), 2);
-    assert.equal(side.view().firedUpTo, START);
+    assert.deepEqual([side.view().firedUpTo, side.view().liveRuns], [START, []]);
     side.pass(HOUR);
     side.cell.apply({ type: 'cancel', run: side.live()[0]!.number, reason: '' });
     side.drive();

@@ -11,7 +11,7 @@ import { describeUnusable } from '../../cell/secrets/lookup.ts';
 import { isUnlisted, joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { clip } from '../../cell/state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../cell/state/state.ts';
-import { isHeldByRestore, triggerIdOf } from '../../cell/state/trigger-runs.ts';
+import { isBackfilled, isHeldByRestore, triggerIdOf } from '../../cell/state/trigger-runs.ts';
 import type { Row } from '../../cell/tables/table.ts';
 import { openAlertsOf } from '../../cell/triggers/alerts.ts';
 import { blockedOccasions } from '../../cell/occasions/blocked.ts';
@@ -145,7 +145,7 @@ function missed({ state, row, history, quoted, dismissedAt: after }: Subject): P
 }
 
 function blocked({ state, on, history, runs }: Subject): Problem | undefined {
-  const live = runs.filter((run) => !isHeldByRestore(state, run));
+  const live = runs.filter((run) => !isHeldByRestore(state, run) && !isBackfilled(run));
   const [skipped] = blockedOccasions(history, 'schedule');
   const blocker = live.find(({ runId }) => skipped?.outcome === 'overlap' && runId === skipped.run);
   if (blocker !== undefined)
