@@ -5,7 +5,7 @@ import { grouped, groupedCount } from '../../../core/text/count.ts';
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError, isSkeinError, usageError } from '../../../errors.ts';
 import type { BackfillJson, ScheduledTimesJson } from '../../../http/automation/backfills.ts';
-import { BACKFILL_PARALLEL_MAX } from '../../../records/automation/trigger-limits.ts';
+import { BACKFILL_PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Client } from '../../client/client.ts';
 import { defineCommand, type Session } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';

@@ -4,7 +4,7 @@ import { PIPELINE_ARGUMENT, loadSource, pipelineSource, printDetached, sendSpec 
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { SkeinError, isSkeinError } from '../../../errors.ts';
 import type { TriggerJson } from '../../../http/automation/trigger-views.ts';
-import { TRIGGER_PATH_LENGTH_MAX } from '../../../records/automation/trigger-limits.ts';
+import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import type { Client } from '../../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../../client/follow.ts';

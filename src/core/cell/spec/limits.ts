@@ -3,6 +3,10 @@
  * a new protocol version.
  */
 export * from '../../../records/limits.ts';
+export {
+  BACKFILL_PARALLEL_MAX,
+  TRIGGER_PATH_LENGTH_MAX,
+} from '../../../records/automation/trigger-limits.ts';
 export { DRAINED_NODES_MAX } from '../../../records/tables.ts';
 
 // ── A run ────────────────────────────────────────────────────────────────────────────────────────────────────────
