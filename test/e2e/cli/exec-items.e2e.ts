@@ -43,6 +43,13 @@ scenario(
     await step('a new node runs them under the old leader', () =>
       compareWithParallel(cluster, '--label new'),
     );
+    await step('both nodes refuse --all-nodes', async () => {
+      for (const { name } of cluster.alive) {
+        const command = `skein exec --data-dir ${cluster.dataDir(name)} --all-nodes -- true`;
+        const { stderr } = await new Workspace(cluster).run(command);
+        assert.match(stderr, /running on every node needs a newer version/);
+      }
+    });
   },
 );
 

@@ -145,9 +145,9 @@ scenario('a module or a command runs once on every node', { size: 3 }, async (cl
   });
 
   await step('a rerun repeats only the node that has returned', async () => {
-    const { runs } = await (
-      await cluster.launch(lost.name)
-    ).get<{ runs: RunJson[] }>('/api/v1/runs');
+    const returned = await cluster.launch(lost.name);
+    await cluster.ready();
+    const { runs } = await returned.get<{ runs: RunJson[] }>('/api/v1/runs');
     const { runId } = runs.find(({ name }) => name === 'prune')!;
     assert.equal((await user.run(`skein runs rerun ${runId} --failed`)).code, 0);
     assert.deepEqual(
