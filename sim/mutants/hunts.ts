@@ -274,7 +274,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'tombstones-dropped', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
   { mutant: 'tables-not-sent', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
   { mutant: 'run-pauses-not-merged', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
-  { mutant: 'pin-ignored', invariants: ['S145'], drill: 'everyNode', seed: '1' },
+  { mutant: 'item-not-pinned', invariants: ['S145'], drill: 'everyNode', seed: '1' },
   { mutant: 'offline-node-unlisted', invariants: ['S146'], drill: 'everyNode', seed: '1' },
   { mutant: 'offline-nodes-forgotten', invariants: ['S47'], drill: 'offlineListed', seed: '1' },
   { mutant: 'cancel-notified', invariants: ['S70'], drill: 'notifiedApart', seed: '1' },

@@ -35,6 +35,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'damaged-log',
   'demoted-node',
   'duplicate-ends',
+  'every-node',
+  'every-node-apart',
   'failure-apart',
   'flipped-snapshot',
   'gpus-apart',

@@ -455,7 +455,7 @@ export const cellMutants = [
     breaks: 'A module whose files were lost runs again without a new generation.',
   },
   {
-    name: 'pin-ignored',
+    name: 'item-not-pinned',
     rule: 'claims: every node',
     breaks: "A node's item of `foreach: nodes` runs on any node with capacity.",
   },

@@ -11,7 +11,7 @@ export const everyNodeApart: Scenario = {
   name: 'every-node-apart',
   description:
     "the other side's nodes count as offline during a partition, and the merge pairs items by node",
-  proof: { mutants: ['pin-ignored'], invariants: ['S145'] },
+  proof: { mutants: ['item-not-pinned'], invariants: ['S145'] },
   scenery: { ...TWO_NODES, slots: 16 },
   play(scene) {
     // The other node knows that it lacks this label, so only its side has this node's item first.

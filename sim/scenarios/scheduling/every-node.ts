@@ -52,7 +52,7 @@ export const everyNode: Scenario = {
   name: 'every-node',
   description:
     'a module runs once on every node, and a lost or drained node fails it, is skipped or is awaited',
-  proof: { mutants: ['pin-ignored', 'offline-node-unlisted'], invariants: ['S145', 'S146'] },
+  proof: { mutants: ['item-not-pinned', 'offline-node-unlisted'], invariants: ['S145', 'S146'] },
   scenery: { nodes: 3 },
   play(scene) {
     const [lost, second, third] = scene.three();

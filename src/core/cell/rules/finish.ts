@@ -375,7 +375,7 @@ function addItems(
   const { run } = template;
   editModule(state, template).startedAt = state.now;
   const expansion = appendItems(run, template, count, nodes);
-  if (nodes !== undefined && mutant(state.hooks, 'pin-ignored'))
+  if (nodes !== undefined && mutant(state.hooks, 'item-not-pinned'))
     for (const item of itemsOf(run, expansion))
       editModule(state, item).requirement = template.requirement;
   run.counts[phaseOrdinal.ready]! += count;

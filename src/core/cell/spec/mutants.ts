@@ -32,7 +32,7 @@ export type CellMutant =
   | 'trigger-alert-repeated'
   | 'offline-nodes-forgotten'
   | 'offline-node-unlisted'
-  | 'pin-ignored'
+  | 'item-not-pinned'
   | 'rows-do-not-establish'
   | 'run-pauses-not-merged'
   | 'resent-write-applied'
