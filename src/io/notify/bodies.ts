@@ -43,6 +43,7 @@ export function webhookBody(notification: Notification): object {
     }),
     ...(unstarted && { trigger: plainText(unstarted.trigger) }),
     ...(unstarted?.cause && { cause: unstarted.cause }),
+    ...(notification.problem !== undefined && { problem: notification.problem }),
     ...(burst !== undefined && { burst }),
   };
 }
