@@ -81,6 +81,8 @@ export function healthOf(facts: HealthFacts): Health {
   const partition = partitioned(facts);
   if (partition !== undefined)
     return rejecting.length === 0 ? partition : rejected(partition.code, rejecting);
+  if (leftOut.length === 0 && rejecting.length >= Math.max(1, online.length))
+    return rejected('node-offline', rejecting);
   if (offline.length > 0) return nodesOffline(facts);
   const summary = `${formatCount(online.length, 'node')} online`;
   const details = rejoinAdvice([], leftOut);

@@ -1,5 +1,5 @@
 /** Names the problems of triggers in a few words, for the health summary and for titles. */
-import type { ProblemCode } from '../../records/automation/trigger-problems.ts';
+import { REJECTIONS_MAX, type ProblemCode } from '../../records/automation/trigger-problems.ts';
 
 const phrases: Readonly<Record<ProblemCode, string>> = {
   missed: 'missed a scheduled time',
@@ -18,4 +18,9 @@ const phrases: Readonly<Record<ProblemCode, string>> = {
 /** Returns the words that follow the name of the trigger. A newer node may send an unknown code. */
 export function problemPhrase(code: string): string {
   return Object.hasOwn(phrases, code) ? phrases[code as ProblemCode] : `has the problem ${code}`;
+}
+
+/** Describes a trigger's count of rejected deliveries, which stops at `REJECTIONS_MAX`. */
+export function rejectionsText(count: number): string {
+  return `${count}${count < REJECTIONS_MAX ? '' : ' or more'} with a bad signature`;
 }

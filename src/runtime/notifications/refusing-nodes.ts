@@ -1,16 +1,18 @@
-import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 
 /**
- * Returns the nodes that this cell continued without, although they are running and only refuse its
- * key. A node that this one left out of a key rotation does not count.
+ * Returns the nodes that seem offline only because they refuse this side's cluster key, if they are
+ * at least as many as this side. Nodes that this one left out of a key rotation do not count.
  */
 export function refusingNodes(context: NodeContext, state: CellState): NodeId[] {
-  if (state.lineage.divergedCells.size === 0) return [];
+  const online = state.sessions.size;
+  if (state.tables.nodes.rows.size < 2 * online) return [];
   const { isRejectedBy, leftOutAt } = context.ports;
-  return absentNodes(state).filter(
-    (node) => isRejectedBy?.(node) === true && leftOutAt?.(context.nameOf(node)) === undefined,
+  const refusing = offlineNodes(state).filter(
+    ({ nodeId, name }) => isRejectedBy?.(nodeId) === true && leftOutAt?.(name) === undefined,
   );
+  return refusing.length < online ? [] : refusing.map(({ nodeId }) => nodeId);
 }

@@ -107,7 +107,7 @@ export class StallWatch {
     if (state === undefined) return '';
     if (leavesSchedules(state)) return 'the nodes that ran the cluster last are unreachable';
     return refusingNodes(this.#context, state).length > 0
-      ? 'this node has taken over from nodes that are still running'
+      ? 'this node continues without nodes that are still running'
       : '';
   }
 

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
+import { refusingNodes } from '../../../src/runtime/notifications/refusing-nodes.ts';
 import { StallWatch } from '../../../src/runtime/notifications/stall-watch.ts';
 import { TestCell } from '../../core/cell/support/cells.ts';
 
@@ -40,4 +42,19 @@ test('a stall notification does not suggest --vouch for a node that rejects the 
 
 test('a stall notification still suggests --vouch if an unrelated node rejects the handshake', () => {
   assert.match(notificationOf('b'), /--vouch/);
+});
+
+test('nodes count as refusing the key only if they are at least half of the cluster', () => {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  cell.open('a');
+  cell.apply({ type: 'sessionExpire', session: cell.open('b'), reason: 'silent' });
+  const refusing = (ports: Partial<NodeContext['ports']>): string =>
+    refusingNodes({ ports } as NodeContext, cell.state).join();
+  const isRejectedBy = (): boolean => true;
+  assert.equal(refusing({ isRejectedBy }), nodeId('b'));
+  assert.equal(refusing({}), '');
+  assert.equal(refusing({ isRejectedBy, leftOutAt: () => 1 }), '', 'this node has the newer key');
+  cell.open('c');
+  assert.equal(refusing({ isRejectedBy }), '', 'the majority reports the odd node as offline');
 });

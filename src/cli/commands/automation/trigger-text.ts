@@ -2,13 +2,13 @@
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { pathOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
+import { rejectionsText } from '../../../core/text/trigger-problem.ts';
 import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
 } from '../../../http/automation/trigger-views.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
-import { REJECTIONS_MAX } from '../../../records/automation/trigger-problems.ts';
 import { localTime, oneLine, shortLine } from '../../output/format.ts';
 import { table, type Column } from '../../output/table.ts';
 
@@ -130,8 +130,7 @@ function problemLines({ problems = [], watch }: TriggerSummaryJson): string[] {
 
 function rejectedLines({ rejected }: TriggerJson): string[] {
   if (rejected === undefined) return [];
-  const more = rejected.count < REJECTIONS_MAX ? '' : ' or more';
-  return [`${rejected.count}${more} with a bad signature, as of ${minuteText(rejected.time)}`];
+  return [`${rejectionsText(rejected.count)}, as of ${minuteText(rejected.time)}`];
 }
 
 function conflictLines({ conflicts, sameName }: TriggerJson): string[] {

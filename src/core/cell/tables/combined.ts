@@ -11,7 +11,7 @@ import type { Version } from './table.ts';
 import { decodeValue, encodeValue, type ValueOf } from './values.ts';
 
 /** The part of a cell's state that holds its tables. */
-interface TableState {
+export interface TableState {
   readonly tables: Tables;
   readonly appliedIndex: LogIndex;
   sharedRevision: LogIndex;

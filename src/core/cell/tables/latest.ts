@@ -1,6 +1,6 @@
 /** Rows of which a merge keeps the copy that was written last. The row's ID is its key. */
 import type { TableName } from '../../../records/tables.ts';
-import type { CellState } from '../state/state.ts';
+import type { TableState } from './combined.ts';
 import { encodeValue, type ValueOf } from './values.ts';
 
 /**
@@ -8,7 +8,7 @@ import { encodeValue, type ValueOf } from './values.ts';
  * the same ID, so a merge leaves no conflict. Read the row with `copiesAt`.
  */
 export function storeLatest<Name extends TableName>(
-  state: CellState,
+  state: TableState,
   table: Name,
   key: string,
   value: ValueOf<Name>,

@@ -18,7 +18,7 @@ const STUCK_RUN_AGE_MS = 24 * 3_600_000;
 export interface RunsOfTrigger {
   readonly on: TriggerSettings;
   readonly history: readonly Occasion[];
-  /** The unfinished runs, oldest first. */
+  /** The unfinished runs, oldest first. Those of a backfill are left out. */
   readonly runs: readonly RunRecord[];
 }
 

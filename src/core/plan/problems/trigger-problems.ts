@@ -79,7 +79,8 @@ const checks: readonly Check[] = [
 export function triggerProblems(state: CellState, facts: ProblemFacts): ProblemsOfTrigger[] {
   const placement = new PlacementCheck(state);
   const unfinished: RunRecord[] = [];
-  for (const run of state.runs.values()) if (!isRunFinal(run.phase)) unfinished.push(run);
+  for (const run of state.runs.values())
+    if (!isRunFinal(run.phase) && !isBackfilled(run)) unfinished.push(run);
   unfinished.sort((a, b) => a.number - b.number);
   const runs = Map.groupBy(unfinished, triggerIdOf);
   const problemsOf = (name: string, row: Row): Problem[] => {
