@@ -91,6 +91,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'temporary-nodes',
   'three-apart',
   'trigger-edits-race',
+  'triggers-in-trouble',
   'vanishing-members',
   'whole-lan',
   'wiped-voter',

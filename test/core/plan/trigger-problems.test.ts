@@ -88,7 +88,7 @@ class Bench {
     const version = this.cell.state.tables.triggers.rows.get(name)![0]!.versions[0].id;
     const occasion = { kind, occasion: String(this.cell.now - lateMs), version, spec: '' };
     const reply = this.cell.apply({ type: 'fire', ...this.target, ...occasion });
-    return (reply.type === 'run' ? reply.run : 0) as RunNumber;
+    return reply.type === 'run' ? reply.run : 0;
   }
 
   finish(run: RunNumber, outcome = succeeded()): void {

@@ -87,3 +87,10 @@ test('the health report suggests `skein join` instead of vouching for a node tha
     assert.doesNotMatch(advice, /vouch|recover/);
   }
 });
+
+test('health blames the key if as many nodes reject this one as are online', () => {
+  const facts = { ...healthy, online: ['a'], offline: offline('c'), rejecting: ['c'] };
+  assert.equal(healthOf(facts).summary, "c is rejecting this node's connections");
+  assert.equal(healthOf({ ...facts, online: ['a', 'b'] }).summary, 'c is offline');
+  assert.equal(healthOf({ ...facts, leftOut: ['c'] }).summary, 'c is offline');
+});
