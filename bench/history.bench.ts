@@ -25,6 +25,7 @@ import { encodeSegment, rowOf, type Row } from '../src/runtime/history/format.ts
 import { cellHooks, SnapshotImage } from '../src/runtime/member/snapshot-image.ts';
 import { BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
+import type { Usage } from './node-program.ts';
 
 const CELL = cellId('00112233445566778899aabbccddeeff');
 const SPAN_MS = 390 * 24 * 3_600_000;
@@ -44,6 +45,8 @@ export interface HistoryFigures {
     readonly query: string;
     readonly found: number;
     readonly ms: Spread;
+ /** The node's CPU time per page. */
+ readonly cpuMs: number;
   }[];
 }
 
@@ -71,7 +74,7 @@ export function describeHistory(figures: HistoryFigures): string {
   const { runs, segments, diskMb, heapMb, buffersMb, pages } = figures;
   return [
     `history of ${runs} runs: ${diskMb} MB in ${segments} segments; the heap grows by ${heapMb} MB, buffers by ${buffersMb} MB`,
-    ...pages.map(({ query, found, ms }) => `  ?${query}: ${found} runs, ${spreadText(ms, 'ms')}`),
+    ...pages.map(({ query, found, ms, cpuMs }) => `  ?${query}: ${found} runs, ${spreadText(ms, 'ms')}, ${cpuMs} ms of CPU`),
   ].join('\n');
 }
 
@@ -94,12 +97,14 @@ async function measureNode(root: string, runs: number, rounds: number) {
     for (const query of queriesAt(now)) {
       const times: number[] = [];
       let found = 0;
+      await node.request({ op: 'usage' });
       for (let round = 0; round < rounds; round++) {
         const began = performance.now();
         found = (await read(query)).runs.length;
         times.push(performance.now() - began);
       }
-      pages.push({ query, found, ms: spread(times) });
+      const { cpuMs } = await node.request<Usage>({ op: 'usage' });
+      pages.push({ query, found, ms: spread(times), cpuMs: Math.round(cpuMs / rounds) });
     }
     return { segments, pages, memory: await node.request<NodeJS.MemoryUsage>({ op: 'memory' }) };
   } finally {
@@ -134,6 +139,7 @@ function* rowsOf(runs: number, now: number): Generator<Row> {
     const shortId = (at + 32 ** 4).toString(32);
     const failure = { module: 'test', code: 'MODULE_EXIT', message: 'exited with code 1' };
     const branch = at % 3 === 0 ? 'main' : `feature/${at % 997}`;
+    const commit = commitOf(at);
     const summary: StoredSummary = {
       runId: `${shortId}-${CELL}` as RunId,
       shortId,
@@ -146,7 +152,7 @@ function* rowsOf(runs: number, now: number): Generator<Row> {
       rerunOf: '',
       startedBy: `trigger ${name}`,
       trigger: { name, kind: 'webhook', time: submittedAt },
-      git: { branch, tag: '', commit: commitOf(at), dirty: false },
+      git: { branch, tag: '', commit, dirty: false },
       ...(phase === 'failed' && { failure }),
       params: { region: 'eu-west', ticket: String(at) },
       paramsOmitted: 0,
@@ -157,7 +163,7 @@ function* rowsOf(runs: number, now: number): Generator<Row> {
       })),
       modulesOmitted: 0,
     };
-    const key = commitOf(at).slice(0, 16);
+    const key = commit.slice(0, 16);
     yield rowOf(summary, [key], { isDecisive: phase === 'succeeded', version: 1 });
   }
 }

@@ -54,7 +54,7 @@ function searchText(run: SummaryHead): string {
 }
 
 function oneLine(text: string): string {
-  return text.replaceAll('\n', ' ');
+  return text.includes('\n') ? text.replaceAll('\n', ' ') : text;
 }
 
 export interface Test {

@@ -3,6 +3,8 @@
  * search reads only the sections that it needs. See docs/internals/history.md.
  */
 import type { HistorySegment } from '../../core/cell/history/segments.ts';
+import { utf8Length } from '../../core/lib/json-text.ts';
+import { HISTORY_KEY_LENGTH } from '../../records/history.ts';
 import type { HistoryPlace, StoredSummary } from '../api/history.ts';
 import { crc32c } from '../storage/crc.ts';
 import { cellOf, columnNames } from './columns.ts';
@@ -12,6 +14,9 @@ const FORMAT_VERSION = 1;
 /** The header, with its newline, is never longer. */
 export const HEADER_BYTES_MAX = 1024;
 const NEWLINE = 0x0a;
+/** The length of the numbers in a line of the index. */
+const NUMBERS_BYTES_MAX = 72;
+const NOT_ASCII = /[\x80-\uffff]/;
 
 const sectionNames = ['index', ...columnNames, 'summaries'] as const;
 export type SectionName = (typeof sectionNames)[number];
@@ -39,11 +44,11 @@ export interface IndexEntry extends HistoryPlace, Precedence, Extent {
 }
 
 /** One run of a segment. Compaction moves rows without parsing their summaries. */
-export interface Row extends Omit<IndexEntry, 'offset' | 'length'> {
+export interface Row extends Omit<IndexEntry, keyof Extent> {
   /** The values of `columnNames`. */
   readonly cells: readonly string[];
-  /** The summary as a line of JSON. */
-  readonly summary: Uint8Array;
+  /** The summary as JSON. */
+  readonly summary: string;
 }
 
 const encoder = new TextEncoder();
@@ -65,22 +70,26 @@ export function byPrecedence(a: Precedence, b: Precedence): number {
 }
 
 export function rowOf(run: StoredSummary, keys: readonly string[], precedence: Precedence): Row {
-  const summary = encoder.encode(`${JSON.stringify(run)}\n`);
+  const summary = JSON.stringify(run);
   const cells = columnNames.map((column) => cellOf(column, run, () => run));
   const { submittedAt, finishedAt } = run;
   const { isDecisive, version } = precedence;
-  const crc = crc32c(summary);
-  return { submittedAt, finishedAt, keys, isDecisive, version, crc, cells, summary };
+  return { submittedAt, finishedAt, keys, isDecisive, version, cells, summary };
 }
 
 /** Returns an upper bound for the bytes that a row takes in a segment. */
 export function rowBytes({ keys, cells, summary }: Row): number {
-  const NUMBERS_BYTES_MAX = 64;
-  const cellBytes = cells.reduce(
-    (sum, cell) => sum + 1 + cell.length * (/^[\0-\x7f]*$/.test(cell) ? 1 : 3),
-    0,
-  );
-  return NUMBERS_BYTES_MAX + keys.join().length + cellBytes + summary.length;
+  let bytes = NUMBERS_BYTES_MAX + keys.length * (HISTORY_KEY_LENGTH + 1) + lineBytes(summary);
+  for (const cell of cells) bytes += lineBytes(cell);
+  return bytes;
+}
+
+function lineBytes(text: string): number {
+  return 1 + (NOT_ASCII.test(text) ? utf8Length(text) : text.length);
+}
+
+function encodeLines(lines: readonly string[]): Uint8Array {
+  return encoder.encode(`${lines.join('\n')}\n`);
 }
 
 export interface EncodedSegment extends Omit<HistorySegment, 'cid' | 'size'> {
@@ -93,20 +102,21 @@ export interface EncodedSegment extends Omit<HistorySegment, 'cid' | 'size'> {
  */
 export function encodeSegment(id: string, unsorted: readonly Row[]): EncodedSegment {
   const rows = unsorted.toSorted(byPlace);
+  const summaries = encodeLines(rows.map(({ summary }) => summary));
   let offset = 0;
-  const index = rows.map((row) => {
-    const { submittedAt, finishedAt, isDecisive, version, summary, crc, keys } = row;
-    const extent = `${offset} ${summary.length} ${crc}`;
-    offset += summary.length;
+  const index = rows.map(({ submittedAt, finishedAt, isDecisive, version, keys }) => {
+    const end = summaries.indexOf(NEWLINE, offset) + 1;
+    const extent = `${offset} ${end - offset} ${crc32c(summaries, offset, end)}`;
+    offset = end;
     return `${submittedAt} ${finishedAt} ${Number(isDecisive)} ${version} ${extent} ${keys.join(' ')}`;
   });
   const columns = columnNames.map((_, at) => rows.map(({ cells }) => cells[at]!));
-  const texts = [index, ...columns].map((lines) => encoder.encode(`${lines.join('\n')}\n`));
+  const texts = [index, ...columns].map(encodeLines);
   // Each summary has its own checksum, so their section needs none.
   const extents = [...texts.map((bytes) => [bytes.length, crc32c(bytes)]), [offset, 0]];
   const sections = sectionNames.map((name, at) => [name, ...extents[at]!]);
   const header = JSON.stringify({ format: FORMAT, version: FORMAT_VERSION, id, sections });
-  const parts = [encoder.encode(`${header}\n`), ...texts, ...rows.map(({ summary }) => summary)];
+  const parts = [encodeLines([header]), ...texts, summaries];
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {
@@ -184,12 +194,10 @@ export function decodeSegment(bytes: Uint8Array): Row[] | undefined {
   const lines = ({ offset, length }: Extent): string[] =>
     linesOf(textOf(bytes.subarray(offset, offset + length)));
   const columns = columnNames.map((name) => lines(header[name]));
-  const summaries = bytes.subarray(header.summaries.offset);
+  const summaries = lines(header.summaries);
   return lines(header.index).map((line, at) => {
-    const entry = parseEntry(line);
-    const { submittedAt, finishedAt, keys, isDecisive, version, crc, offset, length } = entry;
+    const { submittedAt, finishedAt, keys, isDecisive, version } = parseEntry(line);
     const cells = columns.map((column) => column[at]!);
-    const summary = summaries.subarray(offset, offset + length);
-    return { submittedAt, finishedAt, keys, isDecisive, version, crc, cells, summary };
+    return { submittedAt, finishedAt, keys, isDecisive, version, cells, summary: summaries[at]! };
   });
 }

@@ -14,7 +14,7 @@ import type {
   HistoryRun,
 } from '../api/history.ts';
 import type { StateBlobAccess } from '../blobs/state-blobs.ts';
-import type { Flow } from '../flow.ts';
+import { all, type Flow } from '../flow.ts';
 import { conditionsOf } from './columns.ts';
 import {
   byPlace,
@@ -27,6 +27,8 @@ import {
 import { HISTORY_PAGE_LENGTH_MAX } from './limits.ts';
 import { isAfterCursor, periodOf } from './retained-page.ts';
 import { SegmentReader } from './segment-reader.ts';
+
+const SEGMENTS_AT_ONCE_MAX = 8;
 
 interface Hit extends IndexEntry {
   readonly reader: SegmentReader;
@@ -80,11 +82,18 @@ function* search(
   const isHidden = ({ keys }: HistoryPlace): boolean =>
     keys.some((key) => retainedKeys.has(key)) || isDeleted(state, keys);
   let found: (HistoryRun | Hit)[] = [...retained];
-  for (const reader of readers) {
+  const matches: number[][] = [];
+  for (const [turn, reader] of readers.entries()) {
     const floor = Math.max(earliest, found[query.limit]?.submittedAt ?? 0);
     if (reader.segment.to < floor) break;
     for (const passed of readers) if (passed.segment.from > reader.segment.to) passed.release();
-    const positions = yield* reader.matching(conditions);
+    if (turn === matches.length) {
+      // Most pages end in the first segments, so the number that is read at once grows gradually.
+      const batch = readers.slice(turn, turn + Math.min(turn + 1, SEGMENTS_AT_ONCE_MAX));
+      matches.push(...(yield* all(batch.map((one) => one.matching(conditions)))));
+    }
+    const positions = matches[turn]!;
+    matches[turn] = [];
     const lines = positions.length === 0 ? [] : linesOf(yield* reader.index());
     const hits: Hit[] = [];
     for (const at of lines.length === 0 ? [] : positions) {

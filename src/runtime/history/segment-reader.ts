@@ -40,21 +40,23 @@ export class SegmentReader {
 
   /** Returns the positions of the runs that meet all conditions, in ascending order. */
   *matching(conditions: readonly (readonly Test[])[]): Flow<number[]> {
-    let positions: number[] | undefined;
+    const candidates: { readonly test: Test; readonly text: string }[][] = [];
     for (const tests of conditions) {
-      const columns: { readonly test: Test; readonly values: readonly string[] }[] = [];
+      const columns = [];
       for (const test of tests) {
         const text = yield* this.#section(test.column);
-        if (text !== '' && text.includes(test.contains))
-          columns.push({ test, values: linesOf(text) });
+        if (text !== '' && text.includes(test.contains)) columns.push({ test, text });
       }
       if (columns.length === 0) return [];
-      positions = (positions ?? this.#positions()).filter((at) =>
-        columns.some(({ test, values }) => test.fits(values[at]!)),
-      );
+      candidates.push(columns);
+    }
+    let positions = this.#positions();
+    for (const columns of candidates) {
+      const split = columns.map(({ test, text }) => ({ test, values: linesOf(text) }));
+      positions = positions.filter((at) => split.some(({ test, values }) => test.fits(values[at]!)));
       if (positions.length === 0) break;
     }
-    return positions ?? this.#positions();
+    return positions;
   }
 
   *summary(entry: IndexEntry): Flow<StoredSummary | undefined> {
