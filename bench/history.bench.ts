@@ -45,8 +45,8 @@ export interface HistoryFigures {
     readonly query: string;
     readonly found: number;
     readonly ms: Spread;
- /** The node's CPU time per page. */
- readonly cpuMs: number;
+    /** The node's CPU time per page. */
+    readonly cpuMs: number;
   }[];
 }
 
@@ -74,7 +74,10 @@ export function describeHistory(figures: HistoryFigures): string {
   const { runs, segments, diskMb, heapMb, buffersMb, pages } = figures;
   return [
     `history of ${runs} runs: ${diskMb} MB in ${segments} segments; the heap grows by ${heapMb} MB, buffers by ${buffersMb} MB`,
-    ...pages.map(({ query, found, ms, cpuMs }) => `  ?${query}: ${found} runs, ${spreadText(ms, 'ms')}, ${cpuMs} ms of CPU`),
+    ...pages.map(
+      ({ query, found, ms, cpuMs }) =>
+        `  ?${query}: ${found} runs, ${spreadText(ms, 'ms')}, ${cpuMs} ms of CPU`,
+    ),
   ].join('\n');
 }
 
@@ -184,7 +187,7 @@ async function restoreHistory(
     await promisify(store.sync.bind(store))(cid);
     added.push({ cid, size: bytes.length, ...facts });
   }
-  await store.close();
+  store.close();
 
   const state = createCell(cellHooks);
   const founder = nodeId('founder');

@@ -71,6 +71,7 @@ export class Checkers {
   readonly claims: ClaimChecker;
   readonly copies: CopyChecker;
   readonly packs: PackChecker;
+  readonly history: HistoryChecker;
   readonly groups: GroupChecker;
   readonly housekeeping: HousekeepingChecker;
   readonly conditions: ConditionChecker;
@@ -127,6 +128,7 @@ export class Checkers {
     this.claims = new ClaimChecker(report, ledger, conditions);
     this.copies = new CopyChecker(report, nodeOf, ledger);
     this.packs = new PackChecker(report);
+    this.history = new HistoryChecker(report, (runId) => this.ages.expired.has(runId));
     this.groups = new GroupChecker(report, ledger);
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
@@ -165,7 +167,7 @@ export class Checkers {
       this.triggers,
       this.partitionChecker,
       this.removals,
-      new HistoryChecker(report, (runId) => this.ages.expired.has(runId)),
+      this.history,
       this.claims,
       this.copies,
       this.packs,

@@ -73,6 +73,7 @@ import type { Drill } from './drill.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';
 import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
 import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
+import { historySurvives } from '../scenarios/history/history-survives.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -119,6 +120,7 @@ export const cellDrills = {
   removedApart,
   keptApart,
   lastingFiles,
+  historySurvives,
   expiredApart,
   withdrawnApart,
   backfillFailover,

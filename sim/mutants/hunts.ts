@@ -84,6 +84,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'code-not-awaited', invariants: ['S24'], drill: 'codeElsewhere', seed: '1' },
   { mutant: 'result-before-sync', invariants: ['S24'], drill: 'lostFile', seed: '1' },
   { mutant: 'no-repair', invariants: ['L13'], drill: 'replacedInTurn', seed: '1' },
+  { mutant: 'retired-before-archived', invariants: ['S136'], drill: 'historySurvives', seed: '1' },
   { mutant: 'needs-ignored', invariants: ['S32'], drill: 'oldAndNeeded', seed: '1' },
   { mutant: 'checkpoint-ignores-inputs', invariants: ['S19'], drill: 'madeAgain', seed: '1' },
   { mutant: 'invalidate-keeps-generation', invariants: ['S18'], drill: 'lostFile', seed: '1' },

@@ -148,6 +148,8 @@ import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
 import { largeResultsApart } from './merged-runs/large-results-apart.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
+import { historyApart } from './history/history-apart.ts';
+import { historySurvives } from './history/history-survives.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -285,6 +287,8 @@ export const scenarios: readonly Scenario[] = [
   largeSnapshot,
   largeRun,
   largeResults,
+  historySurvives,
+  historyApart,
   largeResultsApart,
   lopsidedLogs,
   nodeByNode,

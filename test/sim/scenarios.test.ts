@@ -41,6 +41,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'flipped-snapshot',
   'gpus-apart',
   'hand-over-apart',
+  'history-apart',
+  'history-survives',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

@@ -10,6 +10,8 @@ import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { hasDurably } from './copies.ts';
 
 export class HistoryChecker implements Checker {
+  /** The runs that the leader itself will retire, although their retention ends early. */
+  readonly unforced = new Set<RunId>();
   readonly #report: Report;
   readonly #isForced: (runId: RunId) => boolean;
   readonly #nodes = new Set<NodeView>();
@@ -33,7 +35,7 @@ export class HistoryChecker implements Checker {
     if (command?.type !== 'retire' || this.#isBlind) return;
     for (const event of events)
       if (event.type === 'runRetired' && !this.#stored.has(event.runId))
-        if (!this.#isForced(event.runId))
+        if (this.unforced.has(event.runId) || !this.#isForced(event.runId))
           this.#report('S136', `run ${event.runId} expired before its summary was stored`);
   }
 

@@ -53,7 +53,9 @@ export class SegmentReader {
     let positions = this.#positions();
     for (const columns of candidates) {
       const split = columns.map(({ test, text }) => ({ test, values: linesOf(text) }));
-      positions = positions.filter((at) => split.some(({ test, values }) => test.fits(values[at]!)));
+      positions = positions.filter((at) =>
+        split.some(({ test, values }) => test.fits(values[at]!)),
+      );
       if (positions.length === 0) break;
     }
     return positions;

@@ -87,7 +87,7 @@ export class Leader {
   readonly #repair: Repair;
   readonly #gate: ReuseGate;
   readonly #packer: Packer;
-  readonly #archiver: Archiver;
+  readonly archiver: Archiver;
   readonly unpacker: Unpacker;
   readonly #retirement: Retirement;
   readonly #rivals: DivergedCells;
@@ -190,7 +190,7 @@ export class Leader {
       propose: (command) => replica.propose(command),
       stamp: () => replica.stamp(),
     });
-    this.#archiver = new Archiver({
+    this.archiver = new Archiver({
       context,
       replica,
       store: hooks.stateBlobs,
@@ -201,7 +201,7 @@ export class Leader {
       replica,
       context,
       () => this.#packer.pendingBytes(),
-      (run) => this.#archiver.mayRetire(run),
+      (run) => this.archiver.mayRetire(run),
     );
     this.#rivals = new DivergedCells(context, replica);
     this.#reuse = new Reuse(context, (claims) =>
@@ -299,7 +299,7 @@ export class Leader {
     this.#repair.stop();
     this.#replica.delays = undefined;
     this.#packer.stop();
-    this.#archiver.stop();
+    this.archiver.stop();
     this.#reuse.stop();
     this.unpacker.stop();
   }
@@ -354,7 +354,7 @@ export class Leader {
 
   #onEvent(event: CellEvent): void {
     this.#repair.onEvent(event);
-    this.#archiver.onEvent(event);
+    this.archiver.onEvent(event);
     switch (event.type) {
       case 'sessionOpened':
         this.sessions.open(this.#state, event.session, this.#context.now());
@@ -669,7 +669,7 @@ export class Leader {
     this.#uploads.tick(now);
     this.#packer.tick(now);
     this.#retirement.tick(now);
-    this.#archiver.tick(now);
+    this.archiver.tick(now);
     this.#rivals.tick(now);
     this.scheduler.tick();
     this.#backfills.tick();

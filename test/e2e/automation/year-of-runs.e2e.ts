@@ -4,25 +4,13 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunJson, RunSummaryJson } from '../../../src/http/views/runs.ts';
 import { runCli } from '../support/cli.ts';
+import { clockScript } from '../support/clock-script.ts';
 import { WAIT_FOR_QUORUM } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
 
 const DAY_MS = 86_400_000;
-
-/** Moves all clocks of a process ahead by the number in a file, as if it had been up that long. */
-const clockScript = (file: string): string => `
-const [fs, os] = [require('node:fs'), require('node:os')];
-const [wall, monotonic, uptime] = [Date.now, performance.now.bind(performance), os.uptime];
-const read = () => Number(fs.readFileSync(${JSON.stringify(file)}, 'utf8'));
-let aheadMs = read();
-setInterval(() => (aheadMs = read()), 50).unref();
-Date.now = () => wall() + aheadMs;
-performance.now = () => monotonic() + aheadMs;
-os.uptime = () => uptime() + aheadMs / 1000;
-require('node:module').syncBuiltinESMExports();
-`;
 
 // The output is too long for the replicated state, so its first line exists only in a blob.
 const MONTHLY = `

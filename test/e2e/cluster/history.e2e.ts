@@ -1,11 +1,20 @@
 /** The history of runs on real nodes: searching, deleting, damage, and a backup. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
+import { RUN_AGE_MIN_MS } from '../../../src/records/limits.ts';
 import type { HistoryJson } from '../../../src/http/views/history.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
 import { runCli } from '../support/cli.ts';
+import { clockScript } from '../support/clock-script.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
@@ -51,9 +60,12 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   git('commit', '-qm', 'Add a report');
   const commit = git('rev-parse', '--short=7', 'HEAD').trim();
 
-  await cluster.launch('n0', { bootstrap: [] });
+  const path = (name: string): string => join(cluster.root, name);
+  writeFileSync(path('ahead'), '0');
+  writeFileSync(path('clock.cjs'), clockScript(path('ahead')));
+  const env = { NODE_OPTIONS: `--require=${path('clock.cjs')}` };
+  await cluster.launch('n0', { bootstrap: [], env });
   await until('the first node', () => cluster.node('n0').event('leader-elected'));
-  await cluster.launch('n1', { args: ['--no-vote'] });
   await cluster.ready();
   const ids: string[] = [];
   for (const region of ['mars', 'hunter2', 'us']) {
@@ -62,9 +74,15 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     await cluster.final(ids.at(-1)!, cluster.node('n0'));
   }
   const [failed, secret, retained] = ids as [string, string, string];
+  writeFileSync(path('next'), String(2 * RUN_AGE_MIN_MS));
+  renameSync(path('next'), path('ahead'));
   await until('two runs to expire', async () => {
     return (await history('n0')).runs.filter(({ hasDetails }) => hasDetails).length === 1;
   });
+
+  await cluster.launch('n1', { env });
+  await cluster.redundant();
+  await until('a second copy', () => segments('n1').length > 0, 30_000);
 
   await step('any node lists and shows expired runs', async () => {
     const listed = await cli('n1', ['runs', 'history', '--branch', 'trunk', '--commit', commit]);
@@ -73,7 +91,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     assert.equal(found, `${failed}\n`);
     const view = await cli('n1', ['runs', 'view', failed.split('-')[0]!]);
     assert.match(view, /branch trunk[^]*region: mars[^]*check +failed[^]*This run has expired/);
-    assert.match(await cli('n1', ['runs', 'view', failed, '-o', 'json'], 4), /runs history --run/);
+    assert.match(await cli('n1', ['runs', 'view', failed, '-o', 'json'], 2), /runs history --run/);
   });
 
   await step('`runs list` shows and filters by branch and commit', async () => {
@@ -82,11 +100,20 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     assert.equal(await cli('n1', ['runs', 'list', '--branch', 'trun', '-o', 'name']), '');
   });
 
-  const file = join(cluster.root, 'cluster.backup');
+  await step('a damaged segment is replaced by its other copy', async () => {
+    const intact = await history('n0');
+    damage('n0');
+    assert.deepEqual(await history('n0'), intact);
+  });
+
+  const file = path('cluster.backup');
   await step('a deleted run leaves the history and later backups', async () => {
     const before = segments('n0').length;
     await cli('n1', ['runs', 'rm', secret]);
-    assert.deepEqual((await history('n1')).runs.map(({ runId }) => runId), [retained, failed]);
+    assert.deepEqual(
+      (await history('n1')).runs.map(({ runId }) => runId),
+      [retained, failed],
+    );
     await until('the rewritten segment', () => segments('n0').length > before, 30_000);
     await until('a backup without the run', async () => {
       await cli('n0', ['backup', file, '--force']);
@@ -98,7 +125,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   await cluster.kill(...cluster.alive);
   await step('a restored cluster has the history', async () => {
     await cli('n2', ['restore', file]);
-    const node = await cluster.launch('n2', { bootstrap: [] });
+    const node = await cluster.launch('n2', { bootstrap: [], env });
     await until('a leader', () => node.event('leader-elected'));
     assert.deepEqual(await history('n2'), saved);
   });
@@ -106,7 +133,12 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   await step('a damaged segment is reported if it has no other copy', async () => {
     damage('n2');
     assert.match(await cli('n2', ['runs', 'history'], 1), /The history is incomplete/);
-    const result = await runCli(cluster, ['backup', `${file}2`, '--data-dir', cluster.dataDir('n2')]);
+    const result = await runCli(cluster, [
+      'backup',
+      `${file}2`,
+      '--data-dir',
+      cluster.dataDir('n2'),
+    ]);
     assert.match(result.stderr, /Runs whose history is not in the backup: [1-9]/);
   });
 });

@@ -117,8 +117,14 @@ test('every filter gives the same answer before and after a run expires', () => 
     { trigger: 'nightly', tag: 'v1.2', phase: 'cancelled', run: shortId },
   ];
   const misses = [
-    ...[{ name: 'etl' }, { pipeline: '*' }, { trigger: 'night' }, { tag: 'v1' }, { commit: 'bcd' }],
-    ...[{ since: submittedAt + 1 }, { until: submittedAt - 1 }, { phase: 'failed' as const }],
+    { name: 'etl' },
+    { pipeline: '*' },
+    { trigger: 'night' },
+    { tag: 'v1' },
+    { commit: 'bcd' },
+    { since: submittedAt + 1 },
+    { until: submittedAt - 1 },
+    { phase: 'failed' as const },
   ];
   const [before] = bed.all();
   for (const hasDetails of [true, false]) {
