@@ -7,7 +7,7 @@ import { lazy } from './ui/lazy.tsx';
 import { logInByLink } from './api/login-link.ts';
 import { Login, loginError } from './login.tsx';
 import { Overview } from './overview/overview.tsx';
-import { path } from './route.ts';
+import { path, query } from './route.ts';
 import { Run } from './run/run.tsx';
 import { loadViewer } from './api/viewer.ts';
 import { Sidebar, TabBar, TopBar } from './shell/navigation.tsx';
@@ -22,6 +22,8 @@ const ApiPart = lazy(() => import('./api-page.tsx'));
 const OverlayPart = lazy(() => import('./shell/finder.tsx'));
 const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
+const AllRunsPart = lazy(() => import('./history/all-runs.tsx'));
+const PipelinePart = lazy(() => import('./history/pipeline-page.tsx'));
 const SchedulesPart = lazy(() => import('./schedules/schedules.tsx'));
 const SettingsPart = lazy(() => import('./settings/settings.tsx'));
 const AuditPart = lazy(() => import('./settings/audit.tsx'));
@@ -55,7 +57,15 @@ function App() {
 function View() {
   const [, room = '', id = ''] = path.value.split('/');
   if (room === 'runs' && id !== '') return <Run key={id} id={decodeURIComponent(id)} />;
-  if (room === 'runs') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
+  if (room === 'runs' && query('expired') !== '')
+    return <AllRunsPart>{({ AllRuns }) => <AllRuns />}</AllRunsPart>;
+  if (room === 'pipelines' && id !== '')
+    return (
+      <PipelinePart>
+        {({ PipelinePage }) => <PipelinePage key={id} name={decodeURIComponent(id)} />}
+      </PipelinePart>
+    );
+  if (room === 'runs' || room === 'pipelines') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
   if (room === 'schedules')
     return <SchedulesPart>{({ Schedules }) => <Schedules />}</SchedulesPart>;

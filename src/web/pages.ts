@@ -15,3 +15,7 @@ export const toolPages = [
 ] as const;
 
 export const pages = [...mainPages, ['/new', 'New run', 'plus'], ...toolPages] as const;
+
+export function pipelinePath(name: string): string {
+  return `/pipelines/${encodeURIComponent(name)}`;
+}

@@ -3,6 +3,7 @@
  * bash, git and Chromium. The published pictures have Inter and JetBrains Mono as system fonts.
  *
  *   npm run pictures                 takes all pictures
+ *   npm run pictures -- --only NAME  takes only docs/images/ui-NAME.png
  *   npm run pictures -- --keep DIR   only runs the cluster, until Ctrl-C, with its data in DIR
  *
  * The nodes and a notification receiver use seven loopback ports, beginning with `--port`.
@@ -18,7 +19,11 @@ import { takePictures } from './pictures.ts';
 import { submitWork, type SampleRuns } from './work.ts';
 
 const { values } = parseArgs({
-  options: { keep: { type: 'string' }, port: { type: 'string', default: '18080' } },
+  options: {
+    keep: { type: 'string' },
+    only: { type: 'string', multiple: true },
+    port: { type: 'string', default: '18080' },
+  },
 });
 const port = Number(values.port);
 const root = path.resolve(values.keep ?? mkdtempSync(path.join(tmpdir(), 'skein-pictures-')));
@@ -36,7 +41,7 @@ try {
   for (const node of cluster.nodes)
     console.log(`${node.name}: ${await node.url()}, process ${node.pid}`);
   for (const [name, id] of Object.entries(runs)) console.log(`${name}: ${cluster.url}/runs/${id}`);
-  if (values.keep === undefined) await takePictures(cluster, runs);
+  if (values.keep === undefined) await takePictures(cluster, runs, values.only);
   else await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
 } finally {
   await cluster.stop();

@@ -33,6 +33,7 @@ function healthyPictures(runs: SampleRuns): Record<string, Picture> {
     },
     results: { path: `/runs/${runs.sweep}?tab=results`, shows: 'val_loss' },
     timeline: { path: `/runs/${runs.finishedSweep}?tab=timeline`, shows: 'resnet-sweep' },
+    pipeline: { path: '/pipelines/sales-report', shows: 'weekly-summary' },
     queue: { path: '/queue', shows: 'resnet-sweep' },
     schedules: { path: '/schedules', shows: 'nightly-backup' },
     settings: { path: '/settings', shows: 'DEPLOY_TOKEN' },
@@ -65,7 +66,14 @@ async function killSimulatedLeader(page: Page): Promise<void> {
     .waitFor();
 }
 
-export async function takePictures(cluster: SampleCluster, runs: SampleRuns): Promise<void> {
+/** @param only The names of the pictures to take. By default, all are taken. */
+export async function takePictures(
+  cluster: SampleCluster,
+  runs: SampleRuns,
+  only?: readonly string[],
+): Promise<void> {
+  const wanted = (pictures: Record<string, Picture>) =>
+    Object.entries(pictures).filter(([name]) => only?.includes(name) ?? true);
   const executablePath = findChromium();
   if (executablePath === undefined) throw new Error('Chromium is not installed');
   await succeeded(cluster, runs.sweep, 10);
@@ -76,10 +84,10 @@ export async function takePictures(cluster: SampleCluster, runs: SampleRuns): Pr
       locale: 'en-US',
     });
     await logIn(context, cluster);
-    for (const [name, picture] of Object.entries(healthyPictures(runs)))
+    for (const [name, picture] of wanted(healthyPictures(runs)))
       await take(context, cluster.url, name, picture);
     cluster.nodes.at(-1)!.kill('SIGKILL');
-    for (const [name, picture] of Object.entries(offlinePictures))
+    for (const [name, picture] of wanted(offlinePictures))
       await take(context, cluster.url, name, picture);
   } finally {
     await browser.close();

@@ -5,6 +5,8 @@ import { cpSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { SampleCluster } from './cluster.ts';
 
+const REPORT_DAYS = 31;
+
 /** The IDs of the runs that the pictures show. */
 export interface SampleRuns {
   readonly failed: string;
@@ -25,6 +27,10 @@ export async function submitWork(cluster: SampleCluster, receiver: string): Prom
   for (const name of ['GITHUB_WEBHOOK_SECRET', 'DEPLOY_TOKEN', 'S3_ACCESS_KEY', 'SIGNING_KEY'])
     await cluster.skein(['secret', 'set', name], name.startsWith('GITHUB') ? secret : randomUUID());
   await cluster.skein(['notify', 'add', 'team-chat', receiver]);
+
+  await cluster.skein(['trigger', 'add', file('report.yaml')]);
+  for (let day = 1; day <= REPORT_DAYS; day++)
+    await cluster.skein(['trigger', 'run', 'sales-report', '-p', `day=${day}`, '--detach']);
 
   const head = commit(file('app'), 'Store timestamps in UTC');
   await cluster.skein(['trigger', 'add', file('app/ci.yaml'), '--name', 'github-push']);

@@ -58,8 +58,9 @@ export const selectedSource = computed(() => {
   }
 });
 
-/** What the form is for. Each purpose has its own draft. */
-type Purpose = 'run' | 'new trigger' | 'stored trigger';
+/** What the form is for. A new run and a new trigger each keep their draft. */
+type Purpose = 'run' | 'run now' | 'new trigger' | 'stored trigger';
+const keepsDraft = (one: Purpose): boolean => one === 'run' || one === 'new trigger';
 const purpose = signal<Purpose>('run');
 const drafts = new Map<Purpose, Draft>();
 
@@ -76,7 +77,9 @@ interface Draft {
   readonly from: string;
 }
 
-export const isForTrigger = computed(() => purpose.value !== 'run');
+export const isForTrigger = computed(
+  () => purpose.value === 'new trigger' || purpose.value === 'stored trigger',
+);
 /** Whether the form leaves parameters to their computed defaults, as the earlier run may have. */
 const offersComputed = computed(() => isForTrigger.value || filesFrom.value !== '');
 
@@ -116,14 +119,14 @@ export function openForm(wanted: Purpose): void {
     if (project.value.pipeline !== '') setText('', '');
     setProject(undefined);
   }
-  if (wanted !== purpose.value || wanted === 'stored trigger') {
+  if (wanted !== purpose.value || !keepsDraft(wanted)) {
     const draft = {
       text: text.value,
       file: file.value,
       values: values.value,
       from: filesFrom.value,
     };
-    if (purpose.value !== 'stored trigger') drafts.set(purpose.value, draft);
+    if (keepsDraft(purpose.value)) drafts.set(purpose.value, draft);
     purpose.value = wanted;
     fill(drafts.get(wanted));
   }
@@ -418,10 +421,9 @@ export async function start(
       formError.value = messageOf(error);
     } else if (!(error instanceof TypeError)) formError.value = messageOf(error);
     else
-      formError.value =
-        purpose.value === 'run'
-          ? 'The node did not respond. Click Start again; this will not create a duplicate run.'
-          : 'The node did not respond. Try again.';
+      formError.value = !isForTrigger.value
+        ? 'The node did not respond. Click Start again; this will not create a duplicate run.'
+        : 'The node did not respond. Try again.';
   }
   sourceSent.value = undefined;
   isStarting.value = false;

@@ -11,7 +11,7 @@ import { nodes, now, status } from '../api/cluster.ts';
 import { write, rerun } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
-import { ago } from '../ui/format.ts';
+import { ago, when } from '../ui/format.ts';
 import { StatusIcon, type Status } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { DAY_MS } from './figures.tsx';
@@ -63,6 +63,7 @@ export function NeedsAttention({
 }) {
   const problems = [
     ...pausedQueue(),
+    ...triggerProblems(),
     ...conditions(),
     ...fullDisks(),
     ...stuckModules(waits),
@@ -117,6 +118,23 @@ function pausedQueue(): Problem[] {
       ),
     },
   ];
+}
+
+function triggerProblems(): Problem[] {
+  return (status.value?.triggerProblems ?? []).map(({ trigger, code, message, since }) => ({
+    key: `trigger ${trigger} ${code}`,
+    text: (
+      <>
+        <b>{trigger}</b>: <InlineCodeText text={message} />{' '}
+        <span class="muted small">since {when(since, now.value)}</span>
+      </>
+    ),
+    actions: (
+      <Button class="small" to={`/schedules?trigger=${encodeURIComponent(trigger)}`}>
+        View trigger
+      </Button>
+    ),
+  }));
 }
 
 function Drain({ nodeId, name }: { nodeId: string; name: string }) {

@@ -41,6 +41,9 @@ export function Overview() {
   const older = useRunList(isPartial ? { status: 'running', limit: RUNS_LOADED } : undefined, {
     pauseMs: 2000,
   }).list;
+  const unstarted = useRunList(isPartial ? { status: 'pending', limit: RUNS_LOADED } : undefined, {
+    pauseMs: 2000,
+  }).list;
   if (newest === undefined)
     return (
       <Page>
@@ -51,6 +54,7 @@ export function Overview() {
   const known = mergedRuns(
     newest,
     older?.runs,
+    unstarted?.runs,
     day?.runs.filter((run) => !isLive(run)),
   );
   const problems = (

@@ -3,6 +3,7 @@ import { groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
 import type { RunGroupJson } from '../../http/views/run-lists.ts';
 import { now } from '../api/cluster.ts';
+import { pipelinePath } from '../pages.ts';
 import { follow } from '../route.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import { ago, percentText } from '../ui/format.ts';
@@ -18,7 +19,7 @@ export function Pipelines({ groups }: { groups: readonly RunGroupJson[] }) {
     <ul class="pipelines" aria-label="Pipelines">
       {groups.map(({ name, count, succeeded, failed, succeededMs, runs }) => (
         <li key={name} class="card card-body">
-          <Link to={`/runs?name=${encodeURIComponent(name)}`} class="run-link">
+          <Link to={pipelinePath(name)} class="run-link">
             <b class="clip">{name}</b>
           </Link>
           <span class="sub">

@@ -11,6 +11,11 @@ export function elapsedMs({ submittedAt, finishedAt }: Times, now: number): numb
   return Math.max(0, Math.floor((now - start) / 1000) * 1000);
 }
 
+/** Returns the tag or branch and the commit, such as `main 0e53ee8`, or '' if there is none. */
+export function commitText({ git }: Pick<RunSummaryJson, 'git'>): string {
+  return git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}`.trim() : '';
+}
+
 /** Splits a run's `paramSummary` into names and values. */
 export function paramsOf({
   paramSummary,
@@ -26,7 +31,12 @@ export function causeOf({ approvals, failure, modules, paused, reason }: RunSumm
   const [approval] = approvals ?? [];
   if (approval !== undefined) return approval.message || `${approval.module} needs approval`;
   if (failure === undefined) return paused?.reason || reason;
-  const others = modules.failed > 1 ? ` and ${modules.failed - 1} more` : '';
+  return failureText(failure, modules.failed);
+}
+
+/** @param count The number of failed modules, of which `failure` is the first. */
+export function failureText(failure: NonNullable<RunSummaryJson['failure']>, count = 1): string {
+  const others = count > 1 ? ` and ${count - 1} more` : '';
   // The error of an item begins with its values, which its name already shows.
   const [start = ''] = failure.message.split(': ');
   const isRepeated = failure.module.endsWith(`(${start})`);

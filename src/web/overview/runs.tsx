@@ -8,14 +8,15 @@ import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Bar, countsOf, Link, Params } from '../ui/components.tsx';
+import { Bar, countsOf, Params } from '../ui/components.tsx';
 import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { clock, when } from '../ui/format.ts';
-import { Icon, statuses, StatusIcon, type IconName } from '../ui/icon.tsx';
+import { Icon, statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
-import { blockerOf, causeOf, elapsedMs, paramsOf } from './run-facts.ts';
+import { blockerOf, causeOf, commitText, elapsedMs, paramsOf } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
+import { Pager, StartedBy, triggerKinds } from './run-table-parts.tsx';
 import { useRunList } from './use-run-list.tsx';
 
 const PAGE_SIZE = 50;
@@ -25,15 +26,6 @@ const WAITS_EVERY_MS = 5000;
 
 const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
-const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
-  ['schedule', ['Schedule', 'calendar']],
-  ['webhook', ['Webhook', 'hook']],
-  ['files', ['Folder', 'folder']],
-  ['manual', ['Manual', 'play']],
-]);
-
-/** The cursor of the page before each visited page. The API only pages forwards. */
-const previousCursors = new Map<string, string>();
 
 export function Runs() {
   const [name, cursor] = [query('name'), query('cursor')];
@@ -52,12 +44,16 @@ export function Runs() {
   const hasHistory = query('pipelines') === 'all';
   const charted = groups.filter((group) => hasHistory || group.name === name);
   const isFiltered = [...Object.keys(noFilter), 'cursor'].some((key) => query(key) !== '');
+  const includeExpired = (
+    <Button onClick={() => setFilter({ expired: 'yes', trigger: '' })}>Include expired</Button>
+  );
   const clear = <Button onClick={() => setFilter(noFilter)}>Clear filters</Button>;
   return (
     <Page class="run-list">
       <PageHeader title="Runs">
+        {includeExpired}
         <Button onClick={() => setQuery({ pipelines: hasHistory ? '' : 'all' })}>
-          {hasHistory ? 'Hide history' : 'Show history'}
+          {hasHistory ? 'Hide pipelines' : 'Show pipelines'}
         </Button>
         <Button class="primary" icon="plus" role="runner" to="/new">
           New run
@@ -75,10 +71,10 @@ export function Runs() {
               {isFiltered && clear}
             </Empty>
           ) : list.runs.length > 0 ? (
-            <Table list={list} cursor={cursor} />
+            <Table list={list} />
           ) : isFiltered ? (
             <Empty icon="search" title="No matching runs">
-              {clear}
+              {clear} {includeExpired}
             </Empty>
           ) : (
             <Empty icon="runs" title="No runs yet">
@@ -129,24 +125,9 @@ function Filters({
   );
 }
 
-function Table({
-  list: { runs, count, nextCursor },
-  cursor,
-}: {
-  list: RunListJson;
-  cursor: string;
-}) {
+function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
   const isAnyIdle = runs.some(({ modules }) => modules.ready > 0 && modules.claimed === 0);
   const waits = useQuery('queue/explain', isAnyIdle && {}, { everyMs: WAITS_EVERY_MS }).value;
-  const turnTo = (to: string): void => {
-    setQuery({ cursor: to }, true);
-    document.querySelector('.page')?.scrollTo(0, 0);
-  };
-  const next = (): void => {
-    if (nextCursor === cursor) return;
-    previousCursors.set(nextCursor!, cursor);
-    turnTo(nextCursor!);
-  };
   return (
     <>
       <div class="scroll">
@@ -175,31 +156,17 @@ function Table({
       <footer class="card-foot">
         {runs.length < count && `Showing ${runs.length} of `}
         {groupedCount(count, 'run')}
-        {runs.length < count && (
-          <div class="actions">
-            <Button
-              class="small"
-              disabled={cursor === ''}
-              onClick={() => turnTo(previousCursors.get(cursor) ?? '')}
-            >
-              {cursor === '' || previousCursors.has(cursor) ? 'Previous' : 'Newest'}
-            </Button>
-            <Button class="small" disabled={nextCursor === null} onClick={next}>
-              Next
-            </Button>
-          </div>
-        )}
+        {runs.length < count && <Pager nextCursor={nextCursor} />}
       </footer>
     </>
   );
 }
 
 function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
-  const { modules, submittedAt, git } = run;
+  const { modules, submittedAt } = run;
   const state = statusOf(run);
   const isBlocked = blocker !== '' && (state === 'running' || state === 'ready');
-  const commit = git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}` : '';
-  const note = isBlocked ? blocker : causeOf(run) || commit;
+  const note = isBlocked ? blocker : causeOf(run) || commitText(run);
   const started = when(submittedAt, now.value);
   return (
     <tr>
@@ -210,7 +177,10 @@ function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
         </span>
       </td>
       <td class="of-name">
-        <RunLink run={run} />
+        <span class="row">
+          <RunLink run={run} />
+          {run.kept && <span class="tag">Kept</span>}
+        </span>
         {note !== '' && note !== run.phase && (
           <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={note}>
             {note}
@@ -221,7 +191,7 @@ function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
         <Params params={paramsOf(run)} max={PARAMS_SHOWN} />
       </td>
       <td class="of-trigger">
-        <Trigger run={run} />
+        <StartedBy run={run} />
       </td>
       <td class="wide-only">
         <span class="row">
@@ -237,24 +207,5 @@ function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
       </td>
       <td class="num of-duration">{shortDuration(elapsedMs(run, now.value))}</td>
     </tr>
-  );
-}
-
-function Trigger({ run: { name, rerunOf, trigger, startedBy } }: { run: RunSummaryJson }) {
-  const kind = trigger?.kind ?? 'manual';
-  const [text, icon] = triggerKinds.get(kind) ?? [kind, 'play'];
-  const detail = kind === 'manual' ? startedBy : trigger?.name;
-  return (
-    <span class="row" title={startedBy}>
-      <Icon name={rerunOf === '' ? icon : 'rerun'} class="muted" />
-      {rerunOf === '' ? text : 'Re-run'}
-      {rerunOf === '' ? (
-        <span class="muted clip">{detail !== name && detail}</span>
-      ) : (
-        <Link to={`/runs/${rerunOf}`} class="muted clip">
-          of {rerunOf.split('-')[0]}
-        </Link>
-      )}
-    </span>
   );
 }

@@ -1,11 +1,15 @@
 /** The buttons that pause, cancel and re-run a run, and the menu of its other actions. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
+import { groupedCount } from '../../core/text/count.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { apiUrl } from '../api/api.ts';
 import { write, rerun } from '../api/writes.tsx';
+import { pipelinePath } from '../pages.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
+import { toast } from '../ui/toasts.tsx';
+import { setKept } from './run-store.ts';
 
 /**
  * The ID of the run that was cancelled from this page and is still cleaning up. It lets the button
@@ -24,13 +28,17 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
   const menu = useRef<HTMLDetailsElement>(null);
   useEffect(() => {
     const close = ({ target }: Event): void => {
-      if (!menu.current!.firstElementChild!.contains(target as Node)) menu.current!.open = false;
+      // Closing the menu would hide a dialog inside it.
+      const isAsking = (target as Element).closest('.asks') !== null;
+      if (!isAsking && !menu.current!.firstElementChild!.contains(target as Node))
+        menu.current!.open = false;
     };
     addEventListener('click', close);
     return () => removeEventListener('click', close);
   }, []);
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key !== 'Escape' || !menu.current!.open) return;
+    if (event.key !== 'Escape' || !menu.current!.open || menu.current!.querySelector('dialog'))
+      return;
     event.preventDefault();
     menu.current!.open = false;
     menu.current!.querySelector('summary')!.focus();
@@ -115,13 +123,50 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
               >
                 Re-run without cache
               </Button>
+              <KeepButton run={run} />
             </>
           )}
+          <Button class="quiet" to={pipelinePath(run.name)}>
+            All runs of this pipeline
+          </Button>
           <Button class="quiet" to={`/simulator?run=${runId}`}>
             Open in the simulator
           </Button>
         </div>
       </details>
     </div>
+  );
+}
+
+function KeepButton({ run: { runId, kept } }: { run: RunSummaryJson }) {
+  const keep = async (): Promise<void> => {
+    const answer = await write('runs/{run}:keep', { run: runId, body: {} });
+    setKept(answer);
+    if (answer.missingFiles)
+      toast(
+        `Kept, but ${groupedCount(answer.missingFiles, 'file')} had already expired`,
+        'warning',
+      );
+    else toast('Kept with its logs and artifacts until it is released');
+  };
+  const release = async (): Promise<void> => {
+    setKept(await write('runs/{run}:release', { run: runId }));
+    toast('Released. It expires like any other run.');
+  };
+  if (!kept)
+    return (
+      <Button class="quiet" role="runner" onClick={keep}>
+        Keep this run
+      </Button>
+    );
+  const confirm = {
+    title: 'Release this run?',
+    text: 'If it is older than the retention period, its logs and artifacts are deleted now.',
+    action: 'Release',
+  };
+  return (
+    <Button class="quiet asks" role="runner" confirm={confirm} onClick={release}>
+      Release this run
+    </Button>
   );
 }

@@ -6,6 +6,7 @@ import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
+import { pipelinePath } from '../pages.ts';
 import { Badge, Bar, Fact, Link, Params, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
@@ -31,35 +32,19 @@ export function RunHeader({
   const { run, artifacts, cleansUp = false } = table;
   const params = shownParams(table);
   const { counts, size } = model;
-  const { git, finishedAt, submittedAt } = run;
+  const { finishedAt, submittedAt } = run;
   const isAsking = model.openWaits.some(({ kind }) => kind === 'approval');
   const isToday = when(submittedAt, now.value) === clock(submittedAt);
   const tookMs = (finishedAt === null ? now.value : Date.parse(finishedAt)) - model.submittedAt;
   return (
     <header class="run-head">
       <div class="page-head">
-        <Link class="crumbs" to="/runs">
-          Runs
-        </Link>
-        <span class="crumbs" aria-hidden="true">
-          /
-        </span>
-        <h1>
-          <bdi>{run.name}</bdi> <span class="id">{run.shortId}</span>
-        </h1>
+        <RunTitle run={run} />
         <Badge state={run.paused === null ? (isAsking ? 'approval' : stateOfRun(run)) : 'paused'} />
         <RunActions run={run} cleansUp={cleansUp} />
       </div>
       <dl class="facts">
-        <Trigger run={run} />
-        {git === undefined ? null : (
-          <Fact name="Commit">
-            <Icon name="commit" />
-            <code title={git.commit}>{git.commit.slice(0, 7)}</code>
-            <bdi class="clip">{git.message ?? (git.tag || git.branch)}</bdi>
-            {git.dirty ? <span class="tag">modified</span> : null}
-          </Fact>
-        )}
+        <OriginFacts run={run} />
         {Object.keys(params).length === 0 ? null : (
           <Fact name="Parameters" class="wide">
             <Params params={params} max={PARAMS_SHOWN} />
@@ -91,6 +76,14 @@ export function RunHeader({
             <span class="muted">{shortSize(artifacts.size)}</span>
           </Fact>
         )}
+        {run.kept && (
+          <Fact name="Kept">
+            <Icon name="lock" />
+            <bdi class="clip" title={run.kept.reason}>
+              {run.kept.reason || `Since ${when(run.kept.at, now.value)}`}
+            </bdi>
+          </Fact>
+        )}
         {run.rerunOf === '' ? null : (
           <Fact name="Re-run of">
             <Link class="link" to={`/runs/${run.rerunOf}`}>
@@ -104,6 +97,44 @@ export function RunHeader({
   );
 }
 
+export function RunTitle({ run }: { run: Pick<RunSummaryJson, 'name' | 'shortId'> }) {
+  return (
+    <>
+      <Link class="crumbs" to="/runs">
+        Runs
+      </Link>
+      <span class="crumbs" aria-hidden="true">
+        /
+      </span>
+      <h1>
+        <Link class="pipeline-link" to={pipelinePath(run.name)}>
+          <bdi>{run.name}</bdi>
+        </Link>{' '}
+        <span class="id">{run.shortId}</span>
+      </h1>
+    </>
+  );
+}
+
+type Origin = Pick<RunSummaryJson, 'trigger' | 'startedBy' | 'git'>;
+
+export function OriginFacts({ run }: { run: Origin }) {
+  const { git } = run;
+  return (
+    <>
+      <Trigger run={run} />
+      {git === undefined ? null : (
+        <Fact name="Commit">
+          <Icon name="commit" />
+          <code title={git.commit}>{git.commit.slice(0, 7)}</code>
+          <bdi class="clip">{git.message ?? (git.tag || git.branch)}</bdi>
+          {git.dirty ? <span class="tag">modified</span> : null}
+        </Fact>
+      )}
+    </>
+  );
+}
+
 const triggerKinds: Readonly<Record<string, readonly [IconName, string] | undefined>> = {
   schedule: ['calendar', 'Schedule'],
   webhook: ['hook', 'Webhook'],
@@ -111,7 +142,7 @@ const triggerKinds: Readonly<Record<string, readonly [IconName, string] | undefi
   manual: ['terminal', 'Manual'],
 };
 
-function Trigger({ run: { trigger, startedBy } }: { run: RunSummaryJson }) {
+function Trigger({ run: { trigger, startedBy } }: { run: Origin }) {
   if (trigger === undefined && startedBy === undefined) return null;
   const [icon, word] =
     trigger === undefined

@@ -4,7 +4,7 @@
  */
 import { effect, signal } from '@preact/signals';
 import type { RunEventJson } from '../../http/views/events.ts';
-import type { RunTableJson } from '../../http/views/runs.ts';
+import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { get, ApiError, apiUrl } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';
@@ -102,6 +102,14 @@ export function watchRun(run: string): () => void {
     pace.end();
     openRun.value = undefined;
   };
+}
+
+/** Shows whether a run is kept. A finished run has no events, so its table is not fetched again. */
+export function setKept({ runId, kept }: Pick<RunSummaryJson, 'runId' | 'kept'>): void {
+  const open = openRun.peek();
+  if (open?.table.run.runId !== runId) return;
+  const { kept: _before, ...run } = open.table.run;
+  openRun.value = { ...open, table: { ...open.table, run: { ...run, ...(kept && { kept }) } } };
 }
 
 /** Returns the current model and subscribes the calling component to its changes. */

@@ -22,6 +22,8 @@ const ArtifactsPart = lazy(() => import('./artifacts/run-artifacts.tsx'));
 
 const ParametersPart = lazy(() => import('./parameters.tsx'));
 
+const ExpiredPart = lazy(() => import('../history/expired-run.tsx'));
+
 interface Tab {
   /** The value of the query parameter `tab`. */
   readonly id: string;
@@ -93,14 +95,18 @@ export function Run({ id }: { id: string }) {
   const chosen = query('module');
   if (problem.value !== '')
     return (
-      <Page>
-        <PageHeader title="Run" />
-        <Empty icon="search" title={problem.value}>
-          <Link class="link" to="/runs">
-            Show all runs
-          </Link>
-        </Empty>
-      </Page>
+      <ExpiredPart>
+        {({ ExpiredRun }) => (
+          <ExpiredRun id={id}>
+            <PageHeader title="Run" />
+            <Empty icon="search" title={problem.value}>
+              <Link class="link" to="/runs">
+                Show all runs
+              </Link>
+            </Empty>
+          </ExpiredRun>
+        )}
+      </ExpiredPart>
     );
   if (model === undefined)
     return (

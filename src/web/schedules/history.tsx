@@ -16,6 +16,7 @@ const REFRESH_MS = 30_000;
 const RUNS_MAX = 100;
 /** A scheduled run that starts later than this is described as late. */
 const LATE_MS = 60_000;
+const phases = ['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled'] as const;
 
 export interface Outcome {
   readonly occasion: OccasionJson;
@@ -57,17 +58,23 @@ export function useHistory(trigger: TriggerSummaryJson): History {
   return { detail, outcomes, error };
 }
 
-function outcomeOf(occasion: OccasionJson, run: RunSummaryJson | undefined): Outcome {
-  const { outcome, reason = '', kind, time } = occasion;
+export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome {
+  const { outcome, reason = '', kind, time, result } = occasion;
   if (outcome === 'failed' || outcome === 'refused')
     return { occasion, state: 'failed', tone: 'bad', word: 'Not started', detail: reason };
   if (outcome === 'paused')
     return { occasion, state: 'skipped', tone: 'idle', word: 'Skipped', detail: reason };
   if (outcome !== 'fired')
     return { occasion, state: 'skipped', tone: 'warn', word: 'Skipped', detail: reason };
-  // The run is no longer stored, or is not among the pipeline's latest runs.
-  if (run === undefined)
-    return { occasion, state: 'info', tone: 'idle', word: 'Started', detail: '' };
+  if (result === 'replaced')
+    return { occasion, state: 'cancelled', tone: 'idle', word: 'Replaced', detail: '' };
+  // The run has expired, or is not among the pipeline's latest runs. An older node has no results.
+  if (run === undefined) {
+    const state = phases.find((phase) => phase === result);
+    if (state === undefined)
+      return { occasion, state: 'info', tone: 'idle', word: 'Started', detail: '' };
+    return { occasion, state, tone: statuses[state][1], word: statuses[state][2], detail: '' };
+  }
   const [, tone, word] = statuses[run.phase];
   const lateMs = kind === 'schedule' ? between(time, run.submittedAt) : 0;
   const took =

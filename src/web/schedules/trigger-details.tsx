@@ -1,8 +1,7 @@
 /** The history and the configuration of the selected trigger. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { roughDuration, shortDuration } from '../../core/text/duration.ts';
-import { capitalized } from '../../core/text/phrase.ts';
+import { formatDuration, roughDuration, shortDuration } from '../../core/text/duration.ts';
 import type {
   OccasionJson,
   TriggerJson,
@@ -10,6 +9,7 @@ import type {
 } from '../../http/automation/trigger-views.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
+import { pipelinePath } from '../pages.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link, Params } from '../ui/components.tsx';
@@ -17,10 +17,11 @@ import { Dialog } from '../ui/dialog.tsx';
 import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
-import { Banner, Card, Empty } from '../ui/layout.tsx';
+import { Card, Empty } from '../ui/layout.tsx';
 import { triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
+import { sentence, TriggerProblems } from './trigger-problems.tsx';
 
 const PIPELINE_REFRESH_MS = 60_000;
 const filters = { '': 'All', skipped: 'Skipped', failed: 'Failed' };
@@ -53,12 +54,21 @@ export function TriggerDetails({
   ));
   return (
     <>
-      <Problems trigger={trigger} />
+      <TriggerProblems trigger={trigger} />
       <div class="columns trigger-details">
         <Card
           title={trigger.name}
           note="History"
-          actions={<div class="segmented small">{buttons}</div>}
+          actions={
+            <>
+              {detail && (
+                <Link class="link" to={pipelineLink(detail)}>
+                  All runs
+                </Link>
+              )}
+              <div class="segmented small">{buttons}</div>
+            </>
+          }
         >
           {shown === undefined ? (
             <Empty title={error === '' ? 'Loading…' : 'The history could not be loaded'}>
@@ -79,31 +89,13 @@ export function TriggerDetails({
   );
 }
 
-function Problems({
-  trigger: { name, conflicts, sameName, watch },
-}: {
-  trigger: TriggerSummaryJson;
-}) {
-  const problems = [
-    ...(watch?.problems ?? []).map(sentence),
-    ...conflicts.map(
-      ({ by }) =>
-        `An update by ${by} during a partition was not applied; edit and save it to settle this`,
-    ),
-    ...(sameName.length === 0 ? [] : ['Another trigger has the same name; remove one of them']),
-  ];
-  return problems.length === 0 ? null : (
-    <Banner state="warning" title={`${name} needs attention`}>
-      <InlineCodeText text={problems.join('. ')} />
-    </Banner>
-  );
+function pipelineLink({ name, pipeline }: TriggerJson): string {
+  return `${pipelinePath(pipeline)}${name === pipeline ? '' : `?trigger=${encodeURIComponent(name)}`}`;
 }
 
-function sentence(text: string): string {
-  return text.replace(/^(?:run|the|too|left|no|started) /, (word) => capitalized(word));
-}
-
-function causeOf({ kind, id }: OccasionJson): string {
+function causeOf({ kind, id, subject, rerunOf }: OccasionJson): string {
+  if (rerunOf) return `re-run of ${rerunOf.split('-')[0]}`;
+  if (subject) return subject;
   // The ID of a file's occasion is its path and a digest.
   if (kind === 'files') return id.replace(/#[0-9a-f]{16}$/, '');
   return kind === 'manual' ? 'by hand' : '';
@@ -153,7 +145,7 @@ function HistoryTable({ outcomes }: { outcomes: readonly Outcome[] }) {
 }
 
 function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[] {
-  const { schedule, overlap, catchUpMs, webhook, files } = settingsOf(trigger);
+  const { schedule, overlap, catchUpMs, expectMs, webhook, files } = settingsOf(trigger);
   const { paused, next, name, updatedBy } = trigger;
   const params = paramTexts(trigger);
   const isScheduled = schedule.length > 0;
@@ -171,6 +163,8 @@ function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[]
     ['A file is complete', files && `After ${shortDuration(files.settledMs)} without changes`],
     ['If still running', overlaps[overlap === 'default' ? usual : overlap]],
     ['If missed', isScheduled && `Catch up within ${roughDuration(catchUpMs)}`],
+    ['Must succeed', expectMs ? `Every ${formatDuration(expectMs)}` : ''],
+    ['Last success', when(trigger.lastSuccessAt ?? null, now.value)],
     [
       'Next three',
       next

@@ -11,10 +11,10 @@ import { isUnmodifiedClick, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
-import { Icon, statuses } from '../ui/icon.tsx';
+import { Icon, statuses, StatusIcon } from '../ui/icon.tsx';
 import { toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
-import { triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
+import { outcomeOf, triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 
@@ -64,7 +64,7 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
   const { detail, outcomes: all } = useHistory(trigger);
   // The user chose to skip these times, and the row already says that the trigger is paused.
   const outcomes = all?.filter(({ occasion }) => occasion.outcome !== 'paused');
-  const { name, id, sameName } = trigger;
+  const { name, id, sameName, lastRun } = trigger;
   const key = sameName.length === 0 ? name : id;
   const params = Object.entries(paramTexts(detail)).map((pair) => pair.join('='));
   const { files } = settingsOf(trigger);
@@ -86,6 +86,12 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
           <b>{name}</b>
         </a>
         <span class="sub clip">{params.join(' ')}</span>
+        {trigger.problems?.[0] && (
+          <span class="row small toned warn" title={trigger.problems[0].message}>
+            <StatusIcon state="warning" label="" />
+            Needs attention
+          </span>
+        )}
       </td>
       <td>
         <Cause kind={kind} trigger={trigger} />
@@ -93,7 +99,7 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
       <td>
         <Next kind={kind} trigger={trigger} />
       </td>
-      <td>{outcomes && <Last outcome={outcomes[0]} />}</td>
+      <td>{outcomes && <Last outcome={outcomes[0] ?? (lastRun && outcomeOf(lastRun))} />}</td>
       <td class="wide-only">{outcomes && <Bars outcomes={outcomes.slice(0, BARS)} />}</td>
       <td class="narrow">
         <Actions trigger={trigger} lacksFile={lacksFile} />

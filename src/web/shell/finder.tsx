@@ -1,24 +1,29 @@
 /**
- * The global search dialog for pages, runs, nodes and the open run's modules, the keyboard
+ * The global search dialog for pages, pipelines, triggers, runs, nodes and the open run's modules, the keyboard
  * shortcuts dialog, and the menu of the phone's tab bar.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
+import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { HistoryRunJson } from '../../http/views/history.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { get } from '../api/api.ts';
 import { nodes, now, runs } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
 import { statusOf } from '../overview/run-link.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
 import { PageLink, TABS_SHOWN } from './navigation.tsx';
-import { pages } from '../pages.ts';
+import { pages, pipelinePath } from '../pages.ts';
 import { go, path } from '../route.ts';
 import { openRun } from '../run/run-store.ts';
 
 const OF_EACH = 8;
+/** This many runs come before the pipelines and triggers, which a long list would hide. */
+const RUNS_FIRST = 2;
 
 interface Found {
   readonly icon: ComponentChildren;
@@ -58,7 +63,12 @@ function More() {
 function Finder() {
   const text = useSignal('');
   const at = useSignal(0);
-  const found = foundFor(text.value.trim(), useRuns(text.value.trim()));
+  const wanted = text.value.trim();
+  const found = foundFor(wanted, {
+    known: useRuns(wanted),
+    past: useQuery('history', wanted !== '' && { find: wanted, limit: OF_EACH }).value?.runs ?? [],
+    triggers: useQuery('triggers', {}).value?.triggers ?? [],
+  });
   const chosen = Math.min(at.value, found.length - 1);
   const open = (to: string): void => {
     close();
@@ -83,11 +93,11 @@ function Finder() {
           role="combobox"
           // Suggestions come from the list below, not from a native datalist.
           list={undefined}
-          aria-label="Search runs, modules, nodes and pages by name"
+          aria-label="Search runs, pipelines, schedules, modules, nodes and pages"
           aria-expanded
           aria-controls="found"
           aria-activedescendant={chosen < 0 ? undefined : `found-${chosen}`}
-          placeholder="Search runs, modules, nodes and pages"
+          placeholder="Search runs, pipelines, schedules and nodes"
           value={text.value}
           onInput={(event) => {
             text.value = event.currentTarget.value;
@@ -136,7 +146,14 @@ function useRuns(text: string): readonly RunSummaryJson[] {
   );
 }
 
-function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
+interface Searched {
+  readonly known: readonly RunSummaryJson[];
+  /** The matches in the history, which include expired runs. */
+  readonly past: readonly HistoryRunJson[];
+  readonly triggers: readonly TriggerSummaryJson[];
+}
+
+function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
   const wanted = text.toLowerCase();
   const hasIt = (name: string): boolean => name.toLowerCase().includes(wanted);
   const open = openRun.value;
@@ -158,14 +175,40 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
               to,
             };
           });
+  const runsFound = known.slice(0, OF_EACH).map((run): Found => ({
+    icon: <StatusIcon state={statusOf(run)} label="" />,
+    what: `run ${run.shortId} · ${when(run.submittedAt, now.value)}`,
+    name: run.name,
+    to: `/runs/${run.shortId}`,
+  }));
   return [
     modules,
-    known.map((run): Found => ({
-      icon: <StatusIcon state={statusOf(run)} label="" />,
-      what: `run ${run.shortId} · ${when(run.submittedAt, now.value)}`,
-      name: run.name,
-      to: `/runs/${run.shortId}`,
-    })),
+    runsFound.slice(0, RUNS_FIRST),
+    [...new Set([...known, ...past].map(({ name }) => name))]
+      .filter((name) => wanted !== '' && hasIt(name))
+      .map((name): Found => ({
+        icon: <Icon name="runs" />,
+        what: 'pipeline',
+        name,
+        to: pipelinePath(name),
+      })),
+    triggers
+      .filter(({ name }) => wanted !== '' && hasIt(name))
+      .map(({ id, name, on }): Found => ({
+        icon: <Icon name={on.schedule.length > 0 ? 'calendar' : 'hook'} />,
+        what: on.schedule.length > 0 ? 'schedule' : 'trigger',
+        name,
+        to: `/schedules?trigger=${encodeURIComponent(id)}`,
+      })),
+    runsFound.slice(RUNS_FIRST),
+    past
+      .filter(({ hasDetails }) => !hasDetails)
+      .map((run): Found => ({
+        icon: <StatusIcon state={run.phase} label="" />,
+        what: `expired run ${run.shortId} · ${when(run.submittedAt, now.value)}`,
+        name: run.name,
+        to: `/runs/${run.runId}`,
+      })),
     nodes.value
       .filter(({ name }) => wanted !== '' && hasIt(name))
       .map(({ name }): Found => {
@@ -183,7 +226,7 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
 }
 
 const keys = [
-  ['/', 'Search runs, modules, nodes and pages'],
+  ['/', 'Search runs, pipelines, schedules, modules, nodes and pages'],
   ['?', 'Show keyboard shortcuts'],
   ['Tab', 'Move to the next control'],
   ['← → ↑ ↓', 'Move between the items of a chart or list'],

@@ -17,7 +17,7 @@ import { when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Banner } from '../ui/layout.tsx';
 import { dismissed, health, lastSeen, returned } from './health-store.ts';
-import { unconfirmed } from './health.ts';
+import { concernsOnlyTriggers, unconfirmed } from './health.ts';
 
 /** Appears on every page while its data is out of date. */
 export function StaleBanner() {
@@ -133,7 +133,14 @@ function Actions({ status: known }: { status: StatusJson }) {
   const only = offline.length === 1 ? offline[0] : undefined;
   return (
     <>
-      {path.value === '/machines' ? null : (
+      {concernsOnlyTriggers(known) ? (
+        <Button
+          class="small"
+          to={`/schedules?trigger=${encodeURIComponent(known.triggerProblems![0]!.trigger)}`}
+        >
+          View trigger
+        </Button>
+      ) : path.value === '/machines' ? null : (
         <Button
           class="small"
           to={only ? `/machines?machine=${encodeURIComponent(only.name)}` : '/machines'}

@@ -125,6 +125,15 @@ function healthyNote(
     : `Tolerates ${groupedCount(failures, 'failure')}`;
 }
 
+/** Whether the nodes are healthy, so that the Nodes page would not explain the warning. */
+export function concernsOnlyTriggers({
+  health,
+  troubles = [],
+  triggerProblems = [],
+}: Pick<StatusJson, 'health' | 'troubles' | 'triggerProblems'>): boolean {
+  return health?.code === 'degraded' && troubles.length === 0 && triggerProblems.length > 0;
+}
+
 /** Returns the nodes that were taken over and that nobody has confirmed to be off. */
 export function unconfirmed(
   { health, apart }: HealthStatus,

@@ -10,12 +10,14 @@ import { Badge, Link } from '../ui/components.tsx';
 import { Icon, Logo, statuses, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
 import { health } from './health-store.ts';
+import { concernsOnlyTriggers } from './health.ts';
 
 /** The tab bar has room for this many pages. The others are under "More". */
 export const TABS_SHOWN = 4;
 
 function isCurrent(to: string): boolean {
-  return to === `/${path.value.split('/')[1]}`;
+  const [, page] = path.value.split('/');
+  return to === (page === 'pipelines' ? '/runs' : `/${page}`);
 }
 
 export function PageLink({
@@ -72,6 +74,8 @@ function Mark({ to }: { to: string }) {
   if (known === undefined) return null;
   if (to === '/machines' && health.value.state === 'offline')
     return <StatusIcon state="offline" label="" />;
+  if (to === '/schedules' && known.triggerProblems?.length)
+    return <StatusIcon state="warning" label="" />;
   if (to === '/queue' && known.queuePaused !== null)
     return <span class="tally paused">Paused</span>;
   const count = to === '/runs' ? known.runs.live : to === '/queue' ? (queuedCount.value ?? 0) : 0;
@@ -82,11 +86,15 @@ function Mark({ to }: { to: string }) {
   );
 }
 
+function healthPath(): string {
+  return status.value && concernsOnlyTriggers(status.value) ? '/' : '/machines';
+}
+
 function HealthCard() {
   const { state, title, note } = health.value;
   return (
     <div role="status" aria-label="Cluster health">
-      <Link to="/machines" class={`health ${statuses[state][1]}`}>
+      <Link to={healthPath()} class={`health ${statuses[state][1]}`}>
         <span class="row">
           <StatusIcon state={state} label="" />
           <b>{title}</b>
@@ -111,7 +119,7 @@ export function TopBar() {
   const { state, title } = health.value;
   return (
     <header class="topbar">
-      {/^\/runs\/./.test(path.value) ? (
+      {/^\/(?:runs|pipelines)\/./.test(path.value) ? (
         <Link to="/runs" class="brand">
           <Icon name="left" class="large" />
           Runs
@@ -122,7 +130,7 @@ export function TopBar() {
           Skein
         </Link>
       )}
-      <Link to="/machines" class="push row">
+      <Link to={healthPath()} class="push row">
         <Badge state={state}>
           <span class="clip">{title.replace(/ (?:is|are|nodes?)(?= (?:on|off)line$)/, '')}</span>
         </Badge>

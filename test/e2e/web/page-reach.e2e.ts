@@ -47,7 +47,9 @@ scenario(
         const { page, wrong } = await openPage(node, await linked());
         await page.getByText('Connected to n0').waitFor();
         await page.keyboard.press('/');
-        const search = page.getByLabel('Search runs, modules, nodes and pages by name');
+        const search = page.getByLabel(
+          'Search runs, pipelines, schedules, modules, nodes and pages',
+        );
         await search.fill('ALB');
         await page.getByRole('option', { name: /^album run / }).waitFor();
         await assertAccessible(page);

@@ -3,6 +3,7 @@ import './page.e2e.ts';
 import './page-around.e2e.ts';
 import './page-module.e2e.ts';
 import './page-nodes.e2e.ts';
+import './page-pipeline.e2e.ts';
 import './page-reach.e2e.ts';
 import './page-results.e2e.ts';
 import './page-settings.e2e.ts';

@@ -69,7 +69,10 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
       const widthMin = terms === '' ? 148 : 190;
       return widthMax === undefined
         ? { width: clamped(widthMin, text + 54, 260), height: 52 }
-        : { width: clamped(110, text + 116 + terms.length * PX.code, widthMax), height: 34 };
+        : {
+            width: clamped(110, text + (terms === '' ? 104 : 150), Math.min(300, widthMax)),
+            height: 34,
+          };
     }
     case 'totals':
       return { width: fitted(clamped(250, step.name.length * PX.letter + 170, 340)), height: 92 };
