@@ -55,6 +55,15 @@ test('simulated clusters keep their invariants through partitions, merges and ot
   assert.ok(counts.parted > 0 && counts.merges > 0, JSON.stringify(counts));
 });
 
+test('no time, delivery or file of an unattended cluster is lost in silence [full]', () => {
+  // In these seeds, a node stops while it fetches a delivery for a branch that has failed before.
+  for (const seed of ['75', '102']) {
+    const { violation, figures } = simulate({ seed, nodes: 3, minutes: 1, triggers: true });
+    assert.equal(violation, undefined, `seed ${seed}: ${violation?.message}`);
+    assert.ok(figures.faults['ended-succeeded']! > 0 && figures.faults['ended-notified']! > 0);
+  }
+});
+
 test('the same seed gives the same history, and a different seed gives a different history [full]', () => {
   const run = (seed: string): ReturnType<typeof simulate> =>
     simulate({ seed, nodes: 3, minutes: 0.2 });
@@ -76,6 +85,7 @@ test('the simulator CLI parses ranges, applies defaults and quotes invalid argum
     ['--minutes', '-1'],
     ['--seeds', '5..3'],
     ['--mutant', 'nonsense'],
+    ['--triggers', '--parting'],
     ['--seed', '1', '--seeds', '1..2'],
   ];
   for (const argv of wrong)

@@ -14,6 +14,8 @@ const QUIET_MS = 12 * HOUR_MS;
 const OCCASIONAL_MAX = { schedule: 2, webhook: 9, files: 9 } as const;
 /** How long a run may wait in silence behind a run that is executing. */
 const QUEUED_MS_MAX = HOUR_MS;
+/** How long the next notification about a watch is put off after one was sent. */
+const WATCH_QUIET_MS = HOUR_MS;
 /** How long a fetch may take before its delivery counts as lost. */
 const FETCH_MS_MAX = HOUR_MS / 4;
 /** The time that a healthy cluster may take to commit a result or to fire a time. */
@@ -204,7 +206,7 @@ class Audit {
   #isRepeat(occasion: Occasion): boolean {
     const outage = this.#missedIn(occasion);
     const trouble = outage === undefined ? this.#ownTrouble(occasion) : 'missed';
-    if (trouble === undefined) return false;
+    if (trouble === undefined || occasion.fetch !== undefined) return false;
     const at = outage?.to ?? occasion.execution?.endedAt ?? occasion.answeredAt!;
     return this.#notices.some(
       (notice) =>
@@ -328,8 +330,12 @@ class Audit {
   /** Whether it is too early to expect an ending. */
   #isUnfinished(occasion: Occasion): boolean {
     const { at, execution, fetch } = occasion;
-    const { overlap, occasions } = this.#account;
+    const { kind, overlap, occasions } = this.#account;
     if (isEndless(occasion)) return true;
+    if (kind === 'files' && occasion.runId === undefined)
+      return this.#notices.some(
+        (notice) => notice.trouble === 'unwatched' && this.#now - notice.at < WATCH_QUIET_MS,
+      );
     if (fetch === 'started') return this.#now - at < FETCH_MS_MAX;
     return (
       overlap === 'queue' &&

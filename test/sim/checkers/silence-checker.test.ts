@@ -99,11 +99,12 @@ test('only a repeat of the same work within 12 hours, with no success between, m
   assert.equal(silent('f-', { sent }), 1);
 });
 
-test('a problem of the watch stands for waiting files, but not for failed or later ones', () => {
+test('a problem of the watch stands for waiting files, but not for failed ones or a relapse an hour later', () => {
   const options = { kind: 'files', sent: { 0: 'problem' } } as const;
   assert.equal(silent('---', options), undefined);
   assert.equal(silent('-f-', options), 1);
-  assert.equal(silent('oo-', options), 2);
+  assert.equal(silent('oo-', options), undefined);
+  assert.equal(silent('oo-', { ...options, everyMs: 30 * MINUTE_MS }), 2);
 });
 
 test('a skipped delivery is quiet only after one for the same branch was notified', () => {
