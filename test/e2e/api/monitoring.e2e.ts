@@ -125,9 +125,9 @@ scenario('Prometheus', { size: 3, skip }, async (cluster, step, t) => {
       await holds(`ALERTS{alertstate="firing", alertname="${name}"}`);
   });
 
-  await step('a trigger that nobody watches fires an alert', async () => {
+  await step('a trigger whose directory is missing fires an alert', async () => {
     const file = join(cluster.root, 'inbox.yaml');
-    const on = { expect: '26h', files: { path: cluster.root, labels: 'absent' } };
+    const on = { expect: '26h', files: { path: join(cluster.root, 'absent') } };
     const params = { order: { type: 'file' } };
     writeFileSync(file, stringify({ name: 'inbox', params, on, modules: { a: { run: 'true' } } }));
     const added = await runCli(cluster, [
