@@ -60,7 +60,7 @@ test('rejects a blob that cannot fit before transferring or evicting anything [f
 });
 
 for (const how of ['deleted', 'expired'] as const)
-  test(`blobs that store module results count against the quota until their run is ${how} [full]`, (t) => {
+  test(`blobs that store module results count against the quota until their run is ${how} [full]`, () => {
     const lab = new Lab('packs', 1, { storage: { blobSweepMs: 500, blobRecentMs: 1000 } });
     const node = lab.leader;
     const { process, runtime } = node.incarnation!;
@@ -80,15 +80,17 @@ for (const how of ['deleted', 'expired'] as const)
       /stay in memory.*values and logs of retained runs.*--blob-quota.*skein runs rm/,
     );
 
-    // The test retires the run without waiting for days, which S35 would report.
-    if (how === 'expired') t.mock.method(lab.cluster.checkers.ages, 'applied', () => undefined);
+    // The test retires the run without waiting for days, which S35 and S136 would report.
+    if (how === 'expired') lab.cluster.checkers.ages.expired.add(older.runId);
     process.run(() => {
       if (how === 'deleted')
         runtime.write({ type: 'removeRun', run: older.number }, () => undefined);
       else replica.propose({ type: 'retire', now: replica.stamp(), runs: [older.number] });
     });
     lab.until('the next pack', () => outcomeOf(newer).packedValues !== undefined, 60_000, 100);
-    assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(newer).packedValues!.cid]);
+    const segments = replica.state.tables.historySegments.rows;
+    const packs = [...node.blobs.whole.keys()].filter((cid) => !segments.has(cid));
+    assert.deepEqual(packs, [outcomeOf(newer).packedValues!.cid]);
   });
 
 test('a partitioned node evicts nothing, because it cannot check which blobs are needed [full]', () => {
