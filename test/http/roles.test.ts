@@ -23,6 +23,7 @@ const granted = {
     GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
     GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
+    GET ~/triggers/{trigger}/times ~/triggers/{trigger}/backfills ~/history
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
     GET ~/workers ~/workers/{worker}
     GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
@@ -46,6 +47,7 @@ const granted = {
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
     POST /jobs /api/distributed/execute ~/triggers:compile
+    POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
     DELETE ~/triggers/{trigger}
     POST ~/runs/{run}:keep ~/runs/{run}:release
     POST ~/uploads:report
