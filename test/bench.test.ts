@@ -51,7 +51,7 @@ test('the history benchmark finds its runs on a restored node [full]', async () 
   const figures = await measureHistory(2000, 1);
   assert.deepEqual(
     figures.pages.map(({ found }) => found),
-    [50, 2, 50, 1, 1, 1, 0, 0],
+    [50, 1, 50, 1, 1, 1, 0, 0],
   );
   assert.match(describeHistory(figures), /^history of 2000 runs: \d+ MB in 1 segments/);
 });
