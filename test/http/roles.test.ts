@@ -20,7 +20,7 @@ const granted = {
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain ~/queue/placement
     GET ~/runs/{run}/modules/{module}/log/outline
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
-    GET ~/history ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
+    GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
     GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
     GET ~/triggers/{trigger}/times ~/triggers/{trigger}/backfills ~/history

@@ -15,7 +15,10 @@ export const HISTORY_PAGE_LENGTH_MAX = 1_000_000;
 
 /** A segment is closed at this size. With one more summary, it still fits into one chunk. */
 export const SEGMENT_BYTES_MAX = 3.5 * 1024 * 1024;
-/** This many finished runs are stored even if none of them is about to expire. */
-export const SEAL_RUNS = 2000;
+/**
+ * This many finished runs are stored even if none of them is about to expire. They fill a segment
+ * that needs no compaction.
+ */
+export const SEAL_RUNS = 4000;
 /** This many small segments of a similar size are combined. */
 export const COMPACT_SEGMENTS = 8;
