@@ -50,8 +50,3 @@ export function schedulePurge(state: CellState, period: HistoryPeriod): void {
   const purge = joinPeriods(mark.purge, period);
   storeMark(state, { ...mark, purge, purgeIndex: state.appliedIndex });
 }
-
-/** Returns how many summaries were given up before their time. */
-export function droppedSummaries(state: CellState): number {
-  return markOf(state).dropped.runs;
-}
