@@ -271,6 +271,7 @@ class Audit {
         stalled: false,
       }[trouble];
       if (!applies) return false;
+      if (about === occasion) return true;
       const named = trouble === 'blocked' ? (about?.at ?? at) : at;
       const [from, to] = [Math.min(named, occasion.at), Math.max(named, occasion.at)];
       return !this.#successes.some((success) => from < success.at && success.at < to);
@@ -365,8 +366,9 @@ function hasFailed({ execution, fetch, timeoutMs = Infinity }: Occasion): boolea
   return end === 'finished' ? !ok : end === 'stopped' && endedAt - startedAt >= timeoutMs;
 }
 
-function names({ about, times }: Notice, occasion: Occasion): boolean {
-  if (about === occasion) return true;
+/** A run that was reported as waiting may still fail later, so that is not its ending. */
+function names({ trouble, about, times }: Notice, occasion: Occasion): boolean {
+  if (about === occasion) return trouble !== 'waiting';
   return times !== undefined && times.from <= occasion.at && occasion.at <= times.to;
 }
 
@@ -375,7 +377,7 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
   const { event, run, unstarted, problem, burst } = sent;
   const notice = {
     at: sent.at - WALL_EPOCH_MS,
-    about: undefined,
+    about: run && occasions.find(({ runId }) => runId === run.id),
     times: undefined,
     isSummary: burst !== undefined,
   };
@@ -383,12 +385,7 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
   if ((run ?? unstarted)?.trigger !== name) return undefined;
   if (event === 'unplaceable') return { ...notice, trouble: 'waiting' };
   if (event !== 'failure') return undefined;
-  if (unstarted === undefined)
-    return {
-      ...notice,
-      trouble: 'failed',
-      about: occasions.find(({ runId }) => runId === run!.id),
-    };
+  if (unstarted === undefined) return { ...notice, trouble: 'failed' };
   const { cause = '', since, time } = unstarted;
   const trouble = troubles[problem ?? cause];
   if (trouble === undefined) return undefined;
