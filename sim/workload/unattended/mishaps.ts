@@ -148,7 +148,7 @@ export class Mishaps {
       .filter(({ execution }) => execution?.end === 'running');
     if (running.length === 0) return;
     const occasion = this.#random.pick(running);
-    const runs = this.#leader.replica!.state.runs.values();
+    const runs = [...this.#leader.replica!.state.runs.values()];
     const run = runs.find(({ runId }) => runId === occasion.runId)!.number;
     this.#workload.write({ type: 'cancel', run, reason: 'not needed' }, () => {
       occasion.isCancelled = true;
@@ -197,7 +197,7 @@ export class Mishaps {
       const replica = cluster.leader()?.replica;
       return (
         replica?.mayPlan() === true &&
-        replica.state.lineage.divergedCells.values().every(({ over }) => over) &&
+        [...replica.state.lineage.divergedCells.values()].every(({ over }) => over) &&
         cluster.up().every(({ runtime }) => runtime?.cell === replica.cell)
       );
     };
