@@ -15,7 +15,20 @@ const FIRST_LETTERED_CODE = 7;
 export function textForms(value: string): string[] {
   const text = value.toWellFormed();
   const encoded = [...urlForms(text), ...jsonForms(text), ...shellForms(text)];
-  return [text, ...linesOf(text).filter(isLong), ...encoded].filter((form) => form !== '');
+  const plain = [text, ...linesOf(text).filter(isLong)];
+  return [...plain, ...encoded, ...plain.flatMap(edgeForms)].filter((form) => form !== '');
+}
+
+/**
+ * If a text has `QUOTING` only at its ends, quoting leaves the rest as it is. Returns that rest with
+ * each character that can then be next to it.
+ */
+function edgeForms(text: string): string[] {
+  const [rest = '', ...others] = text.split(QUOTING).filter((part) => part !== '');
+  if (rest === text || others.length > 0 || !isLong(rest)) return [];
+  const start = text.indexOf(rest);
+  const next = text[start + rest.length];
+  return next === undefined ? [text.slice(start - 1)] : [rest + next, `${rest}\\`];
 }
 
 /**
@@ -37,7 +50,7 @@ function isLong(form: string): boolean {
   return Buffer.byteLength(form) >= PART_BYTES_MIN;
 }
 
-/** Returns the text inside single quotes, and inside `$'…'` with a UTF-8 and an ASCII locale. */
+/** Returns the text inside single and double quotes, and in `$'…'` with a UTF-8 and an ASCII locale. */
 function shellForms(text: string): string[] {
   const escape = (char: string): string => {
     if (char === "'" || char === '\\') return `\\${char}`;
@@ -51,6 +64,7 @@ function shellForms(text: string): string[] {
   return [
     singleQuote(text).slice(1, -1),
     text.replaceAll("'", `'"'"'`),
+    text.replaceAll(/["$`\\]/g, '\\$&'),
     text.replaceAll(/['\\\p{Cc}]/gu, escape),
     text.replaceAll(/['\\]|[^ -~]/gu, escape),
   ];

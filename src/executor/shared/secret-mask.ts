@@ -13,6 +13,8 @@ const FRAGMENT_BYTES = 12;
 const WRAPPED_LINE_MIN = 60;
 const WRAP = new RegExp(`(?:\\r?\\n|\\r$)(?<=[\\w+/-]{${WRAPPED_LINE_MIN}}(?:\\r?\\n|\\r))`, 'g');
 const ESCAPE = '\u001b';
+/** Follows the code that resets the colours on some terminals, such as `screen` and `linux`. */
+const SHIFT_IN = '\u000f';
 /** Colour codes, links and other sequences that a terminal does not show, also an unfinished last one. */
 const ESCAPE_SEQUENCE = new RegExp(
   [
@@ -21,7 +23,7 @@ const ESCAPE_SEQUENCE = new RegExp(
     '[()](?:[0-~]|$)',
     '[78=>@-_c]|$',
   ]
-    .map((rest) => `${ESCAPE}(?:${rest})`)
+    .map((rest) => `${ESCAPE}(?:${rest})${SHIFT_IN}?`)
     .join('|'),
   'g',
 );
@@ -106,10 +108,12 @@ export class SecretMask {
 
   /** @param before The end of the preceding output, which shows whether a line is base64. */
   #find(text: string, before: string): Found {
-    if (!text.includes(ESCAPE)) return this.#findForms(text, before);
+    // A sequence may itself contain a secret, as the address of a link does.
+    const written = this.#findForms(text, before);
+    if (!text.includes(ESCAPE)) return written;
     const shown = without(text, ESCAPE_SEQUENCE);
     const found = shown.inOriginal(this.#findForms(shown.text, before));
-    return this.#bounded(text, union(search(text, this.#plain), found));
+    return union(written, this.#bounded(text, found));
   }
 
   #findForms(text: string, before: string): Found {

@@ -70,6 +70,9 @@ const awkward = [
   'Xk3\tvR9mQ2pLw8',
   "Xk3ö'\nvR9mQ2pLw8",
   'Xk3övR9mQ2pLw8',
+  'Xk3vR9mQ2pLw8$',
+  '$$Xk3vR9mQ2pLw8',
+  "Xk3vR9mQ2pLw8'$",
 ];
 const quotingScripts = [
   'set -x; true --password="$S"',
@@ -88,7 +91,8 @@ for (const shell of ['bash', 'dash', 'zsh'])
         for (const LC_ALL of shell === 'zsh' ? ['C.UTF-8'] : ['C', 'C.UTF-8']) {
           const script = `exec 2>&1\n${quotingScripts.map((line) => `(${line})`).join('\n')}`;
           const env = { PATH: process.env['PATH'], LC_ALL, S };
-          const { stdout } = spawnSync(shell, ['-c', script], { env });
+          // Bash reads `.bashrc` if its input is a socket.
+          const { stdout } = spawnSync(shell, ['-c', script], { env, stdio: ['ignore'] });
           assert.match(stdout.toString(), /vR9mQ2pLw8/);
           const whole = masked([S], stdout);
           assert.doesNotMatch(whole, /vR9mQ2pLw8/, JSON.stringify({ S, LC_ALL }));
@@ -100,6 +104,7 @@ for (const shell of ['bash', 'dash', 'zsh'])
 test('masks a secret with colour codes or a link inside, regardless of chunking', () => {
   const outputs = [
     'a hun\u001b[01;31m\u001b[Kte\u001b[m\u001b[Kr2 b',
+    'a hun\u001b[m\u000fter2 b',
     'a hun\u001b]8;;http://x/\u001b\\te\u001b(Br2 b',
     `a ${'hunter2'.split('').join('\u001b[m\u001b[K\u001b[01;31m\u001b[K')} b`,
   ];
@@ -109,6 +114,24 @@ test('masks a secret with colour codes or a link inside, regardless of chunking'
   }
   const harmless = '\u001b[31mhunt\u001b[m it\u001b[';
   assert.equal(masked(['hunter2'], ...harmless.split('')), harmless);
+});
+
+test('masks a secret whose only escaped characters are at its ends, regardless of chunking', () => {
+  for (const [secret, output, expected] of [
+    ['Passw0rd$', 'S="Passw0rd\\$"', 'S="***"'],
+    ['Passw0rd$', 'Passw0rd\\\\\\$', '***\\\\$'],
+    ['$$Passw0rd', 'S="\\$\\$Passw0rd"', 'S="***"'],
+    ['ab$cd', 'S="ab\\$cd"', 'S="***"'],
+  ] as const) {
+    assert.equal(masked([secret], output), expected);
+    assert.equal(masked([secret], ...output.split('')), expected);
+  }
+});
+
+test('masks an encoded secret inside an escape sequence', () => {
+  const output = `\u001b]8;;http://x/?token=${btoa('swordfish')}\u0007link`;
+  for (const chunks of [[output], output.split('')])
+    assert.equal(masked(['swordfish'], ...chunks), '\u001b]8;;http://x/?token=***\u0007link');
 });
 
 test('text that only lacks the quotes of a secret is not that secret', () => {
