@@ -103,7 +103,9 @@ function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: 
     case 'full':
       return occasion.startsWith('schedule ') ? 'is blocked' : 'skipped a delivery';
     case 'replaced':
-      return 'keeps replacing runs before they finish';
+      return since === time && occasion.startsWith('webhook ')
+        ? 'replaced an unfinished run'
+        : 'keeps replacing runs before they finish';
     default:
       return 'could not start its run';
   }

@@ -13,7 +13,7 @@ import { owe } from './outbox.ts';
 import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';
 import { erase, read } from './rows.ts';
 import { endStreaks, extendStreak, streakOf } from './streaks.ts';
-import { notifyAlwaysReplaced } from './unstarted.ts';
+import { notifyLostRun } from './unstarted.ts';
 
 /**
  * Names an event of a run. The request key is included because partitioned cells may give one run
@@ -24,13 +24,13 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
 }
 
 /**
- * Records the notifications for a run that has just ended. A cancelled run causes none, unless the
- * runs of its trigger are replaced each time.
+ * Records the notifications for a run that has just ended. A cancelled run causes none, unless its
+ * trigger has replaced it and its work is lost.
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (state.tables.undelivered.rows.size > 0) forgetUnlisted(state, run);
   if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
-  if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyAlwaysReplaced(state, run);
+  if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;
   const details = run.phase === 'failed' ? failureDetails(state, run) : {};
   for (const receiver of receiversOf(state, run)) {

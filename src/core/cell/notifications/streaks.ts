@@ -26,8 +26,11 @@ import { erase, read, write } from './rows.ts';
  */
 const REPEATED_FAILURE_QUIET_MS = 12 * 3_600_000;
 
-/** Each kind of fault has its own streak, so that one does not hide another. */
-const faults = ['failed', 'late', 'blocked'] as const;
+/**
+ * Each kind of fault has its own streak, so that one does not hide another. A `displaced` run was
+ * replaced by the run of another branch or tag.
+ */
+const faults = ['failed', 'late', 'blocked', 'displaced'] as const;
 export type Fault = (typeof faults)[number];
 
 /** What consecutive failures have in common. A text that does not apply is ''. */

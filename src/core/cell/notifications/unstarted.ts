@@ -1,6 +1,7 @@
 /**
  * Notifies the receivers of the occasions of a trigger that will have no result: they were missed,
- * skipped or refused, or their runs are replaced each time. All of them are the event `failure`.
+ * skipped or refused, or their runs are replaced each time or by other work. All of them are the
+ * event `failure`.
  */
 import type { UnstartedCause } from '../../../records/automation/notifications.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
@@ -15,7 +16,7 @@ import { isFired, triggerIdOf } from '../state/trigger-runs.ts';
 import { blockedOccasions } from '../occasions/blocked.ts';
 import { progressOf } from '../occasions/progress.ts';
 import { entryOfRun } from '../occasions/results.ts';
-import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
+import { overlapOf, triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { decodeStoredRun } from '../occasions/stored-run.ts';
 import { workOf, workOfOccasion, type Work } from '../occasions/subject.ts';
 import { describe } from './occurrences.ts';
@@ -38,6 +39,8 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
   readonly triggerId: string;
   readonly cause: UnstartedCause;
   readonly reason: string;
+  /** The default is the fault of `cause`. */
+  readonly fault?: Fault;
   /** Whether it is reported even if the same work has failed recently. */
   readonly isNew?: boolean;
 }
@@ -101,24 +104,44 @@ function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): stri
   }
 }
 
-/** Reports a run that a newer one has replaced, if the runs before it were replaced too. */
-export function notifyAlwaysReplaced(state: CellState, run: RunRecord): void {
+/**
+ * Reports a run that a newer one has replaced, if the runs before it were replaced too, or if no
+ * newer run builds its branch or tag.
+ */
+export function notifyLostRun(state: CellState, run: RunRecord): void {
   if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
     return;
   const entry = entryOfRun(state, run);
   if (entry === undefined || entry.kind === 'manual') return;
   const triggerId = triggerIdOf(run);
-  const lost = blockedOccasions(progressOf(state, triggerId).history, entry.kind);
-  if (!lost.includes(entry)) return;
-  report(state, run, {
-    ...entry,
-    ...workOf(run.spec),
-    since: lost.at(-1)!.since,
-    trigger: run.spec.trigger!.name,
-    triggerId,
-    cause: 'replaced',
-    reason: `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`,
-  });
+  const trigger = run.spec.trigger!.name;
+  const { history } = progressOf(state, triggerId);
+  const what = { ...entry, ...workOf(run.spec), trigger, triggerId, cause: 'replaced' } as const;
+  const lost = blockedOccasions(history, entry.kind);
+  if (lost.includes(entry)) {
+    const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
+    return report(state, run, { ...what, since: lost.at(-1)!.since, reason });
+  }
+  // A concurrency group is the user's own definition of the same work.
+  const row = triggerRow(state, trigger, triggerId);
+  const overlap = row && overlapOf(triggerValueOf(row.versions[0]).on, entry.kind);
+  if (overlap !== 'replace' || !isDisplaced(entry, history)) return;
+  const reason = `a delivery for another branch or tag has replaced run ${run.shortId}; to replace only runs of the same branch, use a \`concurrency\` group instead of \`overlap: replace\``;
+  report(state, run, { ...what, fault: 'displaced', reason });
+}
+
+/** Whether a push was followed by other deliveries, none of which has a run for its branch or tag. */
+function isDisplaced(entry: Occasion, history: readonly Occasion[]): boolean {
+  const { branch = '', tag = '' } = entry.subject ?? {};
+  if (branch === '' && tag === '') return false;
+  const later = history.filter(
+    (one) =>
+      one !== entry && one.kind === 'webhook' && one.outcome === 'fired' && one.time >= entry.time,
+  );
+  return (
+    later.length > 0 &&
+    later.every(({ subject }) => subject?.branch !== branch || subject.tag !== tag)
+  );
 }
 
 function isMuted({ hooks }: CellState, fault: Fault): boolean | undefined {
@@ -143,7 +166,7 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
   } = what;
   const hasResults = supports(state.level, 'triggerResults');
   const pipeline = run.spec.name;
-  const fault = faults[cause]!;
+  const fault = what.fault ?? faults[cause]!;
   const streak = hasResults
     ? { pipeline, trigger, branch: subject.branch, work, fault }
     : { pipeline, trigger, branch: '', work: '', fault };

@@ -182,6 +182,23 @@ test('reports a skipped delivery, but not a file or a manual request, which are 
   ]);
 });
 
+test('reports a push whose run is replaced by a push of another branch or tag', () => {
+  const clock = new Watched({ overlap: 'replace' });
+  clock.deliver('1', branch('main'));
+  clock.deliver('2', branch('main'));
+  assert.deepEqual(clock.titles(), []);
+  clock.deliver('3', tag('v1'));
+  clock.end(failed(), clock.deliver('4', branch('main')));
+  clock.end(succeeded(), clock.deliver('5', tag('v1')));
+  assert.deepEqual(clock.titles(), [
+    'Trigger t replaced an unfinished run (branch main)',
+    'Trigger t replaced an unfinished run (tag v1)',
+    'pipeline failed (branch main)',
+    'pipeline recovered after missed runs (tag v1)',
+  ]);
+  isWhole(clock.cell);
+});
+
 test('reports a delivery that stays `fetching`, however many are skipped after it', () => {
   const clock = new Watched();
   clock.deliver('lost', { ...tag('v1'), withheld: fetching });
