@@ -439,6 +439,7 @@ export const commands: Command[] = [
   { type: 'start', now: 3, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
   { type: 'keep', now: 3, run: 5, on: true, reason: 'release', write: 'w' },
   { type: 'retire', now: 3, runs: [5], overrides: [{ name: 'nightly', limit: 'modules' }] },
+  { type: 'retire', now: 3, runs: [], uncached: [5] },
   { type: 'packLost', now: 3, run: 5, cid: 'b' as Cid },
   {
     type: 'archive',

@@ -1,7 +1,8 @@
 /**
  * Removes finished runs from the replicated state when they are too old or too numerous, so that
- * the state stays small.
+ * the state stays small. It also expires the cached results of runs that stay.
  */
+import { withExpiredResults } from '../../core/cell/retention/cached-results.ts';
 import { retirable, type DueRun } from '../../core/cell/retention/due.ts';
 import { LOAD_MAX } from '../../core/cell/retention/load.ts';
 import type { RetentionOverride } from '../../core/cell/retention/overrides.ts';
@@ -48,15 +49,19 @@ export class Retirement {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;
     const { state, ages } = this.#replica;
-    const due = retirable(state, (finishedAt) => ages.of(finishedAt), this.#pendingBytes()).filter(
-      ({ run }) => this.#mayRetire(run),
+    const ageOf = (finishedAt: number): number => ages.of(finishedAt);
+    const due = retirable(state, ageOf, this.#pendingBytes()).filter(({ run }) =>
+      this.#mayRetire(run),
     );
-    if (due.length === 0) return;
+    const uncached = withExpiredResults(state, ageOf)
+      .slice(0, RETIRED_PER_ENTRY)
+      .map(({ number }) => number);
+    if (due.length + uncached.length === 0) return;
     const batch = due.slice(0, RETIRED_PER_ENTRY);
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
     const isRecorded = overrides.length > 0 && supports(state.level, 'retention');
-    const fields = { runs: batch.map(({ run }) => run.number), ...(isRecorded && { overrides }) };
+    const fields = { runs: batch.map(({ run }) => run.number), ...(isRecorded && { overrides }), ...(uncached.length > 0 && { uncached }) };
     this.#retireAt = Infinity;
     this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), ...fields }, (answer) => {
       // The rest follows at the next tick, or runs could finish faster than they are removed.

@@ -7,7 +7,10 @@ import { Retirement } from '../../../src/runtime/leader/retirement.ts';
 import type { ProposalDone } from '../../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../../src/runtime/member/replica.ts';
 import { emptyTables } from '../../../src/core/cell/tables/snapshot.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { agesAt, module, spec, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 
+const DAY_MS = 86_400_000;
 const TICK_MS = 100;
 const RUNS_PER_TICK = 300;
 
@@ -54,4 +57,38 @@ test("the leader does not propose a run's removal again while the first proposal
   propose.mock.calls[0]!.arguments[1](undefined);
   retirement.tick(6000);
   assert.equal(propose.mock.callCount(), 2);
+});
+
+test('a cached result expires seven days after its last use, although its run stays', () => {
+  for (const how of ['age', 'keep-last', 'keep'] as const) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: LEVEL });
+    const session = cell.open('a');
+    const retention = { age: { ageMs: 90 * DAY_MS }, 'keep-last': { keepLast: 9 }, keep: {} }[how];
+    let proposals = 0;
+    const replica = {
+      state: cell.state,
+      ages: { of: (finishedAt: number) => agesAt(cell.now)(finishedAt) },
+      stamp: () => cell.now,
+      propose: (command: Command, done: ProposalDone) => {
+        proposals++;
+        done({ reply: cell.apply(command), index: cell.index });
+      },
+    };
+    const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
+    const outcomes = [0, 6, 6, 8, 6].map((days) => {
+      cell.now += days * DAY_MS;
+      for (const ms of [0, 1000]) retirement.tick(cell.now + ms);
+      const pipeline = { ...spec([module('a', [], { cache: true })]), retention };
+      cell.apply({ type: 'submit', requestKey: String(cell.index), spec: pipeline });
+      const run = cell.index;
+      const fence = cell.claim(run, 0, session);
+      if (fence !== 0) cell.result(run, 0, fence, succeeded({}));
+      if (how === 'keep') cell.apply({ type: 'keep', run, on: true, reason: '' });
+      return fence === 0 ? 'cached' : 'ran';
+    });
+    assert.deepEqual(outcomes, ['ran', 'cached', 'cached', 'ran', 'cached'], how);
+    assert.equal(cell.state.finished.size, 5);
+    assert.equal(proposals, 1);
+  }
 });

@@ -1,7 +1,8 @@
 /**
  * Result caching. A module with `cache` succeeds without running if any run in this cell has
- * already done the same work. The key is stored with the module's result, so an entry lasts as long
- * as its run is retained. On a cache hit, the key moves to the module that reused the result.
+ * already done the same work. The key is stored with the module's result, so an entry lasts until
+ * its run is removed or is too old (`retention/cached-results.ts`). On a cache hit, the key moves to
+ * the module that reused the result.
  *
  * From level 6 on, log entries carry the keys (`lookups/`). The keys that this file computes are
  * those of earlier levels, and must not change. A key of level 5 begins with a digit for the files
@@ -254,7 +255,7 @@ export function giveKey(state: CellState, module: ModuleRecord, key: string): vo
   state.cache.set(key, module);
 }
 
-/** Removes a module's result from the cache, because it was lost or truncated. */
+/** Removes a module's result from the cache, because it has expired, or was lost or truncated. */
 export function forgetResult(state: CellState, module: ModuleRecord): void {
   if (module.cacheKey === '') return;
   deleteKey(state, module.cacheKey);

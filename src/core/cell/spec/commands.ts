@@ -359,6 +359,8 @@ export const commands = {
         6,
         list(struct({ name, limit: choice(...stateLimits) }), RETENTION_OVERRIDES_MAX),
       ),
+      /** The runs that stay, but whose cached results have expired. */
+      uncached: added(6, values(run, ITEMS_PER_ENTRY_MAX)),
     },
   },
   /**

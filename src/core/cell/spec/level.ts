@@ -85,7 +85,7 @@
  *    - Small blobs are made durable by a journal, and travel in the message `push`.
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
  *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
- *      the command `keep`.
+ *      the command `keep`. The command `retire` has `overrides` and `uncached`.
  */
 export const LEVEL = 6;
 

@@ -5,6 +5,7 @@ import { type Applied, ok, rejected, rejectedAsFinal } from '../../spec/reply.ts
 import type { CellEvent } from '../../spec/types.ts';
 import { recordCancel } from '../../state/requests/facts.ts';
 import { type CellState, isRunFinal } from '../../state/state.ts';
+import { forgetResult } from '../cache.ts';
 import { cancelRun } from '../finish.ts';
 import { removeRun, retire } from '../retention.ts';
 import { keep } from '../../retention/kept.ts';
@@ -31,6 +32,8 @@ function retireRuns(state: CellState, command: CommandOf<'retire'>): Applied {
     return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
   const events: CellEvent[] = [];
   retire(state, command.runs, events);
+  for (const number of command.uncached ?? [])
+    for (const module of state.finished.get(number)?.modules ?? []) forgetResult(state, module);
   for (const { name, limit } of command.overrides ?? []) recordOverride(state, name, limit);
   return { reply: ok, events };
 }
