@@ -126,13 +126,14 @@ async function catchUp({ api, runtime }: BackupSource, signal: AbortSignal): Pro
 /** Captures the state, and the blobs that it refers to, between two log entries. */
 function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<CapturedState> {
   const state = cutOff.known?.state;
+  const ageOf = (finishedAt: number): number => replica?.ages.of(finishedAt) ?? 0;
   // A cut-off node has replayed the entries that its replica cannot apply without a quorum.
   if (state !== undefined && state !== replica?.state)
     return new Promise((resolve, reject) =>
       inTurns(
         context,
         (slice) => new SnapshotImage().encode(state, slice),
-        (sections) => resolve(captured(state, sections, context)),
+        (sections) => resolve(captured(state, sections, context, ageOf)),
         () => reject(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
       ),
     );
@@ -144,7 +145,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
     ).unref();
     replica.capture(({ sections }) => {
       clearTimeout(timer);
-      resolve(captured(replica.state, sections, context));
+      resolve(captured(replica.state, sections, context, ageOf));
     });
   });
 }
@@ -153,12 +154,13 @@ function captured(
   state: CellState,
   sections: readonly Uint8Array[],
   context: NodeRuntime['context'],
+  ageOf: (finishedAt: number) => number,
 ): CapturedState {
   return {
     sections,
     runs: state.runs.size,
     refs: allRoots(state),
-    expired: expiredRoots(state, retentionMsOf(context)),
+    expired: expiredRoots(state, retentionMsOf(context), ageOf),
     segments: segmentsOf(state),
   };
 }

@@ -41,12 +41,19 @@ export function allRoots(state: CellState): Map<Cid, boolean> {
   return roots;
 }
 
-/** Returns the roots that are past the retention of files, although their runs are retained. */
-export function expiredRoots(state: CellState, retentionMs: number): Set<Cid> {
+/**
+ * Returns the roots that are past the retention of files, although their runs are retained.
+ * @param ageOf Returns a run's age in ms. As for files, time in which the cluster was off must not count.
+ */
+export function expiredRoots(
+  state: CellState,
+  retentionMs: number,
+  ageOf: (finishedAt: number) => number,
+): Set<Cid> {
   const expired = new Set<Cid>();
   const needed = new Set(triggerBlobs(state).keys());
   for (const run of state.runs.values()) {
-    const isOld = isRunFinal(run.phase) && state.now - run.finishedAt > retentionMs;
+    const isOld = isRunFinal(run.phase) && ageOf(run.finishedAt) > retentionMs;
     for (let index = SUBMITTED; index < run.modules.length; index++)
       for (const blob of rootsOf(run, index))
         (isOld && !lastsWithRun(state, run, blob) ? expired : needed).add(blob.cid);

@@ -17,6 +17,7 @@ import {
   type NeedsClock,
 } from '../../../src/runtime/blobs/needs.ts';
 import { NEEDS_PER_QUERY_MAX } from '../../../src/runtime/blobs/limits.ts';
+import { expiredRoots } from '../../../src/runtime/blobs/roots.ts';
 import { cellName, module, start, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { RandomLog, steps } from '../../core/cell/support/random-log.ts';
 
@@ -211,4 +212,17 @@ test('rejects a malformed blob reference query', () => {
   ]) {
     assert.ok(isSkeinError(answerNeeds(state, argument, clockOf(state)), 'REQUEST_INVALID'));
   }
+});
+
+test('a backup does not take files for expired because the cluster was off', () => {
+  const cell = new TestCell();
+  const outputs = [{ name: 'p', pattern: 'p' }];
+  const run = cell.submit([module('a', [], { files: { inputs: [], outputs } })]);
+  const files = { p: { kind: 'file', cid: file, name: 'p', size: 1, count: 1 } } as const;
+  const fence = cell.claim(run, 0, cell.open('a'));
+  cell.result(run, 0, fence, { ...succeeded(), files }, { holders: [nodeId('a')] });
+  cell.now += 2000;
+  cell.apply({ type: 'retire', runs: [] });
+  const expiredAt = (ageMs: number): Cid[] => [...expiredRoots(cell.state, 1000, () => ageMs)];
+  assert.deepEqual([expiredAt(500), expiredAt(2000)], [[], [file]]);
 });
