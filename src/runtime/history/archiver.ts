@@ -3,7 +3,7 @@
  * state until its segment has its copies and is recorded, so a failure at any step loses nothing.
  * For the same reason, nothing is stored until a run is about to expire or many have finished.
  */
-import { historyKeysOf } from '../../core/cell/history/deletions.ts';
+import { historyKeysOf, isDeleted } from '../../core/cell/history/deletions.ts';
 import { joinPeriods, markOf, NO_PERIOD, periodAt } from '../../core/cell/history/mark.ts';
 import { segmentsOf } from '../../core/cell/history/segments.ts';
 import { supports } from '../../core/cell/spec/level.ts';
@@ -156,6 +156,8 @@ export class Archiver {
     for (const { run, keys } of batch.toSorted((a, b) => a.run.submittedAt - b.run.submittedAt)) {
       // A merge may have reopened the run, which is pending again when it finishes.
       if (!run.summary) continue;
+      // A merge may also have brought a copy of a run whose summary was deleted.
+      if (isDeleted(this.#state, keys)) continue;
       const isDecisive =
         run.phase === 'succeeded' || (run.phase === 'failed' && run.modules.some(isRejected));
       rows.push(rowOf(summaryOf(this.#state, run), keys, { isDecisive, version }));

@@ -281,6 +281,21 @@ test('a deleted run leaves the segments, also those that a merge brings later', 
   assert.equal(bed.traffic, traffic);
 });
 
+test('a deleted summary is not stored again if a merge brings a copy of its run', () => {
+  const bed = new HistoryBed();
+  bed.finish({ params: { password: 'hunter2' } });
+  const there = partitioned(bed);
+  bed.expire();
+  const { keys, submittedAt } = bed.all()[0]!;
+  bed.apply({ type: 'forgetSummary', keys, submittedAt });
+  bed.tick();
+  merge(there, bed);
+  assert.equal(bed.cell.state.finished.size, 1);
+  bed.expire();
+  bed.tick();
+  assert.deepEqual([bed.all(), bed.stores('hunter2')], [[], false]);
+});
+
 test('the result after a merge outranks the summaries of both sides', () => {
   const bed = new HistoryBed();
   const run: RunNumber = bed.cell.submit([module('a')]);
