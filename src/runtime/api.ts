@@ -110,12 +110,15 @@ export interface NodeApi {
    * Deletes a finished run and its module records from all nodes.
    * @throws SkeinError RUN_LIVE, RUN_KEPT
    */
-  remove(run: string): Promise<RunSummary>;
+  remove(run: string): Promise<Warned<RunSummary>>;
   /**
    * Deletes a finished run, using a request key. A repeated request returns only the run ID,
    * because the run has already been deleted. So does the deletion of an expired run's summary.
    */
-  remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
+  remove(
+    run: string,
+    options: WriteOptions,
+  ): Promise<Warned<RunSummary> | Pick<RunSummary, 'runId'>>;
   /** Cancels a run and stops its running modules. */
   cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;
   /**

@@ -250,6 +250,7 @@ export function policyLine(
     concurrency === undefined ? '' : `group ${oneLine(concurrency.group)}`,
     paused === null ? '' : paint('yellow', `paused ${pausedText(paused, now)}`),
     kept === undefined ? '' : `kept until released${kept.reason && ` (${oneLine(kept.reason)})`}`,
+    kept?.isDeleted ? paint('yellow', 'deleted during a partition; release it to delete it') : '',
   ];
   return parts.filter((part) => part !== '').join(', ');
 }

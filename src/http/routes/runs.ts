@@ -36,7 +36,7 @@ const cancelledSchema = z
   .meta({ id: 'RunCancelled' });
 
 const removedSchema = z.union([
-  runView.runSummarySchema,
+  z.strictObject({ ...runView.runSummaryShape, ...warningShape }).meta({ id: 'RunRemoved' }),
   z
     .strictObject({ runId: z.string() })
     .meta({ description: 'The response to a repeated request, or for an expired run' }),
@@ -130,7 +130,9 @@ export const runOperations = [
     answer: removedSchema,
     handle: async ({ api }, { params: { run }, write }) => {
       const removed = await api.remove(run, write);
-      return 'phase' in removed ? runView.presentSummary(removed) : removed;
+      if (!('phase' in removed)) return removed;
+      const { warning } = removed;
+      return { ...runView.presentSummary(removed), ...(warning && { warning }) };
     },
   }),
   operation('GET /api/v1/runs/{run}/table', {

@@ -98,7 +98,17 @@ export const runSummaryShape = {
     .exactOptional()
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
   kept: z
-    .strictObject({ reason: z.string(), at: time })
+    .strictObject({
+      reason: z.string(),
+      at: time,
+      isDeleted: z
+        .boolean()
+        .exactOptional()
+        .meta({
+          description:
+            'Set if the run was deleted on another side of a partition. Releasing it deletes it',
+        }),
+    })
     .exactOptional()
     .meta({ description: 'Present while the run is kept' }),
 };

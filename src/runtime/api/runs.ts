@@ -77,7 +77,12 @@ export interface RunSummary {
   /** The git checkout that the run was submitted from, if any. */
   readonly git?: GitFacts;
   /** Set while a user keeps the run. `at` is in Unix milliseconds. */
-  readonly kept?: { readonly reason: string; readonly at: number };
+  readonly kept?: {
+    readonly reason: string;
+    readonly at: number;
+    /** Set if the run was deleted on another side of a partition. Releasing it deletes it. */
+    readonly isDeleted?: boolean;
+  };
   /** Set if the run was submitted through the job queue API. */
   readonly job?: RunJob & {
     /** The HTTP worker or node that runs or ran the only module, or ''. */

@@ -4,8 +4,10 @@
  */
 import { withExpiredResults } from '../../core/cell/retention/cached-results.ts';
 import { retirable, type DueRun } from '../../core/cell/retention/due.ts';
+import { isDeletedElsewhere } from '../../core/cell/retention/kept.ts';
 import { LOAD_MAX } from '../../core/cell/retention/load.ts';
 import type { RetentionOverride } from '../../core/cell/retention/overrides.ts';
+import { rankingOf } from '../../core/cell/retention/series.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import { RETENTION_OVERRIDES_MAX } from '../../records/limits.ts';
@@ -16,6 +18,7 @@ import type { Replica } from '../member/replica.ts';
 const RETIRE_EVERY_MS = 1000;
 const RETIRED_PER_ENTRY = 1000;
 const WARN_EVERY_MS = 3_600_000;
+const CHECK_KEPT_EVERY_MS = 60_000;
 
 export class Retirement {
   readonly #replica: Replica;
@@ -24,6 +27,9 @@ export class Retirement {
   readonly #mayRetire: (run: RunRecord) => boolean;
   #retireAt = 0;
   #warnAt = -Infinity;
+  #checkKeptAt = 0;
+  /** The kept runs whose deletion has been reported. */
+  readonly #reported = new WeakSet<RunRecord>();
 
   /**
    * @param pendingBytes Returns the bytes of finished runs that are about to move to blobs.
@@ -48,6 +54,7 @@ export class Retirement {
   tick(now: number): void {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;
+    this.#warnOfDeleted(now);
     const { state, ages } = this.#replica;
     const ageOf = (finishedAt: number): number => ages.of(finishedAt);
     const due = retirable(state, ageOf, this.#pendingBytes()).filter(({ run }) =>
@@ -61,13 +68,33 @@ export class Retirement {
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
     const isRecorded = overrides.length > 0 && supports(state.level, 'retention');
-    const fields = { runs: batch.map(({ run }) => run.number), ...(isRecorded && { overrides }), ...(uncached.length > 0 && { uncached }) };
+    const fields = {
+      runs: batch.map(({ run }) => run.number),
+      ...(isRecorded && { overrides }),
+      ...(uncached.length > 0 && { uncached }),
+    };
     this.#retireAt = Infinity;
     this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), ...fields }, (answer) => {
       // The rest follows at the next tick, or runs could finish faster than they are removed.
       const hasMore = answer !== undefined && due.length > batch.length;
       this.#retireAt = hasMore ? 0 : now + RETIRE_EVERY_MS;
     });
+  }
+
+  /** Reports the runs that a user believes to be deleted, although a keep has saved them. */
+  #warnOfDeleted(now: number): void {
+    if (now < this.#checkKeptAt) return;
+    this.#checkKeptAt = now + CHECK_KEPT_EVERY_MS;
+    const { state } = this.#replica;
+    for (const run of rankingOf(state).kept) {
+      if (this.#reported.has(run) || !isDeletedElsewhere(state, run)) continue;
+      this.#reported.add(run);
+      this.#context.note(
+        'warn',
+        'deleted-run-kept',
+        `run ${run.shortId} was deleted during a partition, but still exists because the other side has kept it; delete it with \`skein runs release ${run.shortId}\``,
+      );
+    }
   }
 
   #warn(now: number, overrides: readonly Override[]): void {

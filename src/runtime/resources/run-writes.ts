@@ -3,7 +3,7 @@ import { isLatest } from '../../core/cell/state/accessors.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
-import type { Paused, RunSummary, WriteOptions } from '../api.ts';
+import type { Paused, RunSummary, Warned, WriteOptions } from '../api.ts';
 import {
   type ClusterClient,
   type Resolved,
@@ -16,11 +16,18 @@ import type { RecordedAnswer } from '../waits/api.ts';
 import { findExpiredRun } from './history.ts';
 
 export function runWritesApi(client: ClusterClient) {
-  function remove(run: string): Promise<RunSummary>;
+  function warnedOfCopies<T>(answer: T): Warned<T> {
+    const warning = client.partitionWarning();
+    const more = 'A copy of the run there is deleted then, unless a user has kept it.';
+    const message = `${warning?.message} ${more}`;
+    return { ...answer, ...(warning && { warning: { ...warning, message } }) };
+  }
+
+  function remove(run: string): Promise<Warned<RunSummary>>;
   function remove(
     run: string,
     options: WriteOptions,
-  ): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
+  ): Promise<Warned<RunSummary> | Pick<RunSummary, 'runId'>>;
   function remove(run: string, given?: WriteOptions): Promise<Pick<RunSummary, 'runId'>> {
     const options = given ?? {};
     return client.withKey(options, async (key) => {
@@ -50,7 +57,7 @@ export function runWritesApi(client: ClusterClient) {
       await client.withRunNumber(found, (number) =>
         client.write({ type: 'removeRun', run: number, write }, options),
       );
-      return summary;
+      return warnedOfCopies(summary);
     });
   }
 

@@ -107,6 +107,20 @@ test('both sides of a partition show a warning until they merge, and manual fenc
   for (const node of [leader, other]) assert.equal(apiOf(node).partitionWarning(), undefined);
 });
 
+test('deleting a run during a partition warns that the other side may keep it', async () => {
+  const { stage, leader, other } = twoNodes('deletion');
+  const done = <T>(work: Promise<T>) => within(stage.cluster, work);
+  const api = apiOf(leader);
+  const { runId } = await done(
+    api.submit(spec([module('one', [], { action: { type: 'run', command: 'ok 1' } })])),
+  );
+  await done(api.wait(runId));
+  stage.cut(leader, other);
+  stage.until('the takeover', () => apiOf(other).status().apart !== undefined, 60_000, 100);
+  const { warning } = await done(api.remove(runId));
+  assert.match(warning?.message ?? '', /unless a user has kept it/);
+});
+
 test('a repeated request to leave the cluster succeeds without causing a warning', async () => {
   const { stage, leader, other } = twoNodes('left');
   const api = apiOf(other);

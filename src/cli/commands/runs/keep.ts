@@ -58,5 +58,10 @@ export const kept = defineCommand({
       name: ({ runId }) => runId,
       empty: 'No runs are kept.',
     });
+    for (const { shortId } of whole.runs.filter((run) => run.kept?.isDeleted))
+      line(
+        io.stderr,
+        `warning: run ${shortId} was deleted during a partition, but is still kept; delete it with \`skein runs release ${shortId}\``,
+      );
   },
 });

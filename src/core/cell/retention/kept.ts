@@ -1,6 +1,7 @@
 /**
  * The table `keptRuns`, which lists the runs that users keep until they release them. A release ends
- * only the keeps that it has seen, and a keep outranks a removal on another side of a partition.
+ * only the keeps that it has seen, and a keep outranks a removal on another side of a partition. A
+ * deletion then takes effect when the run is released.
  */
 import { KEEP_REASON_LENGTH_MAX } from '../../../records/retention.ts';
 import type { CommandOf } from '../spec/commands.ts';
@@ -11,6 +12,7 @@ import { runIdOf } from '../spec/run-id.ts';
 import { originsOf } from '../state/lineage.ts';
 import { clip } from '../state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { findTombstone } from '../state/tombstones.ts';
 import { createRow, deleteRows } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 import { loadOf } from './load.ts';
@@ -48,6 +50,11 @@ export function keepOf(state: CellState, run: RunRecord): Keep | undefined {
   if (!isKept(state, run)) return undefined;
   const { at, versions } = state.tables.keptRuns.rows.get(keysOf(state, run)[0]!)![0]!;
   return { ...decodeValue('keptRuns', versions[0].value)!, at };
+}
+
+/** Whether a user has deleted the run in another cell, so that only a keep has saved it. */
+export function isDeletedElsewhere(state: CellState, run: RunRecord): boolean {
+  return findTombstone(state, run.requestKey, originsOf(state, run.number))?.cause === 'deleted';
 }
 
 export function keptRuns(state: CellState): RunRecord[] {

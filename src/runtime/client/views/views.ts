@@ -50,7 +50,7 @@ import {
   isUnstarted,
   queuedCount,
 } from '../../../core/cell/state/ahead/queued.ts';
-import { isKept, keepOf } from '../../../core/cell/retention/kept.ts';
+import { isDeletedElsewhere, isKept, keepOf } from '../../../core/cell/retention/kept.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -141,7 +141,9 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     ...concurrencyOf(state, run),
     ...gitOf(run),
     ...jobOf(state, run),
-    ...(isKept(state, run) && { kept: keepOf(state, run)! }),
+    ...(isKept(state, run) && {
+      kept: { ...keepOf(state, run)!, ...(isDeletedElsewhere(state, run) && { isDeleted: true }) },
+    }),
   };
 }
 

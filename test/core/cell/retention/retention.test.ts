@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { retirable } from '../../../../src/core/cell/retention/due.ts';
+import { runSummary } from '../../../../src/runtime/client/views/views.ts';
 import { keepOf, keptRuns } from '../../../../src/core/cell/retention/kept.ts';
 import { recentOverrides } from '../../../../src/core/cell/retention/overrides.ts';
 import { retainsLogs } from '../../../../src/core/cell/retention/series.ts';
@@ -254,6 +255,24 @@ test('a merge keeps a kept run whose copy has expired, even if the tombstone is 
         keptRuns(state).map((one) => one.runId),
         [runId],
       );
+  }
+});
+
+test('a deletion that a keep has overruled is shown, and takes effect with the release', () => {
+  const office = newCell();
+  const [run, other] = [finish(office, 'leak'), finish(office, 'release')];
+  const laptop = split(office);
+  for (const number of [run, other]) keep(laptop, number);
+  office.apply({ type: 'remove', run });
+  for (const cell of mergedBothWays(office, laptop)) {
+    const kept = keptRuns(cell.state);
+    const shown = kept.map((one) => [one.spec.name, runSummary(cell.state, one).kept?.isDeleted]);
+    assert.deepEqual(Object.fromEntries(shown), { leak: true, release: undefined });
+    for (const { number } of kept) assert.equal(keep(cell, number, false).type, 'ok');
+    assert.deepEqual(
+      Array.from(cell.state.runs.values(), (one) => one.spec.name),
+      ['release'],
+    );
   }
 });
 

@@ -8,10 +8,10 @@ import { type CellState, isRunFinal } from '../../state/state.ts';
 import { forgetResult } from '../cache.ts';
 import { cancelRun } from '../finish.ts';
 import { removeRun, retire } from '../retention.ts';
-import { keep } from '../../retention/kept.ts';
+import { isDeletedElsewhere, keep } from '../../retention/kept.ts';
 import { recordOverride } from '../../retention/overrides.ts';
 
-export const runRules = { cancel, keep, remove, retire: retireRuns };
+export const runRules = { cancel, keep: keepRun, remove, retire: retireRuns };
 
 function cancel(state: CellState, { run: number, reason }: CommandOf<'cancel'>): Applied {
   const run = state.runs.get(number);
@@ -21,6 +21,13 @@ function cancel(state: CellState, { run: number, reason }: CommandOf<'cancel'>):
   cancelRun(state, run, reason, events, true, 'user');
   recordCancel(state, run);
   return { reply: ok, events };
+}
+
+function keepRun(state: CellState, command: CommandOf<'keep'>): Applied {
+  const applied = keep(state, command);
+  const run = state.finished.get(command.run);
+  if (command.on || applied.reply.type !== 'ok' || run === undefined) return applied;
+  return isDeletedElsewhere(state, run) ? removeRun(state, run.number) : applied;
 }
 
 function remove(state: CellState, { run }: CommandOf<'remove'>): Applied {
