@@ -2,12 +2,12 @@
 import { sentence } from '../spec/sentences.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
-import { clip, setNote } from '../state/mutate.ts';
+import { itemOfNode, nodeOfItem } from '../state/lists/node-lists.ts';
+import { clip, editRun, setNote } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { NAME_SHOWN_MAX, withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { nodeNames } from '../rules/every-node/summary.ts';
-import { counterpart } from './pairs.ts';
+import { withLeftOutWarning } from '../rules/every-node/summary.ts';
 
 /**
  * Adds a warning to the note of a `foreach` module. An unfinished module's note will be replaced,
@@ -30,6 +30,41 @@ export function warnOfDiscardedItems(
   }
 }
 
+/**
+ * Records the nodes that only the discarded record has listed. The module names them in a warning,
+ * now if it has ended and otherwise when it does.
+ */
+export function warnOfLeftOutNodes(
+  state: CellState,
+  template: ModuleRecord,
+  other: RunRecord,
+): void {
+  const { run, index } = template;
+  const [ours, theirs] = [run.expansions.get(index), other.expansions.get(index)];
+  if (ours?.nodes === undefined || theirs?.nodes === undefined) return;
+  const { leftOut = [] } = ours;
+  const known = new Set(leftOut.map(({ nodeId }) => nodeId));
+  const added = itemsOf(other, theirs)
+    .filter(mayMatch)
+    .map((item) => nodeOfItem(item)!)
+    .concat(theirs.leftOut ?? [])
+    .filter(({ nodeId }) => !known.has(nodeId) && itemOfNode(run, index, nodeId) === undefined);
+  if (added.length === 0) return;
+  editRun(state, run);
+  ours.leftOut = [...leftOut, ...added];
+  if (isFinal(template.phase))
+    setNote(state, template, withLeftOutWarning(template, template, added));
+}
+
+/**
+ * A side lists the other side's nodes in case they match. If the other side did not list such a
+ * node, it knew better.
+ */
+function mayMatch(item: ModuleRecord): boolean {
+  const { hasMatched, wasOnline } = nodeOfItem(item)!;
+  return (hasMatched || wasOnline || item.startedAt !== 0) && !hasNoteCode(item, 'nodeUnmatched');
+}
+
 function notedFor(template: ModuleRecord): ModuleRecord {
   const source = isFinal(template.phase) ? undefined : specOf(template).foreach?.source;
   return source !== undefined && 'module' in source
@@ -40,13 +75,9 @@ function notedFor(template: ModuleRecord): ModuleRecord {
 function warningFor(template: ModuleRecord, other: RunRecord): string | undefined {
   const { run, index } = template;
   const [ours, theirs] = [run.expansions.get(index), other.expansions.get(index)];
-  if (ours === undefined || theirs === undefined) return undefined;
-  const lost = itemsOf(other, theirs).filter(
-    (item) => item.startedAt !== 0 && counterpart(item, run) === undefined,
-  );
-  if (lost.length === 0) return undefined;
+  if (ours === undefined || theirs === undefined || ours.count === theirs.count) return undefined;
+  const count = itemsOf(other, theirs).filter(({ startedAt }) => startedAt !== 0).length;
+  if (count === 0 || theirs.nodes !== undefined) return undefined;
   const module = clip(specOf(template).name, NAME_SHOWN_MAX);
-  return theirs.nodes === undefined
-    ? sentence('itemsDiscarded', { module, count: lost.length, total: theirs.count })
-    : sentence('nodeItemsDiscarded', { module, nodes: clip(nodeNames(lost), NAME_SHOWN_MAX) });
+  return sentence('itemsDiscarded', { module, count, total: theirs.count });
 }

@@ -29,7 +29,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
-import { warnOfDiscardedItems } from './discarded-items.ts';
+import { warnOfDiscardedItems, warnOfLeftOutNodes } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
 import { keepPinsOf } from './images.ts';
 import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
@@ -208,6 +208,7 @@ export function keepResults(
       mergeHistory(state, module, theirs);
     }
     warnOfDiscardedItems(state, own.modules[at]!, other);
+    warnOfLeftOutNodes(state, own.modules[at]!, other);
     if (sameResults(own, other, at)) same.add(at);
   }
   for (const result of other.deferred?.values() ?? [])

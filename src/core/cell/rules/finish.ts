@@ -62,7 +62,7 @@ import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
 import { runsOnEveryNode } from '../spec/foreach-spec.ts';
 import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
-import { noNodeRan, skippedNodesNote } from './every-node/summary.ts';
+import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -119,7 +119,8 @@ function closeModule(
 ): void {
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
-  setPhase(state, module, phase, withFailedValuesWarning(state, module, phase, coded(note)));
+  const warned = withFailedValuesWarning(state, module, phase, coded(note));
+  setPhase(state, module, phase, withLeftOutWarning(module, warned));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;

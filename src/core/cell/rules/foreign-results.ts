@@ -37,7 +37,7 @@ import { sentence } from '../spec/sentences.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
 import { itemOfNode, nodesOf } from '../state/lists/node-lists.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
-import { skippedNodesNote } from './every-node/summary.ts';
+import { skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 
 /**
  * The code that marks a successful execution in a module's history when a different result was
@@ -157,7 +157,7 @@ function recordAt(state: CellState, module: ModuleRecord, result: ForeignResult)
   retireOwnExecution(state, module, fence);
   if (module.item !== -1 && module.phase === 'failed') expansionOf(module).failed--;
   replaceOutcome(state, module, outcome);
-  setPhase(state, module, 'succeeded', note);
+  setPhase(state, module, 'succeeded', withLeftOutWarning(module, note));
   const writable = editModule(state, module);
   Object.assign(writable, {
     acceptedFence: fence,
@@ -174,7 +174,11 @@ function recordAt(state: CellState, module: ModuleRecord, result: ForeignResult)
   forgetDerived(state, module);
   // The warning about skipped nodes must no longer name this one.
   if (template.phase === 'succeeded' && phase === 'skipped' && nodesOf(run, template.index))
-    setNote(state, template, skippedNodesNote(run, expansionOf(module)));
+    setNote(
+      state,
+      template,
+      withLeftOutWarning(template, skippedNodesNote(run, expansionOf(module))),
+    );
   return module;
 }
 

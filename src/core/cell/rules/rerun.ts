@@ -273,6 +273,7 @@ function takeItems(
       : itemsOf(before, old).every(({ phase }) => phase === 'skipped');
   if (isStale) return 'some';
   const expansion = appendItems(run, run.modules[template]!, old.count, old.nodes);
+  if (old.leftOut !== undefined) expansion.leftOut = old.leftOut;
   run.counts[phaseOrdinal.ready]! += old.count;
   // Copy the condition's result from the previous run, because the leader does not evaluate the
   // condition of an expanded module. The dependencies are the same, so the result is too.

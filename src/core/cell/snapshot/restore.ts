@@ -512,8 +512,8 @@ function readExpansions(run: RunRecord, list: readonly EncodedValue[], modulesMa
   for (const item of each(list, 'expansion')) {
     const template = run.modules[item.count()];
     const count = item.count();
-    const nodes =
-      item.remaining > 0 ? Array.from(each(item.list(), 'node'), readListedNode) : undefined;
+    const readNodes = (): ListedNode[] => Array.from(each(item.list(), 'node'), readListedNode);
+    const [nodes, leftOut] = item.remaining > 0 ? [readNodes(), readNodes()] : [undefined, []];
     item.end();
     const foreach = template === undefined ? undefined : run.spec.modules[template.index]?.foreach;
     if (
@@ -527,13 +527,19 @@ function readExpansions(run: RunRecord, list: readonly EncodedValue[], modulesMa
       run.expansions.has(template.index)
     )
       throw damaged(`the foreach items of run ${run.number} are invalid`);
-    appendItems(run, template, count, nodes);
+    const expansion = appendItems(run, template, count, nodes);
+    if (leftOut.length > 0) expansion.leftOut = leftOut;
     run.counts[phaseOrdinal.ready]! += count;
   }
 }
 
 function readListedNode(reader: EncodedReader): ListedNode {
-  const node = { nodeId: reader.text() as NodeId, name: reader.text(), hasMatched: reader.flag() };
+  const node = {
+    nodeId: reader.text() as NodeId,
+    name: reader.text(),
+    hasMatched: reader.flag(),
+    wasOnline: reader.flag(),
+  };
   reader.end();
   return node;
 }

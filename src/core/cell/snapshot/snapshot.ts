@@ -27,6 +27,7 @@ import {
   type CellState,
   type Expansion,
   type Flow,
+  type ListedNode,
   type ModuleRecord,
   type PastExecution,
   type Pause,
@@ -193,9 +194,13 @@ function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedV
   ];
 }
 
-function expansionPlain({ template, count, nodes }: Expansion): EncodedValue {
+function expansionPlain({ template, count, nodes, leftOut = [] }: Expansion): EncodedValue {
   if (nodes === undefined) return [template, count];
-  return [template, count, nodes.map(({ nodeId, name, hasMatched }) => [nodeId, name, hasMatched])];
+  return [template, count, nodes.map(listedNodePlain), leftOut.map(listedNodePlain)];
+}
+
+function listedNodePlain({ nodeId, name, hasMatched, wasOnline }: ListedNode): EncodedValue {
+  return [nodeId, name, hasMatched, wasOnline];
 }
 
 function flowPlain({ statuses: standings, answers, ending }: Flow): EncodedValue {

@@ -142,9 +142,8 @@ export const notes = {
   nodeFailedElsewhere: {
     stored: 'skipped as offline, but it ran and failed on {node} on the other side of a partition',
   },
-  nodeItemsDiscarded: {
-    stored:
-      '{module} also started on {nodes} on one side of a partition; those results are not recorded',
+  nodesLeftOut: {
+    stored: 'no result is recorded for {nodes}, which only one side of a partition listed',
   },
   succeededElsewhere: {
     stored: 'succeeded during a partition, while the other side recorded it as {phase}',

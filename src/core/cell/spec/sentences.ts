@@ -168,7 +168,7 @@ const warnings: readonly SentenceCode[] = [
   'failedValuesUnset',
   'itemsDiscarded',
   'nodeFailedElsewhere',
-  'nodeItemsDiscarded',
+  'nodesLeftOut',
   'nodesSkipped',
   'usedResultDiscarded',
   'imageDoubtful',

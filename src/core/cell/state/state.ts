@@ -288,6 +288,7 @@ export interface ListedNode {
   readonly name: string;
   /** Whether the node was known to meet the module's requirements when it was listed. */
   readonly hasMatched: boolean;
+  readonly wasOnline: boolean;
 }
 
 /** The items that a `foreach` module expanded into. */
@@ -299,6 +300,8 @@ export interface Expansion {
   readonly count: number;
   /** For `foreach: nodes`, the node of each item. */
   readonly nodes?: readonly ListedNode[];
+  /** The nodes without an item that the other side of a partition had listed. It is never empty. */
+  leftOut?: readonly ListedNode[];
   /** Derived: the number of items that are not final. */
   open: number;
   /** Derived: the number of claimed items. */

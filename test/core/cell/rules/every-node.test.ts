@@ -387,6 +387,47 @@ test('a merge warns if a node that a successful run skipped has failed on its ow
   }
 });
 
+for (const ending of ['before', 'after', 'in a rerun after'] as const)
+  for (const outcome of [undefined, succeeded()])
+    test(`a module that ends ${ending} a merge names the ${outcome ? 'finished' : 'waiting'} node that only the other side listed`, () => {
+      const { run, left, right } = split(everywhere('skip', NEEDS_GPU));
+      right.open('new', { capabilities: GPU });
+      begin(left, run, 'b');
+      begin(right, run, 'c');
+      work(right, run, 'c');
+      if (outcome !== undefined) work(right, run, 'new', outcome);
+      if (ending === 'before') {
+        work(left, run, 'b');
+        giveUp(left, run);
+      } else left.claim(run, itemOn(left, run, 'b').index, sessionOf(left, 'b'));
+      for (let again = 0; again < 2; again++) handOver(copyOf(right).state, left);
+      const cell = copyOf(left);
+      const { index, fence } = itemOn(cell, run, 'b');
+      if (ending !== 'before')
+        cell.result(run, index, fence, ending === 'after' ? succeeded() : failed());
+      const last = ending === 'in a rerun after' ? rerun(cell, run) : run;
+      if (last !== run) work(cell, last, 'b');
+      assert.equal(story(cell, last), 'succeeded: b succeeded, c succeeded');
+      assert.equal(
+        warningIn(cell.module(last, 1).note),
+        'no result is recorded for node-new, which only one side of a partition listed',
+      );
+    });
+
+test('a merge names a skipped node together with a new one that is still looking for a tool', () => {
+  const requires = { labels: ['gpu'], tools: { flac: '*' } };
+  const { run, left, right } = split(everywhere('skip', { requires }));
+  left.open('b', { capabilities: { ...GPU, tools: { flac: '1.4' } } });
+  right.open('new', { capabilities: GPU });
+  begin(left, run, 'b');
+  begin(right, run, 'c');
+  work(left, run, 'b');
+  giveUp(left, run);
+  handOver(right.state, left);
+  assert.equal(story(left, run), 'succeeded: b succeeded, c skipped');
+  assert.match(warningIn(left.module(run, 1).note)!, /run it: node-c\b.* for node-new, which/);
+});
+
 test('a sleeping node is judged by its labels, and only the node of a waiting item is woken', () => {
   const cell = cellOf('a');
   const address = { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' };

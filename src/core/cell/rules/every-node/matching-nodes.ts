@@ -39,7 +39,8 @@ export function matchingNodes(state: CellState, requirement: Requirement): Liste
       const match = matchOf(state, nodeId, requirement);
       const isUnique = name !== '' && byName.get(name)!.length === 1;
       const own = isUnique ? name : `${name}-${nodeId.slice(-ID_SUFFIX_LENGTH)}`.toWellFormed();
-      return match === 'no' ? [] : [{ nodeId, name: own, hasMatched: match === 'yes' }];
+      const wasOnline = state.sessionOfNode.has(nodeId);
+      return match === 'no' ? [] : [{ nodeId, name: own, hasMatched: match === 'yes', wasOnline }];
     })
     .sort((a, b) => ((a.name === b.name ? a.nodeId < b.nodeId : a.name < b.name) ? -1 : 1));
 }

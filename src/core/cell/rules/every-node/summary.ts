@@ -4,10 +4,14 @@ import { sentence } from '../../spec/sentences.ts';
 import { itemsOf } from '../../state/foreach.ts';
 import { isSkippedOffline, nodeOfItem } from '../../state/lists/node-lists.ts';
 import { clip } from '../../state/mutate.ts';
-import type { Expansion, ModuleRecord, RunRecord } from '../../state/state.ts';
+import { coded, type Note } from '../../state/note-codes.ts';
+import { withWarning } from '../../state/note-warnings.ts';
+import type { Expansion, ListedNode, ModuleRecord, RunRecord } from '../../state/state.ts';
 
 /** This leaves room for the rest of the sentence in a note. */
 const LIST_LENGTH_MAX = 140;
+/** This leaves room for another warning before that of the nodes that a merge has left out. */
+const LEFT_OUT_LENGTH_MAX = 50;
 
 /** Returns why the module fails although no item did, or undefined if that is not so. */
 export function noNodeRan(run: RunRecord, expansion: Expansion): string | undefined {
@@ -26,6 +30,17 @@ export function skippedNodesNote(run: RunRecord, expansion: Expansion): string {
   return sentence('warning', { warning: sentence('nodesSkipped', values) });
 }
 
-export function nodeNames(items: readonly ModuleRecord[]): string {
+/** Adds a warning to the note of a module, if a merge has left nodes out of its list. */
+export function withLeftOutWarning(
+  { run, index }: ModuleRecord,
+  note: Note,
+  leftOut: readonly ListedNode[] | undefined = run.expansions.get(index)?.leftOut,
+): Note {
+  if (leftOut === undefined) return note;
+  const nodes = clip(formatList(leftOut.map(({ name }) => name)), LEFT_OUT_LENGTH_MAX);
+  return withWarning(coded(note), sentence('nodesLeftOut', { nodes }), 'itemsDiscarded');
+}
+
+function nodeNames(items: readonly ModuleRecord[]): string {
   return clip(formatList(items.map((item) => nodeOfItem(item)!.name)), LIST_LENGTH_MAX);
 }
