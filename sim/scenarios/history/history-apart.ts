@@ -2,14 +2,7 @@
 import { segmentsOf } from '../../../src/core/cell/history/segments.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
-import {
-  expire,
-  briefRun,
-  complete,
-  demandHistory,
-  demandPurged,
-  readPage,
-} from './script.ts';
+import { expire, briefRun, complete, demandHistory, demandPurged, readPage } from './script.ts';
 
 export const historyApart: Scenario = {
   name: 'history-apart',

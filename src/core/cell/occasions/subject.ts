@@ -64,7 +64,7 @@ export function workOfOccasion(
   if (push !== undefined) {
     // The push of an annotated tag has the ID of the tag object, and only the fetch finds the commit.
     const isFetched = withheld === undefined && given !== stored && given?.git?.tag === push.tag;
-    const commit = isFetched && push.tag !== '' ? given.git!.commit : push.commit;
+    const commit = isFetched && push.tag !== '' ? given.git.commit : push.commit;
     const work = digestOf(push.tag === '' ? [] : ['tag', push.tag]);
     return { subject: { ...none, ...push, commit }, work };
   }

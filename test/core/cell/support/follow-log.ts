@@ -163,6 +163,10 @@ function compare(
     case 'upload':
     case 'uploadFailed':
     case 'expire':
+    case 'backfill':
+    case 'backfillCancel':
+    case 'backfillStep':
+    case 'keep':
     case 'nodesUnavailable':
     case 'commandPart':
     case 'put':
