@@ -36,8 +36,15 @@ interface Source {
   /** The value of `from` in a submission. */
   readonly from: string;
   readonly label: string;
-  readonly load: () => Promise<Pick<TriggerJson, 'params'> & { text: string | null; file: string }>;
+  readonly load: () => Promise<Stored>;
   readonly trigger?: string;
+}
+
+interface Stored extends Pick<TriggerJson, 'params'> {
+  readonly text: string | null;
+  readonly file: string;
+  /** The version of the trigger. A run has none, because it never changes. */
+  readonly version?: string;
 }
 
 function triggerSource(known: TriggerJson): Source {
@@ -45,7 +52,12 @@ function triggerSource(known: TriggerJson): Source {
   const load = async () => {
     const current = await get('triggers/{trigger}', { trigger });
     const { text } = await get('triggers/{trigger}/pipeline', { trigger });
-    return { text, file: current.file ?? '', params: keptParams(current) };
+    return {
+      text,
+      file: current.file ?? '',
+      params: keptParams(current),
+      version: current.version,
+    };
   };
   return { from: `triggers/${trigger}`, label: `Trigger ${known.name}`, load, trigger };
 }
@@ -117,14 +129,20 @@ function Form({ source, onClose }: { source: Source; onClose: () => void }) {
   const { from, trigger } = source;
   useEffect(() => openForm('run now'), []);
   const { value: loaded, error } = useLoaded(async (left) => {
-    const { text, file, params } = await source.load();
+    const { text, file, params, version } = await source.load();
     const initial = formValues(params);
     if (text !== null && !left.aborted) fill({ text, file, values: initial, from });
-    return { hasText: text !== null, initial };
+    return { hasText: text !== null, initial, version };
   }, {});
   const isEditable = loaded?.hasText === true && check.value?.valid === true;
   const isFixed = loaded !== undefined && (!loaded.hasText || check.value?.valid === false);
   const fire = async (params: NonNullable<Submission['params']>): Promise<void> => {
+    // The run gets the stored value of every unchanged parameter, which must be the one shown.
+    const current = await get('triggers/{trigger}', { trigger: trigger! });
+    if (current.version !== loaded!.version)
+      throw new Error(
+        'The trigger was updated meanwhile. Open Run now again to see its parameters.',
+      );
     const { runId } = await write('triggers/{trigger}:run', {
       trigger: trigger!,
       body: { params },
