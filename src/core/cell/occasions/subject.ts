@@ -44,7 +44,16 @@ export function workOf(spec: RunSpec): Work {
   const { occasion } = spec;
   if (occasion !== undefined) return { subject: occasion.subject, work: occasion.work };
   const parts = spec.trigger?.kind === 'schedule' ? [] : differences(spec, undefined);
-  return { subject: subjectOf(spec), work: digestOf(parts) };
+  return { subject: subjectOf(spec), work: digestOf([...parts, ...execCommand(spec)]) };
+}
+
+/**
+ * Tells the runs of `skein exec` apart, which all have one name. It uses the description, which
+ * holds the command and, unlike the invocation, is still there when a finished run is merged.
+ */
+function execCommand({ name, modules }: RunSpec): string[] {
+  const description = name === 'exec' ? modules[0]?.description : undefined;
+  return description === undefined ? [] : ['command', description];
 }
 
 /**

@@ -320,3 +320,16 @@ test('a submitted run with other parameters is no recovery', () => {
     ['failure env=prod', 'recovery env=prod'],
   );
 });
+
+test('the success of another `skein exec` command is no recovery', () => {
+  const clock = new Watched();
+  const titles = (outcome: Outcome, description: string): string[] => {
+    const run = { ...spec([{ ...module('a'), description }]), name: 'exec' };
+    const requestKey = `${clock.cell.index}`;
+    clock.end(outcome, clock.cell.apply({ type: 'submit', requestKey, spec: run }));
+    return clock.titles();
+  };
+  assert.deepEqual(titles(failed(), './backup.sh'), ['exec failed']);
+  assert.deepEqual(titles(succeeded(), 'uname -a'), []);
+  assert.deepEqual(titles(succeeded(), './backup.sh'), ['exec recovered after 1 failed run']);
+});
