@@ -134,6 +134,12 @@ export function pointInTime(value: string): (now: number) => number {
   return () => at;
 }
 
+/** Parses the end of a period like `pointInTime`, except that a date includes its whole day. */
+export function endOfPeriod(value: string): (now: number) => number {
+  const dayEnd = /^\d{4}-\d\d-\d\d$/.test(value) ? Date.parse(`${value}T23:59:59.999`) : NaN;
+  return Number.isNaN(dayEnd) ? pointInTime(value) : () => dayEnd;
+}
+
 /** Parses a duration, which it returns in milliseconds. */
 export function duration(value: string): number {
   try {

@@ -6,7 +6,7 @@ import test from 'node:test';
 import { addCommand, defineCommand } from '../../src/cli/command.ts';
 import { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
 import { processIo } from '../../src/cli/io.ts';
-import { repeatable, wholeNumber } from '../../src/cli/options.ts';
+import { endOfPeriod, repeatable, wholeNumber } from '../../src/cli/options.ts';
 import { TestBed } from './harness.ts';
 
 const root = join(import.meta.dirname, '../../src/cli');
@@ -56,4 +56,11 @@ test('a request key that does not fit in an HTTP header is a usage error', async
     assert.equal(code, 2);
     assert.match(stderr, /--request-key.*ASCII letters/);
   }
+});
+
+test('a period that ends with a date includes that day', () => {
+  assert.equal(endOfPeriod('2026-03-31')(0), new Date(2026, 3, 1).getTime() - 1);
+  assert.equal(endOfPeriod('2026-03-31T12:00Z')(0), Date.UTC(2026, 2, 31, 12));
+  assert.equal(endOfPeriod('1h')(7_200_000), 3_600_000);
+  assert.throws(() => endOfPeriod('2026-13-01'), /it must be/);
 });

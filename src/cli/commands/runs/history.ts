@@ -8,7 +8,7 @@ import { gapLines } from '../../client/history.ts';
 import { defineCommand } from '../../command.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line } from '../../io.ts';
-import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
+import { endOfPeriod, pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { localTime, oneLine, shortLine, timeOf } from '../../output/format.ts';
 import { gitLine } from '../../output/git-line.ts';
 import { isHumanReadable } from '../../output/output.ts';
@@ -50,7 +50,10 @@ export const history = defineCommand({
       help: 'List runs submitted since: a duration such as 90d, or a date such as 2026-03-01',
       parse: pointInTime,
     },
-    '--until <time>': { help: 'List runs submitted until this time', parse: pointInTime },
+    '--until <time>': {
+      help: 'List runs submitted until this time, or until the end of this date',
+      parse: endOfPeriod,
+    },
   },
   async run({ io, client, flags, printList }) {
     const { limit, name, trigger, phase, branch, tag, commit, run, find } = flags;
