@@ -30,7 +30,8 @@ import { partMeetsStrangers } from '../scenarios/merges/part-meets-strangers.ts'
 import { replacedLongAgo } from '../scenarios/membership/replaced-long-ago.ts';
 import { threeApart } from '../scenarios/partitions/three-apart.ts';
 import { longApart } from '../scenarios/partitions/long-apart.ts';
-import { backfillApart, backfillFailover } from '../scenarios/automation/backfill.ts';
+import { backfillApart } from '../scenarios/automation/backfill-apart.ts';
+import { backfillFailover } from '../scenarios/automation/backfill-failover.ts';
 import { withdrawnApart } from '../scenarios/automation/withdrawn-apart.ts';
 import { expiredApart } from '../scenarios/merged-runs/expired-apart.ts';
 import { removedApart } from '../scenarios/merged-runs/removed-apart.ts';

@@ -308,7 +308,7 @@ const optionDefinitions = [
     group: 'Cluster',
     fallback: 'no heartbeat',
     meaning:
-      'Request this URL once a minute while the cluster can start runs, so that an outside monitor notices when it cannot. If the URL is a secret, use the environment variable or the configuration file.',
+      'Send a request to this URL once a minute while the cluster can start runs, so that an outside monitor notices when it cannot. If the URL is a secret, use the environment variable or the configuration file.',
   },
   {
     flag: 'profile',

@@ -171,7 +171,7 @@ test('an Argo condition that matches Errored but not Failed is marked as needing
 test('an Argo deadline is imported only for single-pod workflows and excludes the exit handler', async () => {
   const spec = { activeDeadlineSeconds: 60, onExit: 'work' };
   const several = await imported({ container }, {}, spec);
-  assert.match(String(several.pipeline['todo']), /no deadline/);
+  assert.match(String(several.pipeline['todo']), /set `deadline`/);
   const { pipeline } = await imported({ container }, {}, { ...spec, entrypoint: 'work' });
   const timeouts = Object.values(pipeline['modules'] as Keys[]).map((each) => each['timeout']);
   assert.deepEqual([pipeline['todo'], timeouts], [undefined, ['1m', 0]]);

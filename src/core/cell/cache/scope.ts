@@ -58,6 +58,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'policy',
   'origin',
   'concurrency',
+  'deadlineMs',
   'resumes',
   'paths',
   'notify',

@@ -71,7 +71,7 @@ test('changing a field in the cache key causes a cache miss, and the explanation
 test('the cache key accounts for every field of a `foreach` source', () => {
   // An item's value or file, `base`, `indexes` and `types` are hashed. The others select or name it.
   const known =
-    'base fields indexes loose matrix module names noted output param requires types values written';
+    'base fields indexes loose matrix module names noted offline output param requires types values written';
   const { variants } = (moduleTemplate.fields.foreach.shape as StructShape).fields[
     'source'
   ] as UnionShape;

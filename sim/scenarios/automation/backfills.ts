@@ -1,4 +1,4 @@
-/** Backfills meet a lost leader, resent writes, and a partition that ends in a merge. */
+/** Starts and checks backfills for their scenarios. */
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
 import { timeKey } from '../../../src/core/cell/triggers/backfill/ran-times.ts';
@@ -8,76 +8,21 @@ import { WALL_EPOCH_MS } from '../../kernel/machine-clock.ts';
 import { every } from '../../ports/schedule.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';
-import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
-import type { Scenario } from '../scenario.ts';
+import { send } from '../apart.ts';
 import type { Scene } from '../scene.ts';
 
 const NAME = 'report';
 const DAY_MS = 86_400_000;
 const PARALLEL = 2;
 
-export const backfillFailover: Scenario = {
-  name: 'backfill-failover',
-  description: 'a backfill runs each time once, although its leaders die and its write is resent',
-  proof: { mutants: ['backfill-unbounded'], invariants: ['S141'] },
-  scenery: { nodes: 3 },
-  play(scene) {
-    const backfills = new Backfills(scene, scene.newLeader(), 300);
-    backfills.start(scene.leader, 'first', days(0, 10));
-    for (const started of [3, 6]) {
-      backfills.runUntil(() => backfills.view('first').counts.pending <= 10 - started);
-      scene.pause(400);
-      const { leader } = scene;
-      scene.crash(leader);
-      backfills.start(scene.newLeader(scene.others(leader)), 'first', days(0, 10));
-      scene.boot(leader);
-    }
-    backfills.finish('first');
-    backfills.start(scene.leader, 'second', days(7, 13));
-    const { skipped } = backfills.finish('second').counts;
-    scene.demand('S140', skipped === 3, `an overlapping backfill skipped ${skipped} of 3 times`);
-    backfills.demandOnce(days(0, 13));
-  },
-};
-
-export const backfillApart: Scenario = {
-  name: 'backfill-apart',
-  description:
-    'both sides of a partition continue a backfill; each effect runs once, and a cancel holds',
-  proof: { mutants: ['backfill-cancel-not-merged'], invariants: ['S142'] },
-  scenery: TWO_NODES,
-  play(scene) {
-    const [first, second] = pairOf(scene);
-    const backfills = new Backfills(scene, first, 4000);
-    backfills.start(first, 'first', days(0, 16));
-    partition(scene, second);
-    scene.pause(6000);
-    merge(scene);
-    const { succeeded } = backfills.finish('first').counts;
-    scene.demand('S140', succeeded === 16, `${succeeded} of 16 times have succeeded`);
-    backfills.demandOnce(days(0, 16));
-
-    const [leader, standby] = pairOf(scene);
-    backfills.start(leader, 'second', days(20, 200));
-    partition(scene, standby);
-    send(scene, standby, { type: 'backfillCancel', row: backfills.row, write: 'cancel' });
-    merge(scene);
-    const { pending } = backfills.view('second').counts;
-    scene.run(12_000);
-    const { state, counts } = backfills.view('second');
-    const isStopped = state === 'cancelled' && counts.pending === pending;
-    scene.demand('S142', isStopped, 'a cancelled backfill continues after the merge');
-  },
-};
-
 /** Returns midnight of each day from `first` to before `end`, counted from a year ago. */
-function days(first: number, end: number): number[] {
+export function days(first: number, end: number): number[] {
   const start = (Math.floor(WALL_EPOCH_MS / DAY_MS) - 365 + first) * DAY_MS;
   return Array.from({ length: end - first }, (_, day) => start + day * DAY_MS);
 }
 
 /** A daily trigger with an effect, and its backfills as the leader sees them. */
-class Backfills {
+export class Backfills {
   readonly row: string;
   readonly #scene: Scene;
 
