@@ -33,7 +33,7 @@ const options = {
     parse: wholeNumber(1, BACKFILL_PARALLEL_MAX),
   },
   '--dry-run': 'List the times and which of them have run, and start nothing',
-  '--include-unknown': 'Also run the times of which the trigger no longer knows whether they ran',
+  '--include-unknown': 'Include times that may have run, if the trigger no longer remembers them',
   '-d, --detach': 'Exit without waiting for the backfill',
   '--status': 'Show the backfills of the trigger',
   '--cancel': 'Start no further runs; unfinished runs continue',

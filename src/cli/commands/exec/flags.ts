@@ -29,7 +29,7 @@ export const execOptions = {
     conflicts: ['null', 'values', 'resume'],
   },
   '--offline <action>': {
-    help: 'With --all-nodes, what to do about a node that is offline, asleep, drained or without slots (default: fail)',
+    help: 'Choose what --all-nodes does about a node that is offline, asleep, drained or without slots (default: fail)',
     choices: offlinePolicies,
   },
   '-j, --max-parallel <n>': {
