@@ -10,7 +10,8 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   PARAM_INVALID:
     'Pass parameters as `-p name=value`. The pipeline file declares them under `params`.',
   OPTION_INVALID: 'See `skein --help`, or docs/reference/options.md.',
-  RUN_NOT_FOUND: 'List the runs with `skein runs list`. A unique prefix of the ID is enough.',
+  RUN_NOT_FOUND:
+    'List the runs with `skein runs list`, or expired ones with `skein runs history`. A unique prefix of the ID is enough.',
   HAND_OVER_FAILED:
     'Check the disk space of the other nodes, then start this node again with the same data directory.',
   NODE_ONLINE: 'Stop the node, wait until `skein node list` shows it as offline, and try again.',

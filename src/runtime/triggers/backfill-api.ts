@@ -110,7 +110,8 @@ export class BackfillApi {
   #past({ from, to = Infinity }: Period): { from: number; to: number } {
     const now = Math.floor(this.#runtime.current?.wall ?? this.#runtime.context.ports.clock.wall());
     if (from > to) throw invalid('the period ends before it begins');
-    if (from > now) throw invalid('the period begins in the future');
+    if (from > now)
+      throw invalid('the period begins in the future', 'A backfill runs past times only.');
     return { from: Math.max(1, from), to: Math.max(1, Math.min(to, now)) };
   }
 

@@ -151,7 +151,7 @@ function KeepButton({ run: { runId, kept } }: { run: RunSummaryJson }) {
   };
   const release = async (): Promise<void> => {
     setKept(await write('runs/{run}:release', { run: runId }));
-    toast('Released. It expires like any other run.');
+    toast(kept?.isDeleted ? 'Released and deleted' : 'Released. It expires like any other run.');
   };
   if (!kept)
     return (
@@ -161,7 +161,9 @@ function KeepButton({ run: { runId, kept } }: { run: RunSummaryJson }) {
     );
   const confirm = {
     title: 'Release this run?',
-    text: 'If it is older than the retention period, its logs and artifacts are deleted now.',
+    text: kept.isDeleted
+      ? 'It was deleted on the other side of a partition, so releasing it deletes it now.'
+      : 'If it is older than the retention period, its logs and artifacts are deleted now.',
     action: 'Release',
   };
   return (
