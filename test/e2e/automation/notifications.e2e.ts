@@ -1,7 +1,7 @@
 /** Real nodes notify a real ntfy server, a real mail server and a webhook. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { missing, startMailpit, startNtfy, startWebhook } from '../../support/receivers.ts';
 import { runCli } from '../support/cli.ts';
@@ -35,12 +35,12 @@ scenario(
     const pushed = (title: string): Promise<{ readonly message: string }> =>
       until(title, async () => (await ntfy.read('ops')).find((one) => one.title === title));
     const file = join(cluster.root, 'backup.yaml');
+    const broken = join(cluster.root, 'broken');
     writeFileSync(
       file,
       `name: backup
-params: { code: { default: '0' } }
 notify: [{ url: '\${{ secrets.HOOK }}' }]
-modules: { dump: { run: 'echo no such table; exit \${{ params.code }}' } }`,
+modules: { dump: { run: 'echo no such table; test ! -e "${broken}"' } }`,
     );
 
     await step('receivers are added and tested', async () => {
@@ -54,13 +54,15 @@ modules: { dump: { run: 'echo no such table; exit \${{ params.code }}' } }`,
     });
 
     await step('a failure and the recovery are reported', async () => {
-      assert.equal((await skein('run', file, '-p', 'code=3')).code, 1);
+      writeFileSync(broken, '');
+      assert.equal((await skein('run', file)).code, 1);
       const { message } = await pushed('backup failed');
       assert.match(message, /^\| no such table$/m);
       const [, ...suggested] = message.split('\n').at(-1)!.split(' ');
       assert.match((await skein(...suggested)).stdout, /no such table/);
       const mail = await until('the mail', async () => (await mailpit.read())[0]);
       assert.equal(mail.Subject, '[Skein] backup failed');
+      rmSync(broken);
       assert.equal((await skein('run', file)).code, 0);
       await pushed('backup recovered after 1 failed run');
       await until('the webhook', () =>
