@@ -122,6 +122,9 @@ scenario(
     });
 
     await step('they survive a restore', async () => {
+      // A new node cannot tell that the old artifacts have expired, and would expect n0 to have them.
+      const remove = ['node', 'remove', 'n0', '--data-dir', cluster.dataDir('n1')];
+      await until('the removal of n0', async () => (await runCli(cluster, remove)).code === 0);
       await cli('n1', 'backup', path('backup'));
       await cluster.kill(...cluster.alive);
       await cli('n3', 'restore', path('backup'));
