@@ -10,6 +10,7 @@ import { pipelinePath } from '../pages.ts';
 import { Badge, Bar, Fact, Link, Params, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
+import { lazy } from '../ui/lazy.tsx';
 import type { RunModel } from './run-model.ts';
 import { shownParams } from './run-params.ts';
 import { changes } from './run-store.ts';
