@@ -101,13 +101,10 @@ export const runSummaryShape = {
     .strictObject({
       reason: z.string(),
       at: time,
-      isDeleted: z
-        .boolean()
-        .exactOptional()
-        .meta({
-          description:
-            'Set if the run was deleted on another side of a partition. Releasing it deletes it',
-        }),
+      isDeleted: z.boolean().exactOptional().meta({
+        description:
+          'Set if the run was deleted on another side of a partition. Releasing it deletes it',
+      }),
     })
     .exactOptional()
     .meta({ description: 'Present while the run is kept' }),
