@@ -93,7 +93,7 @@ async function viewPipeline(
   else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
 }
 
-/** Shows the summary of an expired run. Programs get an error, because they expect a whole run. */
+/** Shows the summary of an expired run. It still fails, because scripts test whether a run exists. */
 async function viewExpired(
   { io, client, flags }: Session<typeof options>,
   name: string,
@@ -105,12 +105,10 @@ async function viewExpired(
     for (const text of gapLines(gaps)) line(io.stderr, text);
     throw error;
   }
-  if (!isHumanReadable(flags.output))
-    throw new SkeinError('RUN_NOT_FOUND', `run ${run.shortId} has expired`, {
-      hint: `Get its summary with \`skein runs history --run ${run.runId} -o json\`.`,
-    });
-  line(io.stdout, describeExpired(run));
-  return exitCodes.ok;
+  if (isHumanReadable(flags.output)) line(io.stdout, describeExpired(run));
+  throw new SkeinError('RUN_NOT_FOUND', `run ${run.shortId} has expired`, {
+    hint: `Get its summary with \`skein runs history --run ${run.runId} -o json\`.`,
+  });
 }
 
 async function viewRun(
