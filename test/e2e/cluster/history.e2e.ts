@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RUN_AGE_MIN_MS } from '../../../src/records/limits.ts';
 import type { HistoryJson } from '../../../src/http/views/history.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
@@ -32,7 +33,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   const cli = async (node: string, args: readonly string[], code = 0): Promise<string> => {
     const result = await runCli(cluster, [...args, '--data-dir', cluster.dataDir(node)]);
     assert.equal(result.code, code, result.stdout + result.stderr);
-    return code === 0 ? result.stdout : result.stderr;
+    return code === 0 ? result.stdout : result.stdout + result.stderr;
   };
   const history = (node: string): Promise<HistoryJson> =>
     cluster.node(node).get<HistoryJson>('/api/v1/history?consistency=strong');
@@ -74,6 +75,8 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     await cluster.final(ids.at(-1)!, cluster.node('n0'));
   }
   const [failed, secret, retained] = ids as [string, string, string];
+  // Runs age only from the node's first mark of its uptime, which it makes after a second.
+  await sleep(2000);
   writeFileSync(path('next'), String(2 * RUN_AGE_MIN_MS));
   renameSync(path('next'), path('ahead'));
   await until('two runs to expire', async () => {
@@ -89,7 +92,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     assert.match(listed, /retained.*region=us\s[^]*expired.*hunter2[^]*failed.*expired.*check: /);
     const found = await cli('n1', ['runs', 'history', '--find', 'REGION=m', '-o', 'name']);
     assert.equal(found, `${failed}\n`);
-    const view = await cli('n1', ['runs', 'view', failed.split('-')[0]!]);
+    const view = await cli('n1', ['runs', 'view', failed.split('-')[0]!], 2);
     assert.match(view, /branch trunk[^]*region: mars[^]*check +failed[^]*This run has expired/);
     assert.match(await cli('n1', ['runs', 'view', failed, '-o', 'json'], 2), /runs history --run/);
   });
