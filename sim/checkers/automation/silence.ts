@@ -192,7 +192,7 @@ class Audit {
     return Math.min(occasions[index + 1]?.at ?? Infinity, occasion.at + catchUpMs) < off.to;
   }
 
-  /** Whether the cluster reported that it has stopped for good, and this occasion was still open. */
+  /** Whether the cluster reported a permanent stall while this occasion was still open. */
   #isStalled({ at }: Occasion): boolean {
     const last = this.#outages.at(-1);
     return (
