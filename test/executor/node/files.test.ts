@@ -35,7 +35,7 @@ import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
 import { BLOB_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { allowsAnyBytesInNames } from '../../support/portable.ts';
-import { bench, bundled, command } from '../harness.ts';
+import { bench, bundled, command, until } from '../harness.ts';
 
 interface Lab extends TestBlobs {
   readonly folder: string;
@@ -46,6 +46,16 @@ interface Lab extends TestBlobs {
     files?: Partial<ModuleFiles>,
     inputs?: readonly ExecutionInput[],
   ) => Promise<Outcome>;
+}
+
+/** Waits until the directories of the executions are gone. They are deleted in the background. */
+async function assertCleanedUp({ folder }: Lab): Promise<void> {
+  const leftovers = (): string[] =>
+    readdirSync(folder)
+      .flatMap((supervisor) => readdirSync(join(folder, supervisor)))
+      .filter((name) => /^[tx]/.test(name));
+  await until(() => leftovers().length === 0);
+  assert.deepEqual(leftovers(), []);
 }
 
 function lab(t: TestContext, shelf: Partial<BlobFileStore> = {}): Lab {
@@ -112,13 +122,7 @@ test('a literal output path produces one file, and a glob pattern produces a fil
     ['file', 'log', 'program', 'tree', 2],
   );
   assert.equal(await text(one, outcome, 'log'), 'log');
-  for (const folder of readdirSync(one.folder))
-    assert.deepEqual(
-      readdirSync(join(one.folder, folder)).filter(
-        (name) => name.startsWith('t') || name.startsWith('x'),
-      ),
-      [],
-    );
+  await assertCleanedUp(one);
 });
 
 test('deduplicates identical content and identical file lists [full]', async (t) => {
@@ -634,11 +638,7 @@ test('deletes outputs that could not be stored as blobs [full]', async (t) => {
     ],
   });
   assert.equal(half.error?.code, 'MODULE_OUTPUT');
-  for (const folder of readdirSync(one.folder))
-    assert.deepEqual(
-      readdirSync(join(one.folder, folder)).filter((name) => name.startsWith('t')),
-      [],
-    );
+  await assertCleanedUp(one);
 });
 
 test('a module can be cancelled while its outputs are being stored [full]', async (t) => {
