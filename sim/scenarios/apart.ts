@@ -1,5 +1,6 @@
 /** Helpers for the scenarios that partition a cluster of two nodes. */
 import type { Concurrency, ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
@@ -54,7 +55,10 @@ export function release(scene: Scene, node: SimNode, modules: ModuleSpec[], key?
 
 /** Makes a leader retire a run early. */
 export function expire(scene: Scene, node: SimNode, key: string): void {
-  const { number, runId } = scene.runOf(key, node)!;
+  expireRun(scene, node, scene.runOf(key, node)!);
+}
+
+export function expireRun(scene: Scene, node: SimNode, { number, runId }: RunRecord): void {
   const replica = scene.replica(node);
   scene.cluster.checkers.ages.expired.add(runId);
   node.incarnation!.process.run(() =>

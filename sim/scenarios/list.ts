@@ -25,6 +25,7 @@ import { threeApart } from './partitions/three-apart.ts';
 import { longApart } from './partitions/long-apart.ts';
 import { backfillApart } from './automation/backfill-apart.ts';
 import { backfillFailover } from './automation/backfill-failover.ts';
+import { backfillRepairApart } from './automation/backfill-repair-apart.ts';
 import { withdrawnApart } from './automation/withdrawn-apart.ts';
 import { expiredApart } from './merged-runs/expired-apart.ts';
 import { removedApart } from './merged-runs/removed-apart.ts';
@@ -180,6 +181,7 @@ export const scenarios: readonly Scenario[] = [
   withdrawnApart,
   backfillFailover,
   backfillApart,
+  backfillRepairApart,
   longApart,
   shutMidMerge,
   twinsMoveOn,

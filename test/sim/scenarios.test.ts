@@ -28,6 +28,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'applied-once',
   'backfill-apart',
   'backfill-failover',
+  'backfill-repair-apart',
   'busy-machines',
   'claims-ahead',
   'clean-shutdown',

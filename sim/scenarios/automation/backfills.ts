@@ -1,8 +1,8 @@
 /** Starts and checks backfills for their scenarios. */
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
-import { timeKey } from '../../../src/core/cell/triggers/backfill/ran-times.ts';
-import { seriesOf } from '../../../src/core/cell/triggers/backfill/series.ts';
+import { timeKey } from '../../../src/core/cell/triggers/backfill/statuses.ts';
+import { seriesOf } from '../../../src/core/cell/occasions/series.ts';
 import { listBackfills, type BackfillView } from '../../../src/runtime/triggers/backfill-views.ts';
 import { WALL_EPOCH_MS } from '../../kernel/machine-clock.ts';
 import { every } from '../../ports/schedule.ts';
@@ -37,9 +37,10 @@ export class Backfills {
     return this.#scene.replica(this.#scene.leader).state;
   }
 
-  start(node: SimNode, id: string, times: readonly number[]): void {
+  start(node: SimNode, id: string, times: readonly number[], onlyFailed = false): void {
     const period = { from: times[0]!, to: times.at(-1)!, times: seriesOf(times) };
-    const request = { ...period, leftOut: 0, parallel: PARALLEL, by: '' };
+    const choices = { onlyFailed, includeUnknown: false, parallel: PARALLEL };
+    const request = { ...period, ...choices, leftOut: 0, leftOutFailed: 0, by: '' };
     send(this.#scene, node, {
       type: 'backfill',
       name: NAME,
@@ -70,9 +71,9 @@ export class Backfills {
     return this.view(id);
   }
 
-  demandOnce(times: readonly number[]): void {
+  demandOnce(times: readonly number[], round = 0): void {
     const scene = this.#scene;
-    const runs = times.map((time) => runsOfKey(this.#state, timeKey(this.row, time)));
+    const runs = times.map((time) => runsOfKey(this.#state, timeKey(this.row, time, round)));
     for (const [at, found] of runs.entries()) {
       const isOne = found.length === 1 && found[0]!.spec.trigger?.time === times[at];
       scene.demand('S140', isOne, `time ${times[at]} has ${found.length} runs`);

@@ -1,5 +1,6 @@
 /** Routes to run the scheduled times of a trigger for a period of the past. */
 import * as z from 'zod';
+import { timeStatusNames } from '../../core/cell/triggers/backfill/action.ts';
 import { BACKFILL_PARALLEL_MAX } from '../../records/automation/trigger-limits.ts';
 import type { Period } from '../../runtime/triggers/backfill-api.ts';
 import type { BackfillView } from '../../runtime/triggers/backfill-views.ts';
@@ -24,8 +25,12 @@ const startBodySchema = z
     parallel: z.int().min(1).max(BACKFILL_PARALLEL_MAX).exactOptional().meta({
       description: 'The most runs that are unfinished at once. The default is 1',
     }),
+    onlyFailed: z.boolean().exactOptional().meta({
+      description: 'Runs the times whose status is `failed` again, instead of the `missing` ones',
+    }),
     includeUnknown: z.boolean().exactOptional().meta({
-      description: 'Runs the times whose status is `unknown`. Without it, they cause a 409',
+      description:
+        'Runs the `unknown` times, and with `onlyFailed` the `unrecorded` ones. Without it, they cause a 409',
     }),
   })
   .meta({ examples: [{ from: '2026-03-01T00:00:00Z', to: '2026-03-31T23:59:59Z', parallel: 4 }] });
@@ -36,6 +41,7 @@ const backfillShape = {
   from: instant,
   to: instant,
   parallel: count,
+  onlyFailed: z.boolean(),
   by: z.string(),
   createdAt: instant,
   counts: z
@@ -45,10 +51,13 @@ const backfillShape = {
       running: count,
       succeeded: count,
       failed: count.meta({ description: 'The times whose runs failed or were cancelled' }),
-      skipped: count.meta({ description: 'The times that had already run' }),
+      skipped: count.meta({
+        description: 'The times that had already run, or with `onlyFailed` had not failed',
+      }),
     })
     .meta({ description: 'The scheduled times of the period' }),
   failedTimes: z.array(instant).meta({ description: 'The first 20 failed times' }),
+  skippedFailed: count.meta({ description: 'How many of the skipped times had failed' }),
   problem: z.string().exactOptional().meta({ description: 'Why no further time starts' }),
 };
 
@@ -67,8 +76,9 @@ const timesSchema = z
     times: z.array(
       z.strictObject({
         time: instant,
-        status: z.enum(['missing', 'ran', 'unknown']).meta({
-          description: 'With `unknown`, the trigger no longer remembers whether the time has run',
+        status: z.enum(timeStatusNames).meta({
+          description:
+            'A time that `ran` has succeeded or is unfinished, and a `failed` one has failed or was cancelled. An `unrecorded` one has run with an unknown result, and an `unknown` one may have run',
         }),
       }),
     ),
@@ -106,9 +116,9 @@ export const backfillOperations = [
     answer: backfillSchema,
     status: 202,
     handle: async ({ api }, { params, body, request, write }) => {
-      const { parallel = 1, includeUnknown = false } = body;
+      const { parallel = 1, onlyFailed = false, includeUnknown = false } = body;
       const by = callerOf(request).name;
-      const options = { ...write, ...periodOf(body), parallel, includeUnknown, by };
+      const options = { ...write, ...periodOf(body), parallel, onlyFailed, includeUnknown, by };
       return present(await api.backfills!.start(params.trigger, options));
     },
   }),

@@ -43,6 +43,10 @@ const occasionSchema = z
       .string()
       .exactOptional()
       .meta({ description: 'The run that this one reruns or resumes' }),
+    backfill: z
+      .boolean()
+      .exactOptional()
+      .meta({ description: 'Set if a backfill asked for the run' }),
   })
   .meta({ id: 'TriggerOccasion' });
 export type OccasionJson = z.infer<typeof occasionSchema>;
@@ -157,7 +161,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
 }
 
 function presentOccasion(occasion: TriggerOccasion): OccasionJson {
-  const { kind, id, time: at, since, outcome, run, message, result, rerunOf } = occasion;
+  const { kind, id, time: at, since, outcome, run, message, result, rerunOf, backfill } = occasion;
   const subject =
     kind === 'files'
       ? `file ${pathOfOccasion(id)}`
@@ -172,5 +176,6 @@ function presentOccasion(occasion: TriggerOccasion): OccasionJson {
     ...(result && { result }),
     ...(subject && { subject }),
     ...(rerunOf !== undefined && { rerunOf }),
+    ...(backfill && { backfill }),
   };
 }

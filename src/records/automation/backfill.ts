@@ -1,7 +1,7 @@
 /** Declares the records of backfills. See docs/internals/triggers.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, list, struct, text, values, whole, type Infer } from '../shape.ts';
+import { choice, flag, list, struct, text, values, whole, type Infer } from '../shape.ts';
 import {
   BACKFILL_PARALLEL_MAX,
   BACKFILL_TIMES_MAX,
@@ -13,6 +13,7 @@ import {
 /** A wall-clock time in Unix milliseconds. */
 const time = whole(0, TRIGGER_TIME_MAX);
 const name = text(NAME_LENGTH_MAX);
+const round = whole(0, Number.MAX_SAFE_INTEGER);
 
 /** `count` evenly spaced times. A single time has a `stepMs` of 0. */
 const series = struct({ first: time, stepMs: time, count: whole(1, TRIGGER_TIME_MAX) });
@@ -29,6 +30,14 @@ export const triggerTimes = struct({
   forgottenFrom: time,
   /** It is 0 if nothing has been forgotten. */
   forgottenTo: time,
+  /** The times for which a run or a rerun has succeeded. */
+  succeeded: list(series, TIME_SERIES_MAX),
+  /** The times for which one has failed or was cancelled, even if another has succeeded. */
+  failed: list(series, TIME_SERIES_MAX),
+  /** Successes up to this time may have been forgotten. */
+  resultsAfter: time,
+  /** The highest `round` among the trigger's backfills so far. */
+  rounds: round,
 });
 export type TriggerTimes = Infer<typeof triggerTimes>;
 
@@ -38,8 +47,14 @@ const backfillRequest = struct({
   to: time,
   /** The times to run, which the node that took the request has computed. */
   times: backfillTimes,
-  /** The number of other scheduled times from `from` to `to`, which had already run. */
+  /** The number of other scheduled times from `from` to `to`. */
   leftOut: whole(0, BACKFILL_TIMES_MAX),
+  /** How many of those had failed. */
+  leftOutFailed: whole(0, BACKFILL_TIMES_MAX),
+  /** Whether to run the times that have failed, instead of those that have not run. */
+  onlyFailed: flag,
+  /** Whether to run the times of which the trigger does not know that. */
+  includeUnknown: flag,
   parallel: whole(1, BACKFILL_PARALLEL_MAX),
   by: text(AUDIT_TEXT_LENGTH_MAX),
 });
@@ -52,6 +67,8 @@ export const backfillValue = struct({
   /** The ID of the trigger. */
   row: name,
   request: backfillRequest,
+  /** Numbers the trigger's backfills with `onlyFailed`, from 1. It is 0 for any other. */
+  round,
   createdAt: time,
   /** The trigger's hold at that time (`triggerHolds`), or 0. A later one means a restore. */
   heldUntil: time,
@@ -61,10 +78,10 @@ export const backfillValue = struct({
   open: values(time, BACKFILL_TIMES_MAX),
   /** The times whose runs did not succeed. */
   failed: backfillTimes,
-  /** The times that had run by their turn. */
+  /** The times that no longer needed a run in their turn. */
   skipped: backfillTimes,
   /** Why no further time starts. Of two causes, a merge keeps the later one in this list. */
-  stopped: choice('no', 'unscheduled', 'restored', 'cancelled'),
+  stopped: choice('no', 'unknown', 'unscheduled', 'restored', 'cancelled'),
   /** Why the run of the next time was refused, or ''. */
   problem: text(OCCASION_LENGTH_MAX),
 });

@@ -48,7 +48,7 @@ export const BACKFILL_TIMES_MAX = 10_000;
 export const BACKFILL_PARALLEL_MAX = 100;
 /** Backfills in a cluster. A new one replaces the oldest finished one. @limit triggers */
 export const BACKFILLS_MAX = 100;
-/** Series of evenly spaced times that a trigger remembers having run. @limit triggers */
+/** Series of evenly spaced times that a trigger remembers as run, succeeded or failed. @limit triggers */
 export const TIME_SERIES_MAX = 256;
 /** The number of pauses and other withdrawn periods that a trigger remembers for merges. */
 export const WITHDRAWALS_MAX = 128;

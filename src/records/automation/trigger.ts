@@ -156,6 +156,8 @@ const occasion = struct({
   subject: added(6, subject),
   /** The ID of the run that this one reruns or resumes. The kind of such an entry is `manual`. */
   rerunOf: added(6, name),
+  /** Set if a backfill asked for the run. */
+  backfill: added(6, flag),
 });
 export type Occasion = Infer<typeof occasion>;
 

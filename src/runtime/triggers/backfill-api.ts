@@ -1,7 +1,7 @@
 /** Starts, lists and cancels backfills, on any node. `trigger` is a name or an ID. */
 import { clip } from '../../core/cell/state/mutate.ts';
-import type { TimeStatus } from '../../core/cell/triggers/backfill/ran-times.ts';
-import { seriesOf } from '../../core/cell/triggers/backfill/series.ts';
+import { actionFor, type TimeStatus } from '../../core/cell/triggers/backfill/action.ts';
+import { seriesOf } from '../../core/cell/occasions/series.ts';
 import { wallText } from '../../core/lib/wall-text.ts';
 import { nextTime } from '../../core/schedule/cron.ts';
 import { timesBetween } from '../../core/schedule/due.ts';
@@ -35,7 +35,9 @@ export interface ScheduledTime {
 
 export interface BackfillOptions extends Period, WriteOptions {
   readonly parallel: number;
-  /** Whether to run the times that may have run. */
+  /** Whether to run the times that have failed, instead of those that have not run. */
+  readonly onlyFailed: boolean;
+  /** Whether to run the times of which the trigger does not know that. */
   readonly includeUnknown: boolean;
   readonly by: string;
 }
@@ -63,12 +65,12 @@ export class BackfillApi {
   }
 
   async start(trigger: string, options: BackfillOptions): Promise<BackfillView> {
-    const { parallel, includeUnknown } = options;
+    const { parallel, onlyFailed, includeUnknown } = options;
     if (this.#runtime.context.init.isRehearsal === true)
       throw invalid('this node rehearses a restore, and runs no backfills');
     const found = await this.#triggers.get(trigger);
     const { name, id: row } = found;
-    const given = [options.from, options.to, parallel, includeUnknown].map(String);
+    const given = [options.from, options.to, parallel, onlyFailed, includeUnknown].map(String);
     const write = this.#writeId(options, ['start', row, ...given]);
     const id = write.slice(0, ID_LENGTH);
     const stored = async (): Promise<BackfillView | undefined> =>
@@ -79,12 +81,19 @@ export class BackfillApi {
     const period = this.#past(options);
     const all = await this.#times(found, period);
     if (all.length === 0) throw invalid(`trigger ${name} has no scheduled time in this period`);
-    if (!includeUnknown) refuseUnknown(name, all);
-    const wanted = all.filter(({ status }) => status !== 'ran').map(({ time }) => time);
+    const {
+      run = [],
+      skip = [],
+      ask,
+    } = Object.groupBy(all, ({ status }) => actionFor(status, options));
+    if (ask !== undefined) throw undecided(name, ask, onlyFailed);
     const request = {
       ...period,
-      times: seriesOf(wanted),
-      leftOut: all.length - wanted.length,
+      times: seriesOf(run.map(({ time }) => time)),
+      leftOut: skip.length,
+      leftOutFailed: skip.filter(({ status }) => status === 'failed').length,
+      onlyFailed,
+      includeUnknown,
       parallel,
       by: clip(options.by.toWellFormed(), AUDIT_TEXT_LENGTH_MAX),
     };
@@ -139,14 +148,18 @@ export class BackfillApi {
   }
 }
 
-/** Skipping such a time could lose it, and running it could repeat it, so only a user can decide. */
-function refuseUnknown(name: string, times: readonly ScheduledTime[]): void {
-  const unknown = times.filter(({ status }) => status === 'unknown');
-  if (unknown.length === 0) return;
-  throw new SkeinError(
+function undecided(
+  name: string,
+  unknown: readonly ScheduledTime[],
+  onlyFailed: boolean,
+): SkeinError {
+  return new SkeinError(
     'REQUEST_INVALID',
-    `trigger ${name} no longer remembers whether ${grouped(unknown.length)} of these times have run; the last of them is ${wallText(unknown.at(-1)!.time)}`,
-    { status: 409, hint: 'Choose a later period, or run them anyway with --include-unknown.' },
+    `trigger ${name} does not know whether ${grouped(unknown.length)} of these times have ${onlyFailed ? 'failed' : 'run'}; the last of them is ${wallText(unknown.at(-1)!.time)}`,
+    {
+      status: 409,
+      hint: 'List them with --dry-run. Then choose another period, or run them anyway with --include-unknown.',
+    },
   );
 }
 

@@ -1,8 +1,9 @@
 /** Answers the queries `backfills` and `timeStatuses`. */
 import type { CellState } from '../../core/cell/state/state.ts';
-import { timeStatuses, type TimeStatus } from '../../core/cell/triggers/backfill/ran-times.ts';
+import type { TimeStatus } from '../../core/cell/triggers/backfill/action.ts';
+import { timeStatuses } from '../../core/cell/triggers/backfill/statuses.ts';
 import { backfillsOf, isUnfinished, nextTimeOf } from '../../core/cell/triggers/backfill/rows.ts';
-import { timesOf } from '../../core/cell/triggers/backfill/series.ts';
+import { timesOf } from '../../core/cell/occasions/series.ts';
 import { hasSucceeded } from '../../core/cell/triggers/backfill/step.ts';
 import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import type { Backfill } from '../../records/automation/backfill.ts';
@@ -17,6 +18,7 @@ export interface BackfillView {
   readonly from: number;
   readonly to: number;
   readonly parallel: number;
+  readonly onlyFailed: boolean;
   readonly by: string;
   readonly createdAt: number;
   /** Each scheduled time is in `total` and in one other count. */
@@ -25,6 +27,8 @@ export interface BackfillView {
   >;
   /** The first times whose runs did not succeed. */
   readonly failedTimes: readonly number[];
+  /** How many of the skipped times had failed. */
+  readonly skippedFailed: number;
   /** Why no further time starts, as one clause. */
   readonly problem?: string;
 }
@@ -45,7 +49,7 @@ export function statusesOfTimes(
 
 function viewOf(state: CellState, id: string, backfill: Backfill): BackfillView {
   const { request, createdAt, startedUpTo, open, stopped } = backfill;
-  const { from, to, parallel, by, leftOut } = request;
+  const { from, to, parallel, onlyFailed, by, leftOut } = request;
   const times = timesOf(request.times);
   // A merge may have overruled a failure.
   const failed = timesOf(backfill.failed).filter((time) => !hasSucceeded(state, backfill, time));
@@ -69,10 +73,12 @@ function viewOf(state: CellState, id: string, backfill: Backfill): BackfillView 
     from,
     to,
     parallel,
+    onlyFailed,
     by,
     createdAt,
     counts,
     failedTimes: failed.slice(0, FAILED_TIMES_MAX),
+    skippedFailed: request.leftOutFailed,
     ...(problem && { problem }),
   };
 }
@@ -83,6 +89,8 @@ function problemOf(state: CellState, backfill: Backfill): string {
       return 'it was cancelled';
     case 'restored':
       return 'the cluster was restored, and has forgotten which times ran after the backup';
+    case 'unknown':
+      return `the trigger no longer knows whether the next time has ${backfill.request.onlyFailed ? 'failed' : 'run'}; repeat the backfill with --dry-run`;
     case 'unscheduled':
       return 'the trigger no longer has a schedule';
     case 'no':

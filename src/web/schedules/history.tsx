@@ -76,7 +76,8 @@ export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome
     return { occasion, state, tone: statuses[state][1], word: statuses[state][2], detail: '' };
   }
   const [, tone, word] = statuses[run.phase];
-  const lateMs = kind === 'schedule' ? between(time, run.submittedAt) : 0;
+  const lateMs =
+    kind === 'schedule' && occasion.backfill !== true ? between(time, run.submittedAt) : 0;
   const took =
     run.phase === 'succeeded' ? shortDuration(between(run.submittedAt, run.finishedAt)) : '';
   const late = lateMs > LATE_MS ? `started ${shortDuration(lateMs)} late` : '';

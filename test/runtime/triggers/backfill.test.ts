@@ -4,13 +4,14 @@ import { holdEffects } from '../../../src/core/cell/lost-history.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
-import { timeStatuses } from '../../../src/core/cell/triggers/backfill/ran-times.ts';
-import { seriesOf } from '../../../src/core/cell/triggers/backfill/series.ts';
+import { timeStatuses } from '../../../src/core/cell/triggers/backfill/statuses.ts';
+import { seriesOf } from '../../../src/core/cell/occasions/series.ts';
 import { nextTime } from '../../../src/core/schedule/cron.ts';
 import { timesBetween } from '../../../src/core/schedule/due.ts';
+import type { BackfillRequest } from '../../../src/records/automation/backfill.ts';
 import { BackfillDriver } from '../../../src/runtime/triggers/backfill-driver.ts';
 import { listBackfills } from '../../../src/runtime/triggers/backfill-views.ts';
-import { module, spec } from '../../core/cell/support/cells.ts';
+import { failed, module, spec, succeeded } from '../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
 import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
 
@@ -29,9 +30,23 @@ class Backfills extends Schedules {
     return side;
   }
 
-  add(id: string, times: readonly number[], parallel = 1): Reply {
+  add(
+    id: string,
+    times: readonly number[],
+    parallel = 1,
+    more: Partial<BackfillRequest> = {},
+  ): Reply {
     const period = { from: times[0]!, to: times.at(-1)!, times: seriesOf(times) };
-    const request = { ...period, leftOut: 0, parallel, by: '' };
+    const choices = { onlyFailed: false, includeUnknown: false };
+    const request = {
+      ...period,
+      leftOut: 0,
+      leftOutFailed: 0,
+      ...choices,
+      parallel,
+      by: '',
+      ...more,
+    };
     const reply = this.cell.apply({
       type: 'backfill',
       name: 't',
@@ -56,6 +71,32 @@ class Backfills extends Schedules {
 
   live(): RunRecord[] {
     return [...this.cell.state.runs.values()].filter(({ phase }) => !isRunFinal(phase));
+  }
+
+  /** Executes the only module of a run. */
+  execute({ number }: RunRecord, outcome = succeeded()): void {
+    const { cell } = this;
+    cell.result(number, 0, cell.claim(number, 0, cell.open('b')), outcome);
+  }
+
+  /** Executes every run until none follows, and returns their times. */
+  complete(failing: readonly number[] = []): number[] {
+    const times: number[] = [];
+    this.drive();
+    for (let [run] = this.live(); run !== undefined; [run] = this.live()) {
+      const { time } = run.spec.trigger!;
+      times.push(time);
+      this.execute(run, failing.includes(time) ? failed() : succeeded());
+      this.drive();
+    }
+    return times;
+  }
+
+  /** Imports the other side of a partition, which then closes. */
+  merge(source: Backfills): void {
+    handOver(source.cell.state, this.cell);
+    this.cell.state.lineage.divergedCells.clear();
+    isWhole(this.cell);
   }
 
   /** Cancels every run until none follows, and returns their times. */
@@ -114,7 +155,7 @@ test('a time that may have been forgotten is unknown, and never missing', () => 
   side.add('irregular', irregular);
   assert.deepEqual(side.drain(), irregular);
   side.forget();
-  assert.deepEqual([...new Set(side.statuses(irregular))], ['unknown', 'ran']);
+  assert.deepEqual([...new Set(side.statuses(irregular))], ['unknown', 'failed']);
   assert.deepEqual(side.statuses([irregular[0]! - 1, START]), ['missing', 'missing']);
 });
 
@@ -127,7 +168,119 @@ test('after an upgrade, the times before the history are unknown', () => {
   side.cell.apply({ type: 'level', level: LEVEL });
   side.pass(HOUR);
   side.forget();
-  assert.deepEqual(side.statuses(hours(4, 8)), ['unknown', 'unknown', 'ran', 'ran']);
+  assert.deepEqual(side.statuses(hours(4, 8)), ['unknown', 'unknown', 'unrecorded', 'unrecorded']);
+});
+
+/** Returns two sides of a partition that began at level 5, of which only the first has fired. */
+function firedAtLevel5(count: number): [old: Backfills, upgraded: Backfills] {
+  const old = new Backfills(iso(START));
+  old.put(cron('0 * * * *'));
+  const upgraded = old.copy();
+  goOn(upgraded.cell, ['a'], { agreed: old.cell.index });
+  upgraded.cell.apply({ type: 'level', level: LEVEL });
+  upgraded.fire('any', { kind: 'manual' });
+  upgraded.drain();
+  old.pass(count * HOUR, HOUR);
+  old.forget();
+  return [old, upgraded];
+}
+
+test('a merge keeps the times that a cell has fired at level 5, in either direction', () => {
+  const [old, upgraded] = firedAtLevel5(3);
+  const late = old.copy();
+  late.cell.apply({ type: 'level', level: LEVEL });
+  late.merge(upgraded);
+  upgraded.merge(old);
+  for (const side of [late, upgraded]) {
+    side.add('first', hours(0, 5));
+    assert.deepEqual(side.drain(), [...hours(0, 1), ...hours(4, 5)]);
+  }
+});
+
+for (const includeUnknown of [false, true])
+  test(`a time that a merge makes unknown needs the user's choice (${includeUnknown})`, () => {
+    const [old, upgraded] = firedAtLevel5(30);
+    upgraded.add('first', hours(0, 8), 1, { includeUnknown });
+    upgraded.merge(old);
+    assert.deepEqual(upgraded.drain(), hours(0, includeUnknown ? 6 : 1));
+    assert.equal(/no longer knows/.test(upgraded.latest().problem ?? ''), !includeUnknown);
+  });
+
+test('after an upgrade, the times before a full list of skips are unknown', () => {
+  const side = new Backfills(iso(START));
+  side.put(cron('0 * * * *'));
+  side.change('pause');
+  side.pass(30 * HOUR, HOUR);
+  side.cell.apply({ type: 'level', level: LEVEL });
+  assert.deepEqual(side.statuses(hours(6, 8)), ['unknown', 'missing']);
+});
+
+for (const isExpired of [false, true])
+  test(`failed times run again until they succeed (expired: ${isExpired})`, () => {
+    const side = Backfills.hourly();
+    side.add('first', hours(-5, -1));
+    side.complete(hours(-4, -2));
+    for (const [id, failing, repeated] of [
+      ['second', hours(-3, -2), hours(-4, -2)],
+      ['third', [], hours(-3, -2)],
+      ['fourth', [], []],
+    ] as const) {
+      if (isExpired) side.forget();
+      side.add(id, hours(-5, 0), 2, { onlyFailed: true });
+      assert.deepEqual(side.complete(failing), repeated);
+      assert.deepEqual(side.latest().failedTimes, failing);
+      isWhole(side.cell);
+    }
+    assert.deepEqual(side.statuses(hours(-3, 0)), ['ran', 'ran', 'missing']);
+    const entries = side.view().history.filter(({ time }) => time === START - 3 * HOUR);
+    assert.deepEqual(
+      entries.map(({ result }) => result),
+      ['succeeded', 'failed', 'failed'],
+    );
+  });
+
+for (const level of [5, LEVEL])
+  test(`a time does not count as failed during or after a successful rerun (level ${level})`, () => {
+    const side = Object.assign(new Backfills(iso(START)), { endsRuns: false });
+    side.cell.apply({ type: 'level', level });
+    side.put(cron('0 * * * *'));
+    for (const _ of hours(1, 4)) {
+      side.pass(HOUR);
+      side.execute(side.live()[0]!, failed());
+    }
+    const [first, second] = side.cell.state.finished.keys();
+    side.rerun(first!);
+    side.complete();
+    side.rerun(second!);
+    const upgraded = side.copy();
+    goOn(upgraded.cell, ['a'], { agreed: side.cell.index });
+    upgraded.cell.apply({ type: 'level', level: LEVEL });
+    upgraded.forget();
+    assert.deepEqual(upgraded.statuses(hours(1, 4)), ['ran', 'ran', 'failed']);
+  });
+
+test('a failed time whose later success may have been forgotten is unrecorded', () => {
+  const side = Backfills.hourly();
+  side.add('first', hours(-800, 0));
+  side.complete(hours(-800, 0).filter((_, at) => at % 3 === 0));
+  side.forget();
+  assert.deepEqual(side.statuses([...hours(-797, -795), ...hours(-2, 0)]), [
+    'unrecorded',
+    'unrecorded',
+    'failed',
+    'ran',
+  ]);
+});
+
+test('a repeated time replaces the copy of its failed run that a merge brings', () => {
+  const office = Object.assign(Backfills.hourly(), { endsRuns: false });
+  office.pass(HOUR);
+  const laptop = office.copy();
+  goOn(laptop.cell, ['a'], { agreed: office.cell.index });
+  office.complete(hours(1, 2));
+  office.add('first', hours(1, 2), 1, { onlyFailed: true });
+  office.merge(laptop);
+  assert.deepEqual(office.drain(), hours(1, 2));
 });
 
 for (const overlap of ['skip', 'queue', 'replace'] as const)
@@ -198,7 +351,7 @@ test('a backfill stops after a restore, and when its trigger loses its schedule'
     assert.deepEqual(side.drain(), hours(-9, -8));
     assert.equal(side.latest().state, 'failed');
   }
-  assert.deepEqual(restored.statuses(hours(-9, -7)), ['ran', 'unknown']);
+  assert.deepEqual(restored.statuses(hours(-9, -7)), ['unrecorded', 'unknown']);
 });
 
 test('overlapping backfills from both sides of a partition run every time once', () => {

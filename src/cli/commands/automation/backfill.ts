@@ -1,6 +1,11 @@
 /** `skein trigger backfill`: runs the scheduled times of a period of the past. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
+import {
+  actionFor,
+  type TimeAction,
+  type TimeStatus,
+} from '../../../core/cell/triggers/backfill/action.ts';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError, isSkeinError, usageError } from '../../../errors.ts';
@@ -33,7 +38,10 @@ const options = {
     parse: wholeNumber(1, BACKFILL_PARALLEL_MAX),
   },
   '--dry-run': 'List the times and which of them have run, and start nothing',
-  '--include-unknown': 'Include times that may have run, if the trigger no longer remembers them',
+  '--only-failed':
+    'Run the times that failed or were cancelled again, even if their runs have expired',
+  '--include-unknown':
+    'Include times of which the trigger does not know whether they ran or failed',
   '-d, --detach': 'Exit without waiting for the backfill',
   '--status': 'Show the backfills of the trigger',
   '--cancel': 'Start no further runs; unfinished runs continue',
@@ -46,7 +54,7 @@ export const backfillCommand = defineCommand({
   usage: 'backfill <trigger>',
   summary: 'Run each scheduled time of a past period once',
   details: [
-    'Times that have already run are skipped, whatever their result. The cluster starts the runs, oldest first, and continues if this command or the leader stops. The exit code is 1 if a run did not succeed.',
+    'Times that have already run are skipped, whatever their result. With `--only-failed`, only those without a successful run or rerun are run. The cluster starts the runs, oldest first, and continues if this command or the leader stops. The exit code is 1 if a run did not succeed.',
   ],
   arguments: { trigger: 'The name or ID of a trigger' },
   examples: [
@@ -54,6 +62,10 @@ export const backfillCommand = defineCommand({
     [
       'Run the times of March, four at once',
       'skein trigger backfill report --from 2026-03-01 --to 2026-03-31 --parallel 4',
+    ],
+    [
+      'Repair the failed times of the last month',
+      'skein trigger backfill report --from 30d --only-failed',
     ],
     ['Stop it', 'skein trigger backfill report --cancel'],
   ],
@@ -63,8 +75,8 @@ export const backfillCommand = defineCommand({
 
 async function perform(session: Backfilling, trigger: string): Promise<ExitCode | void> {
   const { io, client, write, flags, print } = session;
-  const { from, to, parallel, includeUnknown, dryRun, status, cancel } = flags;
-  const starts = [from, to, parallel, includeUnknown, dryRun].some(Boolean);
+  const { from, to, parallel, onlyFailed, includeUnknown, dryRun, status, cancel } = flags;
+  const starts = [from, to, parallel, onlyFailed, includeUnknown, dryRun].some(Boolean);
   if ([starts, status, cancel].filter(Boolean).length > 1)
     throw usageError('--status and --cancel cannot be combined with other backfill options');
   await client.call('GET /api/v1/triggers/{trigger}', { trigger });
@@ -87,11 +99,13 @@ async function perform(session: Backfilling, trigger: string): Promise<ExitCode 
       trigger,
       query: period,
     });
-    const wanted = found.times.filter((one) => wouldRun(one.status, includeUnknown === true));
+    const request = { onlyFailed: onlyFailed === true, includeUnknown: includeUnknown === true };
+    const actionOf = (one: TimeStatus): TimeAction => actionFor(one, request);
+    const wanted = found.times.filter((one) => actionOf(one.status) === 'run');
     const names = wanted.map(({ time }) => time).join('\n');
-    return print(found, names, () => describeTimes(found, includeUnknown === true));
+    return print(found, names, () => describeTimes(found, actionOf));
   }
-  const body = { ...period, parallel, includeUnknown };
+  const body = { ...period, parallel, onlyFailed, includeUnknown };
   const started = await write('POST /api/v1/triggers/{trigger}/backfills', { trigger, body });
   if (flags.detach === true) return print(started, started.id, startSentence(started));
   if (isHumanReadable(flags.output)) line(io.stderr, startSentence(started));
@@ -178,49 +192,69 @@ function calendarTime(value: string): (now: number) => number {
   throw new InvalidArgumentError(`there is no date ${day}`);
 }
 
-type Status = ScheduledTimesJson['times'][number]['status'];
+const STATUS_TEXTS: Readonly<Record<TimeStatus, string>> = {
+  missing: 'it has not run',
+  ran: 'it has already run',
+  failed: 'it has failed',
+  unrecorded: 'it has run, and its result is unknown',
+  unknown: 'it may have run',
+};
 
-function wouldRun(status: Status, includesUnknown: boolean): boolean {
-  return status === 'missing' || (status === 'unknown' && includesUnknown);
-}
-
-function describeTimes({ times }: ScheduledTimesJson, includesUnknown: boolean): string {
+function describeTimes(
+  { times }: ScheduledTimesJson,
+  actionOf: (status: TimeStatus) => TimeAction,
+): string {
   if (times.length === 0) return 'The period has no scheduled time.';
-  const actions: Record<Status, string> = {
-    missing: 'run',
-    ran: 'skip: it has already run',
-    unknown: `${includesUnknown ? 'run' : 'needs --include-unknown'}: it may have run`,
-  };
+  const actionText = (status: TimeStatus): string =>
+    `${actionOf(status) === 'ask' ? 'needs --include-unknown' : actionOf(status)}: ${STATUS_TEXTS[status]}`;
   const rows = table(
     times,
     [
       { head: 'TIME', cell: ({ time }) => localTime(time) },
-      { head: 'ACTION', cell: ({ status }) => actions[status] },
+      { head: 'ACTION', cell: ({ status }) => actionText(status) },
     ],
     false,
   );
-  const count = times.filter(({ status }) => wouldRun(status, includesUnknown)).length;
-  return `${rows}\n\nA backfill would run ${grouped(count)} of ${groupedCount(times.length, 'scheduled time')}.`;
+  const { run = [], skip = [], ask = [] } = Object.groupBy(times, ({ status }) => actionOf(status));
+  const all = groupedCount(times.length, 'scheduled time');
+  const outcome =
+    ask.length === 0
+      ? `A backfill would run ${grouped(run.length)} of ${all}.`
+      : `A backfill would be refused, because ${grouped(ask.length)} of ${all} may not need a run. Choose another period, or run them anyway with --include-unknown.`;
+  const failed = skip.filter(({ status }) => status === 'failed').length;
+  return `${rows}\n\n${outcome}${skippedFailedSentence(failed)}`;
 }
 
 function startSentence(backfill: BackfillJson): string {
-  const { counts, parallel } = backfill;
+  const { counts, parallel, skippedFailed } = backfill;
   const skipped =
-    counts.skipped === 0 ? '' : ` Skipping ${grouped(counts.skipped)} that already ran.`;
-  return `Running ${grouped(counts.total - counts.skipped)} of ${groupedCount(counts.total, 'scheduled time')} from ${periodText(backfill)}, ${parallel} at a time.${skipped}`;
+    counts.skipped === 0
+      ? ''
+      : ` Skipping ${grouped(counts.skipped)} that ${skipReason(backfill)}.`;
+  return `Running ${grouped(counts.total - counts.skipped)} of ${groupedCount(counts.total, 'scheduled time')} from ${periodText(backfill)}, ${parallel} at a time.${skipped}${skippedFailedSentence(skippedFailed)}`;
+}
+
+function skipReason({ onlyFailed }: BackfillJson): string {
+  return onlyFailed ? 'did not fail' : 'already ran';
+}
+
+function skippedFailedSentence(count: number): string {
+  if (count === 0) return '';
+  return ` To run the ${groupedCount(count, 'failed time')} again, use --only-failed.`;
 }
 
 function periodText({ from, to }: BackfillJson): string {
   return `${localTime(from).slice(0, 16)} to ${localTime(to).slice(0, 16)}`;
 }
 
-function progressText({ counts, problem }: BackfillJson): string {
+function progressText(backfill: BackfillJson): string {
+  const { counts, problem } = backfill;
   const parts = [
     [counts.succeeded, 'succeeded'],
     [counts.failed, 'failed'],
     [counts.running, 'running'],
     [counts.pending, 'not started'],
-    [counts.skipped, 'already ran'],
+    [counts.skipped, skipReason(backfill)],
   ] as const;
   const text = parts.flatMap(([count, word]) => (count === 0 ? [] : `${grouped(count)} ${word}`));
   return text.join(', ') + (problem === undefined ? '' : `; ${oneLine(problem)}`);

@@ -145,7 +145,8 @@ function conflictLines({ conflicts, sameName }: TriggerJson): string[] {
   ];
 }
 
-function causeText({ kind, id, subject, rerunOf }: OccasionJson): string {
+function causeText({ kind, id, subject, rerunOf, backfill }: OccasionJson): string {
+  if (backfill === true) return 'backfill';
   if (rerunOf !== undefined) return `rerun of ${shortId(rerunOf)}${subject ? `, ${subject}` : ''}`;
   if (kind === 'schedule' || kind === 'manual') return kind;
   return kind === 'files' ? `files ${pathOfOccasion(id)}` : `${kind} ${subject ?? id}`;

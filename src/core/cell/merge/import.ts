@@ -23,6 +23,7 @@ import { settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
 import { settleProgress } from '../triggers/progress.ts';
+import { alignRanTimes, noteResult } from '../occasions/ran-times.ts';
 import { triggerIds } from '../occasions/rows.ts';
 import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
 import {
@@ -159,6 +160,7 @@ function takeTables(
   const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
   const ownTriggers = triggerIds(state);
   mergeAuditLog(state.audit, readAuditEntries(reader));
+  alignRanTimes(state, tables);
   mergeHistory(state, tables, () => events.push(...mergeTables(state, tables)));
   settleProgress(state);
   rememberWrites(state, writes);
@@ -213,6 +215,8 @@ function takeRun(
   }
   const merged = state.runs.get(own?.number ?? number)!;
   noteMovedRun(state, merged, [submittedAt, own?.submittedAt ?? submittedAt]);
+  // A source below level 6 has recorded no results.
+  noteResult(state, merged);
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);

@@ -91,11 +91,21 @@ function combine(level: number, a: TriggerProgress, b: TriggerProgress): Trigger
   const budgetOf = ({ outcome }: Occasion): keyof typeof room =>
     outcome === 'fired' || (outcome === 'fetching' && keepsOpen) ? outcome : 'skipped';
   const history = [...best.values()]
-    .sort((one, other) => other.time - one.time || (keyOf(one) < keyOf(other) ? -1 : 1))
+    .sort(
+      (one, other) =>
+        other.time - one.time ||
+        roundOf(other) - roundOf(one) ||
+        (keyOf(one) < keyOf(other) ? -1 : 1),
+    )
     .filter((entry) => room[budgetOf(entry)]-- > 0);
   const succeededAt = Math.max(a.succeededAt ?? 0, b.succeededAt ?? 0);
   const firedUpTo = Math.max(a.firedUpTo, b.firedUpTo);
   return { firedUpTo, history, ...(succeededAt > 0 && { succeededAt }) };
+}
+
+/** The runs that repeat a failed time have that time too, and their IDs end in their rounds. */
+function roundOf({ backfill, id }: Occasion): number {
+  return (backfill === true && Number(id.split('-')[1])) || 0;
 }
 
 /** Combines two accounts of one occasion. Either of them may have the result of its run. */
@@ -121,7 +131,7 @@ function keyOf({ kind, id, since, time }: Occasion): string {
 
 /** Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last. */
 function outranks(a: Occasion, b: Occasion): boolean {
-  const rank = ({ outcome, time, run, detail, subject }: Occasion): string =>
-    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${String(time).padStart(16, '0')} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}`;
+  const rank = ({ outcome, time, run, detail, subject, backfill }: Occasion): string =>
+    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${String(time).padStart(16, '0')} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}${backfill ? ' backfill' : ''}`;
   return rank(a) > rank(b);
 }

@@ -8,6 +8,7 @@ import { runsOfKey } from '../state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired, occasionKey, triggerIdOf } from '../state/trigger-runs.ts';
 import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';
+import { noteResult } from './ran-times.ts';
 import { overlapOf, triggerRow, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { workOfChanges, workOfRepeat } from './subject.ts';
@@ -78,6 +79,7 @@ export function entryOfRun(state: CellState, run: RunRecord): Occasion | undefin
 
 /** Records the result of a finished run. Calling it again has an effect only if that has changed. */
 export function recordResult(state: CellState, run: RunRecord): void {
+  noteResult(state, run);
   const trigger = triggerIdOf(run);
   if (trigger === '' || !supports(state.level, 'triggerResults')) return;
   const { name, time } = run.spec.trigger!;

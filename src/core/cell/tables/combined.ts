@@ -21,7 +21,7 @@ const decoded = new WeakMap<Version, unknown>();
 
 /** Returns the values of a row. There are several only during a merge. */
 export function copiesAt<Name extends TableName>(
-  { tables }: TableState,
+  { tables }: Pick<TableState, 'tables'>,
   table: Name,
   key: string,
 ): ValueOf<Name>[] {

@@ -57,7 +57,10 @@ const isSeenFile = fitOf(seenFile);
 
 const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrigger\./;
 
-export type Fire = CommandOf<'fire'>;
+export interface Fire extends CommandOf<'fire'> {
+  /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
+  readonly isBackfill?: true;
+}
 
 export function fire(state: CellState, command: Fire): Applied {
   const { name, row: id, file } = command;
@@ -97,8 +100,9 @@ function only(reply: Reply): Applied {
   return { reply, events: [] };
 }
 
+/** The occasion of a failed time that a backfill repeats has a suffix. */
 function timeOf({ kind, occasion, wall }: Fire): number {
-  return kind === 'schedule' ? Number(occasion) : wall;
+  return kind === 'schedule' ? Number.parseInt(occasion, 10) : wall;
 }
 
 /** Returns the reply for an occasion that already has a run. The history outlasts request keys. */
@@ -174,7 +178,7 @@ function entryOf(state: CellState, command: Fire, known?: Subject): Occasion {
   const hasSubject = kind === 'webhook' && supports(state.level, 'triggerResults');
   const subject = hasSubject ? (known ?? (push && { file: '', ...push })) : undefined;
   const entry = { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' } as const;
-  return { ...entry, ...(subject && { subject }) };
+  return { ...entry, ...(subject && { subject }), ...(command.isBackfill && { backfill: true }) };
 }
 
 function skip(
@@ -201,9 +205,8 @@ function canFetch(state: CellState, { row, occasion }: Fire): boolean {
   return others.length < FETCHING_PER_TRIGGER_MAX;
 }
 
-/** @param isBackfill Whether the run is for a backfill, which leaves the trigger's other runs alone. */
-export function start(state: CellState, row: Row, command: Fire, isBackfill = false): Applied {
-  const { name, kind, occasion, legacyKeys, by } = command;
+export function start(state: CellState, row: Row, command: Fire): Applied {
+  const { name, kind, occasion, legacyKeys, by, isBackfill = false } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
@@ -240,7 +243,7 @@ export function start(state: CellState, row: Row, command: Fire, isBackfill = fa
   const { occasion: _ignored, ...own } = given;
   const usual = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
   // Each backfilled time is separate work, which no other time repeats or recovers.
-  const work = isBackfill ? { ...usual, work: unknownWork(occasion) } : usual;
+  const work = isBackfill ? { ...usual, work: unknownWork(String(timeOf(command))) } : usual;
   const spec = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {

@@ -8,7 +8,7 @@ import {
   storeProgress,
 } from '../occasions/progress.ts';
 import type { CellState } from '../state/state.ts';
-import { noteOccasion, settleRanTimes } from './backfill/ran-times.ts';
+import { noteOccasion, settleRanTimes } from '../occasions/ran-times.ts';
 import { settleBackfills } from './backfill/rows.ts';
 import { settleSeenFiles } from './seen-files.ts';
 import { settleWatchers } from './watchers.ts';

@@ -16,10 +16,13 @@ import { newRow } from '../../tables/table.ts';
 import { encodeValue } from '../../tables/values.ts';
 
 /** Adds the row for a run that repeats a failed or cancelled one, and stops its duplicates. */
-export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  const { rerunOf, spec, requestKey } = run;
-  const before =
-    rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
+export function recordRerun(
+  state: CellState,
+  run: RunRecord,
+  events: CellEvent[],
+  before = repeatedRunOf(state, run),
+): void {
+  const { requestKey } = run;
   if (before === undefined || !isReplaceable(state, before) || before.requestKey === requestKey)
     return;
   if (mutant(state.hooks, 'rerun-not-recorded')) return;
@@ -44,6 +47,10 @@ export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[
     pauseReruns(state, one, events);
     stopIfRerun(state, one, events);
   }
+}
+
+function repeatedRunOf(state: CellState, { rerunOf, spec }: RunRecord): RunRecord | undefined {
+  return rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
 }
 
 function isReplaceable({ hooks }: CellState, { phase, cancelCode }: RunRecord): boolean {

@@ -4,7 +4,7 @@ import { jsonText } from '../../../lib/json-text.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import type { CellState } from '../../state/state.ts';
 import { copiesAt, storeCombined } from '../../tables/combined.ts';
-import { firstAfter, seriesOf, timesOf } from './series.ts';
+import { firstAfter, seriesOf, timesOf } from '../../occasions/series.ts';
 
 export interface StoredBackfill {
   readonly id: string;
@@ -56,9 +56,12 @@ function combine(a: Backfill, b: Backfill): Backfill {
   const stopped = backfillValue.fields.stopped.words.findLast(
     (cause) => cause === a.stopped || cause === b.stopped,
   )!;
-  // Two cells may have computed different times for a resent request. Progress through one list
+  // Two cells may have computed different times or rounds for a resent request. Progress through one list
   // says nothing about the other, and the times that have run are skipped in their turn.
-  const [one, other] = [a, b].map(({ request }) => jsonText(request.times)) as [string, string];
+  const [one, other] = [a, b].map(({ round, request }) => jsonText([round, request.times])) as [
+    string,
+    string,
+  ];
   if (one !== other) return { ...(one < other ? a : b), stopped };
   const isOpenIn = (copy: Backfill, time: number): boolean =>
     time > copy.startedUpTo || copy.open.includes(time);

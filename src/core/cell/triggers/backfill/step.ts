@@ -5,19 +5,21 @@
 import type { Backfill } from '../../../../records/automation/backfill.ts';
 import { OCCASION_LENGTH_MAX } from '../../../../records/automation/trigger-limits.ts';
 import { mutant } from '../../../lib/mutants.ts';
+import { recordRerun } from '../../rules/requests/reruns.ts';
 import type { CommandOf } from '../../spec/commands.ts';
 import { ok, type Applied } from '../../spec/reply.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { clip } from '../../state/mutate.ts';
 import { runsOfKey } from '../../state/requests/duplicates.ts';
-import { isRunFinal, type CellState } from '../../state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { findTombstone } from '../../state/tombstones.ts';
 import { start } from '../fire.ts';
 import { heldUntil } from '../holds.ts';
 import { leavesSchedules, triggerRow, triggerValueOf } from '../../occasions/rows.ts';
-import { timeKey, timeStatuses } from './ran-times.ts';
+import { actionFor, type TimeAction } from './action.ts';
+import { isKeyUsed, occasionOfTime, scheduledRunsOf, timeKey, timeStatuses } from './statuses.ts';
 import { backfillOf, backfillsOf, nextTimeOf, storeBackfill } from './rows.ts';
-import { firstAfter, seriesOf, timesOf } from './series.ts';
+import { firstAfter, seriesOf, timesOf } from '../../occasions/series.ts';
 
 /** The most times that one step skips, which keeps it to a few milliseconds. */
 const SKIPS_PER_STEP_MAX = 200;
@@ -42,12 +44,12 @@ export function stepBackfill(state: CellState, command: Step): Applied {
   return { reply: ok, events };
 }
 
-export function hasSucceeded(state: CellState, { row }: Backfill, time: number): boolean {
-  return runsOfKey(state, timeKey(row, time)).some(({ phase }) => phase === 'succeeded');
+export function hasSucceeded(state: CellState, { row, round }: Backfill, time: number): boolean {
+  return runsOfKey(state, timeKey(row, time, round)).some(({ phase }) => phase === 'succeeded');
 }
 
-function hasEnded(state: CellState, { row }: Backfill, time: number): boolean {
-  const key = timeKey(row, time);
+function hasEnded(state: CellState, { row, round }: Backfill, time: number): boolean {
+  const key = timeKey(row, time, round);
   const runs = runsOfKey(state, key);
   if (runs.length > 0) return runs.every(({ phase }) => isRunFinal(phase));
   // A merge sends the tables before the runs.
@@ -83,7 +85,7 @@ function startNext(
   { legacyKeys }: Step,
   events: CellEvent[],
 ): Backfill {
-  const { name, row: id } = backfill;
+  const { name, row: id, request, round } = backfill;
   const row = triggerRow(state, name, id)!;
   const [version] = row.versions;
   // The restored row has forgotten which of its times ran after the backup.
@@ -93,40 +95,47 @@ function startNext(
     return { ...backfill, stopped: 'unscheduled' };
 
   const statusOf = timeStatuses(state, id);
+  // After a merge, a backfill of the other side may have repeated a time in the same round.
+  const actionAt = (time: number): TimeAction =>
+    isKeyUsed(state, timeKey(id, time, round)) ? 'skip' : actionFor(statusOf(time), request);
   const skipped: number[] = [];
   let time = nextTimeOf(backfill);
-  while (time !== undefined && statusOf(time) === 'ran' && skipped.length < SKIPS_PER_STEP_MAX) {
+  while (time !== undefined && actionAt(time) === 'skip' && skipped.length < SKIPS_PER_STEP_MAX) {
     skipped.push(time);
-    time = firstAfter(backfill.request.times, time);
+    time = firstAfter(request.times, time);
   }
   if (time === undefined || skipped.length > 0) {
     const startedUpTo = skipped.at(-1)!;
     return { ...backfill, startedUpTo, skipped: withTimes(backfill.skipped, skipped), problem: '' };
   }
+  if (actionAt(time) === 'ask') return { ...backfill, stopped: 'unknown' };
 
-  const trigger = {
+  const { reply, events: caused } = start(state, row, {
+    type: 'fire',
+    now: state.now,
+    wall: state.now,
     name,
     row: id,
     version: version.id,
-    spec: '',
-    ...(legacyKeys && { legacyKeys }),
-  };
-  const occasion = {
     kind: 'schedule',
-    occasion: String(time),
-    now: state.now,
-    wall: state.now,
-  } as const;
-  const { reply, events: caused } = start(
-    state,
-    row,
-    { type: 'fire', ...trigger, ...occasion },
-    true,
-  );
+    occasion: occasionOfTime(time, round),
+    spec: '',
+    isBackfill: true,
+    ...(legacyKeys && { legacyKeys }),
+  });
   events.push(...caused);
   if (reply.type === 'skipped')
     return { ...backfill, problem: clip(reply.detail || reply.reason, OCCASION_LENGTH_MAX) };
+  if (reply.type === 'run' && round > 0)
+    replaceFailed(state, id, state.runs.get(reply.run)!, events);
   return { ...backfill, startedUpTo: time, open: [...backfill.open, time], problem: '' };
+}
+
+/** Like a rerun, the run replaces the failed ones, which another side of a partition may continue. */
+function replaceFailed(state: CellState, id: string, run: RunRecord, events: CellEvent[]): void {
+  for (const before of scheduledRunsOf(state, id))
+    if (before.spec.trigger!.time === run.spec.trigger!.time)
+      recordRerun(state, run, events, before);
 }
 
 function withTimes(set: Backfill['failed'], added: readonly number[]): Backfill['failed'] {

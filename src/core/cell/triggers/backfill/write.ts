@@ -11,9 +11,10 @@ import type { CellState } from '../../state/state.ts';
 import { deleteRows } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { heldUntil } from '../holds.ts';
+import { beginRound } from '../../occasions/ran-times.ts';
 import { triggerRow } from '../../occasions/rows.ts';
 import { backfillsOf, isUnfinished, nextTimeOf, storeBackfill } from './rows.ts';
-import { lastOf, seriesOf, timesOf } from './series.ts';
+import { lastOf, seriesOf, timesOf } from '../../occasions/series.ts';
 
 export function addBackfill(state: CellState, command: CommandOf<'backfill'>): Applied {
   const { name, row, id, request } = command;
@@ -27,6 +28,7 @@ export function addBackfill(state: CellState, command: CommandOf<'backfill'>): A
     name,
     row,
     request,
+    round: 0,
     createdAt: Math.floor(state.now),
     heldUntil: heldUntil(state, row),
     startedUpTo: 0,
@@ -48,7 +50,8 @@ export function addBackfill(state: CellState, command: CommandOf<'backfill'>): A
   if (!makeSpace(state))
     return rejected('LIMIT_EXCEEDED', `the cluster has ${BACKFILLS_MAX} unfinished backfills`);
   const times = seriesOf(timesOf(request.times));
-  storeBackfill(state, id, { ...backfill, request: { ...request, times } });
+  const round = request.onlyFailed ? beginRound(state, row) : 0;
+  storeBackfill(state, id, { ...backfill, round, request: { ...request, times } });
   return { reply: ok, events: [] };
 }
 

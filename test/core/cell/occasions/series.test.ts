@@ -8,7 +8,8 @@ import {
   seriesOf,
   single,
   timesOf,
-} from '../../../../src/core/cell/triggers/backfill/series.ts';
+  withTime,
+} from '../../../../src/core/cell/occasions/series.ts';
 
 test('a union of series has exactly the times of a plain set', () => {
   const random = new Prng('series');
@@ -31,4 +32,20 @@ test('a union of series has exactly the times of a plain set', () => {
 
 test('a time that fills a gap joins its neighbours', () => {
   assert.equal(compact([...seriesOf([10, 20, 40, 50]), single(30)]).length, 1);
+});
+
+test('evenly spaced times end in one series, in whichever order they are added', () => {
+  const random = new Prng('order');
+  const all = Array.from({ length: 40 }, (_, at) => 5 + at * 10);
+  for (let round = 0; round < 50; round++) {
+    let set: ReturnType<typeof withTime> = [];
+    for (const rest = [...all]; rest.length > 0;) {
+      set = withTime(set, rest.splice(random.int(0, rest.length - 1), 1)[0]!);
+      assert.deepEqual(
+        timesOf(set),
+        all.filter((time) => !rest.includes(time)),
+      );
+    }
+    assert.equal(set.length, 1);
+  }
 });

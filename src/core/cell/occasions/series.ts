@@ -1,5 +1,5 @@
 /** Stores a set of times exactly, as a list of evenly spaced series. A regular schedule needs few. */
-import type { Series } from '../../../../records/automation/backfill.ts';
+import type { Series } from '../../../records/automation/backfill.ts';
 
 export function lastOf({ first, stepMs, count }: Series): number {
   return first + stepMs * (count - 1);
@@ -19,6 +19,21 @@ export function single(time: number): Series {
 /** Returns series that do not overlap, in ascending order. */
 export function seriesOf(times: Iterable<number>): Series[] {
   return compact(Array.from(new Set(times), single));
+}
+
+/** Adds a time. It splits the series around it, so that times in any order end in few series. */
+export function withTime(set: readonly Series[], time: number): readonly Series[] {
+  if (includes(set, time)) return set;
+  const parts = set.flatMap((one) => {
+    if (time < one.first || lastOf(one) < time) return one;
+    const before = Math.ceil((time - one.first) / one.stepMs);
+    return [partOf(one, 0, before), partOf(one, before, one.count)];
+  });
+  return compact([...parts, single(time)]);
+}
+
+function partOf({ first, stepMs }: Series, from: number, end: number): Series {
+  return { first: first + from * stepMs, stepMs: end - from === 1 ? 0 : stepMs, count: end - from };
 }
 
 export function timesOf(set: readonly Series[]): number[] {
