@@ -98,6 +98,9 @@ export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
 const runBodySchema = z
   .strictObject({
     params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
+    expectedVersion: z.string().min(1).max(64).exactOptional().meta({
+      description: 'The `version` that the trigger must have when the run starts',
+    }),
   })
   .nullish()
   .meta({ examples: [{ params: { keep: 30 } }] });
@@ -184,7 +187,8 @@ export const triggerOperations = [
   operation('POST /api/v1/triggers/{trigger}:run', {
     ...writing,
     summary: 'Start a run of a trigger now',
-    description: 'It is 409 if the trigger starts no run, for example because of `overlap: skip`.',
+    description:
+      'It is 409 if the trigger starts no run, for example because of `overlap: skip`. If `expectedVersion` does not match, the code is `TRIGGER_CHANGED`.',
     // The log command that creates the run also adds its audit entry.
     isAudited: false,
     body: runBodySchema,
@@ -199,12 +203,13 @@ export const triggerOperations = [
       const fetch: Changes['fetch'] = async ({ secret }) => ({
         credentials: secret === undefined ? undefined : await secretOf?.(secret),
       });
+      const { expectedVersion, ...changes } = body ?? {};
       const answer = await fireTrigger(
         triggers,
         blobs,
         trigger,
-        { occasion, by, isAbandoned },
-        { ...body, plainParams: plainParamsOf(request), fetch },
+        { occasion, by, isAbandoned, expectedVersion },
+        { ...changes, plainParams: plainParamsOf(request), fetch },
       );
       if (answer.outcome === 'skipped')
         throw new SkeinError(

@@ -14,6 +14,11 @@ import { recompile, type Changes } from './recompile.ts';
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
 
+interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'> {
+  /** The version of the trigger that the user has seen. By default, the current one runs. */
+  readonly expectedVersion?: string | undefined;
+}
+
 export function triggersOf({ triggers }: NodeApi): TriggerApi {
   if (triggers !== undefined) return triggers;
   throw new SkeinError('REQUEST_INVALID', 'This node does not provide triggers', { status: 501 });
@@ -22,17 +27,24 @@ export function triggersOf({ triggers }: NodeApi): TriggerApi {
 /**
  * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
  * something or the registered run has placeholders.
- * @throws SkeinError as `recompile` does
+ * @throws SkeinError TRIGGER_CHANGED if the trigger does not have `expectedVersion`, and as
+ * `recompile` does
  */
 export async function fireTrigger(
   triggers: TriggerApi,
   blobs: NodeBlobs,
   first: TriggerView,
-  request: Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'>,
+  { expectedVersion, ...request }: Request,
   changes: Changes & Pick<RunSpec, 'job'> = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {
     const { name, id, version, spec, placeholders = [] } = trigger;
+    if (version !== (expectedVersion ?? version))
+      return earlierAnswer(triggers, {
+        ...request,
+        trigger: { name, id },
+        version: expectedVersion!,
+      });
     const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
     const { job } = changes;
     const run = isChanged ? await recompile(trigger, changes, blobs) : spec;
@@ -46,4 +58,15 @@ export async function fireTrigger(
       return answer;
     trigger = await triggers.get(id);
   }
+}
+
+/**
+ * Handles a request for an earlier version. It starts nothing, but if it was sent before the update
+ * too, the cluster answers with the run that it started then.
+ */
+async function earlierAnswer(triggers: TriggerApi, request: FireRequest): Promise<FireAnswer> {
+  const detail = `trigger ${request.trigger.name} was changed in the meantime`;
+  const answer = await triggers.fire({ ...request, withheld: { reason: 'failed', detail } });
+  if (answer.outcome === 'skipped') throw new SkeinError('TRIGGER_CHANGED', detail);
+  return answer;
 }

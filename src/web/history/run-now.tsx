@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { TriggerJson } from '../../http/automation/trigger-views.ts';
 import type { HistoryRunJson } from '../../http/views/history.ts';
-import { errorText, get } from '../api/api.ts';
+import { ApiError, errorText, get } from '../api/api.ts';
 import type { Submission } from '../api/submit.ts';
 import { useLoaded, useQuery } from '../api/use-query.ts';
 import { rerun, write } from '../api/writes.tsx';
@@ -138,15 +138,15 @@ function Form({ source, onClose }: { source: Source; onClose: () => void }) {
   const isFixed = loaded !== undefined && (!loaded.hasText || check.value?.valid === false);
   const fire = async (params: NonNullable<Submission['params']>): Promise<void> => {
     // The run gets the stored value of every unchanged parameter, which must be the one shown.
-    const current = await get('triggers/{trigger}', { trigger: trigger! });
-    if (current.version !== loaded!.version)
-      throw new Error(
-        'The trigger was updated meanwhile. Open Run now again to see its parameters.',
-      );
-    const { runId } = await write('triggers/{trigger}:run', {
-      trigger: trigger!,
-      body: { params },
-    });
+    const body = { params, expectedVersion: loaded!.version! };
+    const { runId } = await write('triggers/{trigger}:run', { trigger: trigger!, body }).catch(
+      (cause: unknown) => {
+        if (!(cause instanceof ApiError) || cause.code !== 'TRIGGER_CHANGED') throw cause;
+        throw new Error(`The ${cause.message}. Open Run now again to see its parameters.`, {
+          cause,
+        });
+      },
+    );
     go(`/runs/${runId}`);
   };
   const submit = async (): Promise<void> => {

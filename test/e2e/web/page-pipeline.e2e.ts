@@ -90,10 +90,32 @@ scenario(
     });
 
     await step(
-      '"Run now" keeps the lines of a parameter, and leaves the trigger as it is',
+      '"Run now" starts nothing if the trigger is updated at the last moment',
       async () => {
         await page.getByRole('link', { name: NAME }).click();
         await page.getByRole('link', { name: 'leap' }).waitFor();
+        await click('Run now');
+        await page.getByLabel('dirs').waitFor();
+        await page.route(
+          /:run$/,
+          async (route) => {
+            writeFileSync(file, pipeline.replace('/srv', '/opt'));
+            await runCli(cluster, [...words, '--data-dir', node.dataDir]);
+            await route.continue();
+          },
+          { times: 1 },
+        );
+        await click('Start');
+        await page.getByText('was changed in the meantime. Open Run now again').waitFor();
+        assert.equal((await node.get<TriggerJson>('/api/v1/triggers/leap')).history.length, 3);
+        assert.ok(wrong.splice(0).every((text) => text.includes('409')));
+        await click('Cancel');
+      },
+    );
+
+    await step(
+      '"Run now" keeps the lines of a parameter, and leaves the trigger as it is',
+      async () => {
         await click('Run now');
         await page.getByLabel('dirs').press('Control+End');
         await page.keyboard.type('2');

@@ -186,13 +186,48 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
       const output = await backfill(`${period} --parallel 2 --request-key once`, 1);
       assert.match(output, /1 succeeded, 1 failed, 1 already ran\.\nFailed times: 2022-01-0/);
     }
-    assert.match(await backfill(period), /Running 0 of 3 .* Skipping 3 that already ran/);
+    assert.match(
+      await backfill(period),
+      /Running 0 of 3 .* Skipping 3 that already ran.* 1 failed time again/,
+    );
     assert.equal((await backfill('--status -o name')).trim().split('\n').length, 3);
     assert.match(await skein('trigger view yearly'), /^Backfill of .*3 already ran/m);
+    assert.match(await skein('trigger view yearly'), /^2022-01-0.* backfill +\w+ +failed$/m);
+    write('yearly.yaml', JSON.stringify({ on, modules: { a: { run: 'true' } } }));
+    await skein('trigger add yearly.yaml');
+    const repair = `${period} --only-failed`;
+    assert.match(await backfill(`${repair} --dry-run`), /run: it has failed\n.*would run 1 of 3 /s);
+    assert.match(await backfill(repair), /\(succeeded\): 1 succeeded, 2 did not fail\./);
+    assert.match(await backfill(repair), /Running 0 of 3 /);
     assert.match(await backfill('--from 2021-02-30', 2), /there is no date/);
     assert.match(await backfill('--from 2021-02-01 --to 2021-03-01', 2), /no scheduled time/);
     assert.match(await backfill('--from 2999-01-01', 2), /in the future/);
     await skein('trigger rm yearly');
+  });
+
+  await t.test('`:run` with `expectedVersion` starts only that version', async () => {
+    const add = async (param: string): Promise<string> => {
+      const params = { [param]: { default: 'x' } };
+      write('edit.yaml', JSON.stringify({ params, modules: { a: { run: 'true' } } }));
+      await skein('trigger add edit.yaml');
+      return (await json<TriggerJson>('trigger view edit')).version;
+    };
+    const run = async (key: string, body: object) => {
+      const reply = await fetch(`http://127.0.0.1:${httpPort}/api/v1/triggers/edit:run`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', 'idempotency-key': key },
+        body: JSON.stringify(body),
+      });
+      return (await reply.json()) as { runId?: string; code?: string };
+    };
+    const body = { expectedVersion: await add('old'), params: { old: 'y' } };
+    const { runId } = await run('before', body);
+    assert.ok(runId);
+    await add('new');
+    assert.equal((await run('before', body)).runId, runId);
+    assert.equal((await run('after', body)).code, 'TRIGGER_CHANGED');
+    assert.equal((await json<TriggerJson>('trigger view edit')).history.length, 1);
+    await skein('trigger rm edit');
   });
 
   await t.test('a file trigger needs its file parameter only when it is run manually', async () => {
