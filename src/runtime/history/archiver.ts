@@ -13,7 +13,6 @@ import {
   FINISHED_RUNS_MAX,
 } from '../../core/cell/spec/limits.ts';
 import type { CellEvent } from '../../core/cell/spec/types.ts';
-import { isRejected } from '../../core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -24,7 +23,7 @@ import { inTurns } from '../turns.ts';
 import { rowOf, type Row } from './format.ts';
 import { SEAL_RUNS } from './limits.ts';
 import { SegmentWriter, type SegmentWriterInit } from './segment-writer.ts';
-import { summaryOf } from './summary.ts';
+import { hasDecisiveResult, summaryOf } from './summary.ts';
 import { Upkeep } from './upkeep.ts';
 
 const PAUSE_MS = 1000;
@@ -158,8 +157,7 @@ export class Archiver {
       if (!run.summary) continue;
       // A merge may also have brought a copy of a run whose summary was deleted.
       if (isDeleted(this.#state, keys)) continue;
-      const isDecisive =
-        run.phase === 'succeeded' || (run.phase === 'failed' && run.modules.some(isRejected));
+      const isDecisive = hasDecisiveResult(run);
       rows.push(rowOf(summaryOf(this.#state, run), keys, { isDecisive, version }));
       if (slice.spent(SUMMARY_STEPS + run.modules.length)) yield undefined;
     }

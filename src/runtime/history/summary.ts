@@ -4,6 +4,7 @@
  */
 import { paramText } from '../../core/cell/spec/param-text.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
+import { isRejected } from '../../core/cell/state/accessors.ts';
 import { itemsOf } from '../../core/cell/state/foreach.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import { fitWidth } from '../../core/text/phrase.ts';
@@ -47,6 +48,11 @@ export function summaryHeadOf(state: CellState, run: RunRecord): SummaryHead {
 export function pushOf({ spec }: RunRecord): StoredSummary['git'] {
   const { branch = '', tag = '', commit = '' } = spec.occasion?.subject ?? {};
   return branch + tag + commit === '' ? undefined : { branch, tag, commit, dirty: false };
+}
+
+/** Whether a run has succeeded or was rejected. A merge prefers these to any other result. */
+export function hasDecisiveResult({ phase, modules }: RunRecord): boolean {
+  return phase === 'succeeded' || (phase === 'failed' && modules.some(isRejected));
 }
 
 export function summaryOf(state: CellState, run: RunRecord): StoredSummary {

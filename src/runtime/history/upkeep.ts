@@ -5,7 +5,7 @@
 import { historyKeysOf, isDeleted } from '../../core/cell/history/deletions.ts';
 import { joinPeriods, markOf, NO_PERIOD, overlaps } from '../../core/cell/history/mark.ts';
 import { segmentsOf, type HistorySegment } from '../../core/cell/history/segments.ts';
-import type { CellState } from '../../core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { sizeText } from '../../core/text/size.ts';
@@ -14,10 +14,20 @@ import type { HistoryPlace } from '../api/history.ts';
 import type { Flow } from '../flow.ts';
 import { otherMembersOnline } from '../member/member-copies.ts';
 import { compactable, distinctRows, excess } from './compaction.ts';
-import { byPlace, decodeSegment, linesOf, parseEntry, type Row } from './format.ts';
+import {
+  byPlace,
+  decodeSegment,
+  linesOf,
+  parseEntry,
+  type IndexEntry,
+  type Precedence,
+  type Row,
+} from './format.ts';
 import { HISTORY_AGE_MAX_MS, HISTORY_BYTES_MAX } from './limits.ts';
 import { SegmentReader } from './segment-reader.ts';
 import type { SegmentWriter, SegmentWriterInit } from './segment-writer.ts';
+import { hasDecisiveResult } from './summary.ts';
+import { winnersOf, type Winners } from './winners.ts';
 
 /** How often the table is examined. Deletions within this time share one rewrite. */
 const CHECK_EVERY_MS = 10_000;
@@ -120,16 +130,17 @@ export class Upkeep {
   }
 
   *#purge(): Flow<Error | undefined> {
-    const segments = this.#toPurge();
-    if (segments.length === 0) return undefined;
+    if (this.#toPurge().length === 0) return undefined;
+    const segments = this.#rewritable().filter((one) => overlaps(one, markOf(this.#state).purge));
     const { cids } = this.#clean;
     const purgedIndex = this.#state.appliedIndex;
-    const isObsolete = this.#obsoleteTest();
+    const winners = yield* winnersOf(segments, (segment) => this.#entriesOf(segment));
+    if (winners instanceof Error) return winners;
+    const isObsolete = this.#obsoleteTest(winners);
     for (const segment of segments) {
-      const reader = new SegmentReader(this.#init.store, segment);
-      const entries = linesOf(yield* reader.index()).map(parseEntry);
-      if (reader.error !== undefined) return this.#leaveAlone(segment, reader.error);
-      const added = entries.some(isObsolete) ? yield* this.#rewrite([segment]) : [segment];
+      const entries = yield* this.#entriesOf(segment);
+      if (entries instanceof Error) return entries;
+      const added = entries.some(isObsolete) ? yield* this.#rewrite([segment], winners) : [segment];
       if (added instanceof Error) return added;
       for (const { cid } of added) cids.add(cid);
     }
@@ -140,6 +151,12 @@ export class Upkeep {
     return isDone ? yield* this.#writer.record({ purgedIndex }) : undefined;
   }
 
+  *#entriesOf(segment: HistorySegment): Flow<IndexEntry[] | Error> {
+    const reader = new SegmentReader(this.#init.store, segment);
+    const entries = linesOf(yield* reader.index()).map(parseEntry);
+    return reader.error === undefined ? entries : this.#leaveAlone(segment, reader.error);
+  }
+
   *#compact(): Flow<Error | undefined> {
     for (let segments = this.#small(); segments.length > 0; segments = this.#small()) {
       const added = yield* this.#rewrite(segments);
@@ -148,18 +165,33 @@ export class Upkeep {
     return undefined;
   }
 
-  /** A summary is obsolete if its run was deleted, or is retained under another time. */
-  #obsoleteTest(): (summary: HistoryPlace) => boolean {
+  /**
+   * A summary is obsolete if its run was deleted, or has another time. That is the time of the
+   * retained run, or else of the summary that counts.
+   */
+  #obsoleteTest(winners?: Winners): (summary: HistoryPlace & Precedence) => boolean {
     const state = this.#state;
-    const times = new Map<string, number>();
+    const runs = new Map<string, RunRecord>();
     for (const run of state.runs.values())
-      for (const key of historyKeysOf(state, run)) times.set(key, Math.floor(run.submittedAt));
-    return ({ keys, submittedAt }) =>
-      isDeleted(state, keys) || keys.some((key) => (times.get(key) ?? submittedAt) !== submittedAt);
+      for (const key of historyKeysOf(state, run)) runs.set(key, run);
+    return ({ keys, submittedAt, isDecisive }) => {
+      // The summary may be all that is left of a success that the retained copy lacks.
+      const retained = keys
+        .flatMap((key) => runs.get(key) ?? [])
+        .filter((run) => !isDecisive || hasDecisiveResult(run));
+      const current =
+        retained.length > 0 ? retained : keys.flatMap((key) => winners?.get(key) ?? []);
+      return (
+        isDeleted(state, keys) || current.some((one) => Math.floor(one.submittedAt) !== submittedAt)
+      );
+    };
   }
 
   /** Replaces segments with new ones that lack their obsolete, expired and outranked summaries. */
-  *#rewrite(segments: readonly HistorySegment[]): Flow<HistorySegment[] | Error> {
+  *#rewrite(
+    segments: readonly HistorySegment[],
+    winners?: Winners,
+  ): Flow<HistorySegment[] | Error> {
     const all: Row[][] = [];
     for (const segment of segments) {
       const bytes = yield* this.#init.store.read(segment.cid);
@@ -172,7 +204,7 @@ export class Upkeep {
         );
       all.push(rows);
     }
-    const [isObsolete, horizon] = [this.#obsoleteTest(), this.#horizon()];
+    const [isObsolete, horizon] = [this.#obsoleteTest(winners), this.#horizon()];
     const rows = distinctRows(all.flat().filter((row) => !isObsolete(row)));
     const added = yield* this.#writer.write(
       rows.filter(({ finishedAt }) => finishedAt >= horizon).sort(byPlace),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { historyKeysOf } from '../../../src/core/cell/history/deletions.ts';
+import { isDeletedElsewhere } from '../../../src/core/cell/retention/kept.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { FINISHED_MODULES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
@@ -16,10 +17,17 @@ import {
   HISTORY_MODULES_MAX,
 } from '../../../src/runtime/history/limits.ts';
 import { isHistoryQuery } from '../../../src/runtime/history/retained-page.ts';
-import { failed, module, succeeded } from '../../core/cell/support/cells.ts';
+import { failed, module, spec, succeeded } from '../../core/cell/support/cells.ts';
 import { list, over } from '../../core/cell/support/foreach-cells.ts';
-import { copyOf, handOver, successor } from '../../core/cell/support/halves.ts';
+import {
+  chunksOf,
+  copyOf,
+  handOver,
+  importChunks,
+  successor,
+} from '../../core/cell/support/halves.ts';
 import { byTier } from '../../support/tiers.ts';
+import { cron, HOUR, Schedules } from '../triggers/schedules.ts';
 import { HistoryBed } from './history-bed.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -281,19 +289,89 @@ test('a deleted run leaves the segments, also those that a merge brings later', 
   assert.equal(bed.traffic, traffic);
 });
 
-test('a deleted summary is not stored again if a merge brings a copy of its run', () => {
-  const bed = new HistoryBed();
-  bed.finish({ params: { password: 'hunter2' } });
-  const there = partitioned(bed);
-  bed.expire();
+function deleteExpired(bed: HistoryBed): void {
   const { keys, submittedAt } = bed.all()[0]!;
   bed.apply({ type: 'forgetSummary', keys, submittedAt });
   bed.tick();
+}
+
+for (const side of ['source', 'target'])
+  test(`deleting an expired run in a merge's ${side} deletes the other side's copy`, () => {
+    const bed = new HistoryBed();
+    bed.finish({ params: { password: 'hunter2' } });
+    const there = partitioned(bed);
+    bed.expire();
+    deleteExpired(bed);
+    const [source, target] = side === 'source' ? [bed, there] : [there, bed];
+    merge(source, target);
+    assert.equal(target.cell.state.runs.size, 0);
+    target.tick();
+    assert.deepEqual([target.all(), target.stores('hunter2')], [[], false]);
+  });
+
+test('a kept copy of a deleted summary stays, and is not summarised again', () => {
+  const bed = new HistoryBed();
+  const run = bed.finish({ params: { password: 'hunter2' } });
+  const there = partitioned(bed);
+  there.apply({ type: 'keep', run, on: true, reason: '' });
+  bed.expire();
+  deleteExpired(bed);
   merge(there, bed);
-  assert.equal(bed.cell.state.finished.size, 1);
+  const [kept] = bed.cell.state.finished.values();
+  assert.ok(isDeletedElsewhere(bed.cell.state, kept!));
   bed.expire();
   bed.tick();
   assert.deepEqual([bed.all(), bed.stores('hunter2')], [[], false]);
+});
+
+/** Returns two sides that have fired one scheduled time, a second apart. It has succeeded in `bed`. */
+function firedTwice(outcomeThere: ReturnType<typeof failed>): [bed: HistoryBed, there: HistoryBed] {
+  const bed = new HistoryBed();
+  const schedules = new Schedules('2026-05-01T00:00', bed.cell);
+  schedules.put(cron('0 * * * *'), { ...spec([module('a')]), params: { password: 'hunter2' } });
+  const there = partitioned(bed);
+  there.cell.now += 1000;
+  const { id: row, version } = schedules.view();
+  const wall = schedules.wall + HOUR;
+  const fire = { name: 't', row, version, wall, occasion: String(wall), spec: '' };
+  for (const side of [bed, there]) {
+    const { cell } = side;
+    const reply = side.apply({ type: 'fire', kind: 'schedule', ...fire });
+    assert.ok(reply.type === 'run');
+    const fence = cell.claim(reply.run, 0, cell.open('a'));
+    cell.result(reply.run, 0, fence, side === bed ? succeeded() : outcomeThere);
+    side.elect();
+  }
+  return [bed, there];
+}
+
+for (const isExpiredThere of [true, false])
+  test(`a run that both sides fired has one summary to list and delete (${isExpiredThere ? 'expired on both' : 'retained on one'})`, () => {
+    const [bed, there] = firedTwice(isExpiredThere ? failed() : succeeded());
+    bed.expire();
+    if (isExpiredThere) there.expire();
+    const chunks = chunksOf(there.cell.state, bed.cell);
+    // The leader may examine the segments before the runs arrive.
+    importChunks(bed.cell, successor, chunks.slice(0, 2));
+    bed.cell.state.lineage.divergedCells.clear();
+    bed.tick();
+    importChunks(bed.cell, successor, chunks.slice(2));
+    bed.elect();
+    bed.expire();
+    assert.deepEqual(
+      bed.all().map(({ phase }) => phase),
+      ['succeeded'],
+    );
+    deleteExpired(bed);
+    assert.deepEqual([bed.all(), bed.stores('hunter2')], [[], false]);
+  });
+
+test('the summary of a success outlasts a failed copy that a merge brings', () => {
+  const [bed, there] = firedTwice(failed());
+  bed.expire();
+  merge(there, bed);
+  bed.expire();
+  assert.equal(bed.all({ phase: 'succeeded' }).length, 1);
 });
 
 test('the result after a merge outranks the summaries of both sides', () => {

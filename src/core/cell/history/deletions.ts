@@ -13,9 +13,14 @@ import { periodAt, schedulePurge } from './mark.ts';
 /**
  * Returns the keys of a run, one for each ID that it has had. Two summaries describe the same run if
  * they share a key. The request key is included because two cells may give one ID to different runs.
+ * @param origins Needed for a record that is not in the state.
  */
-export function historyKeysOf(state: CellState, { number, requestKey }: RunRecord): string[] {
-  return originsOf(state, number).map((origin) =>
+export function historyKeysOf(
+  state: CellState,
+  { number, requestKey }: RunRecord,
+  origins = originsOf(state, number),
+): string[] {
+  return origins.map((origin) =>
     new Hasher()
       .text(requestKey)
       .text(origin.cell)

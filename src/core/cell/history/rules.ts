@@ -3,6 +3,7 @@ import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { ok, rejected, type Applied } from '../spec/reply.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { findTombstone } from '../state/tombstones.ts';
 import type { Tables } from '../tables/snapshot.ts';
 import { isEmpty } from '../tables/table.ts';
 import { deleteSummary } from './deletions.ts';
@@ -53,8 +54,8 @@ export function mergeHistory(state: CellState, other: Tables, mergeTables: () =>
   const { purge, dropped } = markOf(state);
   const purgeIndex = state.appliedIndex;
   storeMark(state, { ...own, purge, purgeIndex, dropped, ...(hasNews && restart) });
-  if (isEmpty(state.tables.historyDeletions)) return;
-  // A segment that only one cell had may hold a run that was deleted in the other.
+  // A segment that only one cell had may hold a run that the other has deleted, or has under
+  // another time because both fired it.
   const unshared = segmentsOf(state).filter(
     (segment) => isNew(segment) || !other.historySegments.rows.has(segment.cid),
   );
@@ -69,4 +70,15 @@ export function noteMovedRun(state: CellState, run: RunRecord, earlier: readonly
   if (isEmpty(state.tables.historySegments)) return;
   for (const submittedAt of earlier)
     if (submittedAt !== run.submittedAt) schedulePurge(state, periodAt(submittedAt));
+}
+
+/**
+ * Notes that a merge has brought a run that this cell lacked. If both cells fired it and it has
+ * expired here, this cell's summary has another time, which nothing records.
+ */
+export function noteReturnedRun(state: CellState, run: RunRecord): void {
+  if (isEmpty(state.tables.historySegments) || run.spec.trigger === undefined) return;
+  if (findTombstone(state, run.requestKey) === undefined) return;
+  const to = segmentsOf(state).reduce((last, segment) => Math.max(last, segment.to), 0);
+  schedulePurge(state, { runs: 1, from: 0, to });
 }

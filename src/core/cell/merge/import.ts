@@ -7,7 +7,7 @@ import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { mergeHistory, noteMovedRun } from '../history/rules.ts';
+import { mergeHistory, noteMovedRun, noteReturnedRun } from '../history/rules.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';
@@ -215,6 +215,7 @@ function takeRun(
   }
   const merged = state.runs.get(own?.number ?? number)!;
   noteMovedRun(state, merged, [submittedAt, own?.submittedAt ?? submittedAt]);
+  if (own === undefined) noteReturnedRun(state, merged);
   // A source below level 6 has recorded no results.
   noteResult(state, merged);
   if (isRunFinal(merged.phase)) return;

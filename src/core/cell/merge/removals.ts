@@ -4,6 +4,7 @@
  * copy has its own retention.
  */
 import { mutant } from '../../lib/mutants.ts';
+import { historyKeysOf, isDeleted } from '../history/deletions.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { pauseOnce } from '../rules/pause.ts';
 import { FAILURE_STAGE } from '../state/requests/facts.ts';
@@ -52,11 +53,25 @@ function isObsolete(state: CellState, run: RunRecord, removal: Removal): boolean
   return (removal.isConclusive || isRunFinal(run.phase)) && isPastRetention(state, run);
 }
 
+/** Returns how a run was removed. Deleting the summary of an expired run deletes its copies too. */
+function removalOf(
+  state: CellState,
+  run: RunRecord,
+  homes: readonly Origin[],
+): Removal | undefined {
+  const removal = findTombstone(state, run.requestKey, homes);
+  if (removal?.cause === 'deleted' || state.tables.historyDeletions.tombstones.size === 0)
+    return removal;
+  if (!isDeleted(state, historyKeysOf(state, run, homes))) return removal;
+  addTombstones(state, [tombstoneOf(state, run, homes, 'deleted')]);
+  return findTombstone(state, run.requestKey, homes);
+}
+
 /** Removes the local copies that another cell's removals have made obsolete. */
 export function removeObsolete(state: CellState, events: CellEvent[]): void {
   if (mutant(state.hooks, 'removed-run-stays')) return;
   for (const run of state.runs.values()) {
-    const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
+    const removal = removalOf(state, run, originsOf(state, run.number));
     if (removal === undefined || !isObsolete(state, run, removal)) continue;
     if (isKept(state, run) && !mutant(state.hooks, 'merge-removes-kept-run')) continue;
     // The run has finished in the other cell, including any clean-up.
@@ -77,7 +92,7 @@ export function discardIfRemoved(
   wasHere: boolean,
   events: CellEvent[],
 ): boolean {
-  const removal = findTombstone(state, run.requestKey, homes);
+  const removal = removalOf(state, run, homes);
   if (removal === undefined && !wasHere) return false;
   if (isKept(state, run, homes) && !mutant(state.hooks, 'merge-removes-kept-run')) return false;
   if (removal?.cause === 'expired' && !isObsolete(state, run, removal)) return false;
