@@ -117,7 +117,10 @@ export interface NodeApi {
    */
   remove(
     run: string,
-    options: WriteOptions,
+    options: WriteOptions & {
+      /** Deletes the summary of an expired run, instead of throwing RUN_NOT_FOUND. */
+      readonly expired?: boolean;
+    },
   ): Promise<Warned<RunSummary> | Pick<RunSummary, 'runId'>>;
   /** Cancels a run and stops its running modules. */
   cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;

@@ -35,8 +35,14 @@ test("the paths of a run's output files cannot escape their module's directory",
     names.map((name) => name.replace(`${root}/`, '')),
     ['run.json', 'a_b/.._out/film.mkv', '_../.._out/film.mkv'],
   );
-  const results = await request({ url: `${url}?layout=final` });
-  assert.ok(String(results.headers['content-disposition']).includes(`"${root}-results.zip"`));
+  for (const [query, name] of [
+    ['layout=final', root],
+    ['layout=final&suffix=results', `${root}-results`],
+  ]) {
+    const results = await request({ url: `${url}?${query}` });
+    assert.ok(String(results.headers['content-disposition']).includes(`"${name}.zip"`));
+  }
+  assert.equal((await request({ url: `${url}?suffix=../x` })).statusCode, 400);
   const one = await request({ url: `${url}?module=idle` });
   assert.ok(one.rawPayload.includes('run.json') && !one.rawPayload.includes('film.mkv\u0055'));
   assert.equal((await request({ url: `${url}?module=nothing` })).statusCode, 404);

@@ -233,7 +233,7 @@ test('a node that has been offline for long keeps its last known details [full]'
   assert.deepEqual(details(), online);
 });
 
-test('runs are found by branch, tag and commit', async () => {
+test('runs are found by branch, tag and commit only on request', async () => {
   const cluster = steadyCluster({ seed: 'find-git', nodes: 1 });
   cluster.run(LEVEL_MS);
   const api = apiOf(cluster.nodes[0]!);
@@ -242,8 +242,9 @@ test('runs are found by branch, tag and commit', async () => {
   await within(cluster, api.submit(takes(1)));
   const counts = [];
   for (const find of ['x/login', 'v2.4', 'FEEDfee', 'beef', 'main'])
-    counts.push((await within(cluster, api.runList({ find, limit: 5 }))).count);
+    counts.push((await within(cluster, api.runList({ find, findGit: true, limit: 5 }))).count);
   assert.deepEqual(counts, [1, 1, 1, 0, 0]);
+  assert.equal((await within(cluster, api.runList({ find: 'x/login', limit: 5 }))).count, 0);
 });
 
 test('a member that was removed while offline does not answer from its stale state', async () => {

@@ -22,7 +22,7 @@ import { keep, kept, release } from './runs/keep.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
 import type { Client } from '../client/client.ts';
-import { isSkeinError } from '../../errors.ts';
+import { SkeinError, isSkeinError } from '../../errors.ts';
 import { defineCommand, type CommandRow } from '../command.ts';
 import {
   connectionOptions,
@@ -110,21 +110,25 @@ const resume = defineCommand({
 const remove = defineCommand({
   usage: 'rm <run...>',
   summary: 'Delete finished runs and their module results',
-  details: ['Their summaries are deleted from the history too, even if the runs have expired.'],
+  details: ['Their summaries are deleted from the history too.'],
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
-  options: writeOptions,
+  options: { '--expired': 'Also accept expired runs, and delete their summaries', ...writeOptions },
   async run({ client, write, flags, print }, names) {
     const key = flags.requestKey;
     // Resolve all names first, because `latest` or an ID prefix may match a different run after a
     // removal.
     const found = new Map<string, Removable>();
     for (const name of names) {
-      const summary = await findRemovable(client, name, key !== undefined);
+      const summary = await findRemovable(client, name, {
+        hasKey: key !== undefined,
+        acceptsExpired: flags.expired === true,
+      });
       found.set(summary.runId, summary);
     }
     for (const [at, before] of [...found.values()].entries()) {
       const answer = await write('DELETE /api/v1/runs/{run}', {
         run: before.runId,
+        query: flags.expired === true ? { expired: 'true' } : {},
         // A key identifies one write, so each further run needs its own.
         requestKey: key === undefined || at === 0 ? key : `${key}.${at}`,
         advice: 'Repeating the command with the run ID is safe.',
@@ -233,7 +237,11 @@ function label({ shortId, name }: Pick<RunSummaryJson, 'shortId' | 'name'>): str
 
 type Removable = Pick<RunSummaryJson, 'runId' | 'shortId' | 'name'>;
 
-async function findRemovable(client: Client, name: string, hasKey: boolean): Promise<Removable> {
+async function findRemovable(
+  client: Client,
+  name: string,
+  { hasKey, acceptsExpired }: { readonly hasKey: boolean; readonly acceptsExpired: boolean },
+): Promise<Removable> {
   try {
     const {
       moduleList: _modules,
@@ -246,7 +254,12 @@ async function findRemovable(client: Client, name: string, hasKey: boolean): Pro
     return summary;
   } catch (error) {
     const { run } = isSkeinError(error, 'RUN_NOT_FOUND') ? await findExpiredRun(client, name) : {};
-    if (run !== undefined) return { runId: run.runId, shortId: run.shortId, name: run.name };
+    if (run !== undefined && acceptsExpired)
+      return { runId: run.runId, shortId: run.shortId, name: run.name };
+    if (run !== undefined)
+      throw new SkeinError('RUN_NOT_FOUND', `run ${run.shortId} has expired`, {
+        hint: `Delete its summary with \`skein runs rm --expired ${run.shortId}\`.`,
+      });
     // An earlier request with the same key may have removed the run, which the node can tell.
     if (hasKey && isSkeinError(error, 'RUN_NOT_FOUND'))
       return { runId: name, shortId: name, name: '' };

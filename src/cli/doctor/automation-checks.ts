@@ -1,16 +1,16 @@
 /** Reports the problems that the cluster has found with its secrets and triggers. */
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
-import { fail, type Check } from './check.ts';
+import { fail, warn, type Check } from './check.ts';
 
-/** Returns a failed check for each problem. An older node reports none, so nothing counts as passed. */
+/** Returns a check for each problem. An older node reports none, so nothing counts as passed. */
 export function automationChecks({ troubles = [], triggerProblems = [] }: StatusJson): Check[] {
   return [
     ...troubles
       .filter(({ code }) => code === 'secret-unreadable')
       .map(({ text }) => fail('secrets', text, 'Run `skein secret list` to see their states.')),
     ...triggerProblems.map(({ trigger, message }) =>
-      fail(
+      warn(
         'triggers',
         `${trigger}: ${message}`,
         `Run \`skein trigger view ${shellQuote(trigger)}\`.`,

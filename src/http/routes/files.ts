@@ -41,17 +41,19 @@ export const fileOperations = [
       'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
     query: runFilesQuerySchema,
     answer: 'bytes',
-    handle: async ({ api, blobs }, { params, query: { module: wanted, layout }, reply }) => {
+    handle: async ({ api, blobs }, { params, query, reply }) => {
+      const { module: wanted, layout, suffix } = query;
       const run = await api.run(params.run, { partial: true });
       const modules = await selectModules(run, wanted, async (name) =>
         api.moduleOf(run.runId, name, { partial: true }),
       );
       // A single root directory keeps the extracted files together.
       const root = `${safeDirectoryName(run.name)}-${run.shortId}`;
+      const fileName = suffix === undefined ? root : `${root}-${suffix}`;
       if (layout === 'final') {
         const spec = await api.spec(run.runId);
         const selected = new Set(modules);
-        return sendArchive(reply, blobs, `${root}-results`, async (signal) => {
+        return sendArchive(reply, blobs, fileName, async (signal) => {
           const artifacts = [];
           for (const artifact of finalArtifacts(spec, run.moduleList))
             artifacts.push({ ...artifact, ...(await treeOfRef(artifact.ref, blobs, signal)) });
@@ -63,7 +65,7 @@ export const fileOperations = [
         });
       }
       const folders = moduleDirectories(run.moduleList);
-      return sendArchive(reply, blobs, root, async (signal) => {
+      return sendArchive(reply, blobs, fileName, async (signal) => {
         const known: Buffer[] = [];
         for await (const part of jsonChunks(lazyRunJson(run))) known.push(part);
         const files = [generatedEntry(`${root}/${RUN_FILE}`, Buffer.concat(known))];

@@ -35,6 +35,13 @@ const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
   .meta({ id: 'RunCancelled' });
 
+// Unknown parameters are ignored, as they were before the route had any.
+const removeQuerySchema = z.object({
+  expired: z.enum(['true', 'false']).optional().meta({
+    description: 'Delete the summary of an expired run, instead of answering 404',
+  }),
+});
+
 const removedSchema = z.union([
   z.strictObject({ ...runView.runSummaryShape, ...warningShape }).meta({ id: 'RunRemoved' }),
   z
@@ -124,12 +131,13 @@ export const runOperations = [
   }),
   operation('DELETE /api/v1/runs/{run}', {
     summary: 'Delete a finished run from all nodes',
-    description: 'Also deletes its summary from the history, even if the run has expired.',
+    description: 'Also deletes its summary from the history.',
     role: 'admin',
     isWrite: true,
+    query: removeQuerySchema,
     answer: removedSchema,
-    handle: async ({ api }, { params: { run }, write }) => {
-      const removed = await api.remove(run, write);
+    handle: async ({ api }, { params: { run }, query, write }) => {
+      const removed = await api.remove(run, { ...write, expired: query.expired === 'true' });
       if (!('phase' in removed)) return removed;
       const { warning } = removed;
       return { ...runView.presentSummary(removed), ...(warning && { warning }) };
@@ -253,7 +261,7 @@ async function listRuns(
   query: z.infer<typeof runsQuerySchema>,
 ): Promise<View<typeof runListSchema>> {
   const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
-  const { branch, tag, commit } = query;
+  const { findGit, branch, tag, commit } = query;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
     throw new SkeinError(
@@ -268,6 +276,7 @@ async function listRuns(
     ...(status !== undefined && { status }),
     ...(name !== undefined && { name }),
     ...(find !== undefined && { find }),
+    ...(findGit === 'true' && { findGit: true }),
     ...(trigger !== undefined && { trigger }),
     ...((branch ?? tag ?? commit) !== undefined && { git: { branch, tag, commit } }),
     ...(since !== undefined && { submittedMin: Date.parse(since) }),

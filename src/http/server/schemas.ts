@@ -349,6 +349,11 @@ export const runFilesQuerySchema = z.strictObject({
     description:
       'With `final`, include only the final artifacts, in the layout of `skein run --out`',
   }),
+  suffix: z
+    .string()
+    .regex(/^[\w-]{1,32}$/, 'must be 1 to 32 letters, digits, - and _')
+    .optional()
+    .meta({ description: 'Name the archive `NAME-ID-SUFFIX.zip` instead of `NAME-ID.zip`' }),
 });
 export const uploadKeySchema = z
   .string()
@@ -436,7 +441,10 @@ export const runsQuerySchema = z.strictObject({
     .meta({ description: 'Pipeline name; `*` matches any characters' }),
   find: z.string().min(1).max(NAME_LENGTH_MAX).optional().meta({
     description:
-      'Part of the name, branch or tag (case-insensitive), a prefix of the run ID or commit, or `key=value` to search `paramSummary`',
+      'Part of the name (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
+  }),
+  findGit: z.enum(['true', 'false']).optional().meta({
+    description: 'Let `find` also match part of the branch or tag, or a prefix of the commit ID',
   }),
   trigger: z.enum(['schedule', 'webhook', 'files', 'manual']).optional().meta({
     description: 'The kind of trigger that started the run; `manual` includes runs without one',

@@ -116,6 +116,11 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly find?: string;
   /**
+   * Lets `find` also match a substring of the branch or tag, or a prefix of the commit's ID.
+   * @default false
+   */
+  readonly findGit?: boolean;
+  /**
    * Filters by the kind of trigger, such as `schedule`. `manual` includes runs without a trigger.
    * @default any
    */

@@ -3,7 +3,7 @@ import { isLatest } from '../../core/cell/state/accessors.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
-import type { Paused, RunSummary, Warned, WriteOptions } from '../api.ts';
+import type { NodeApi, Paused, RunSummary, Warned, WriteOptions } from '../api.ts';
 import {
   type ClusterClient,
   type Resolved,
@@ -14,6 +14,8 @@ import { writeId } from '../client/write-ids.ts';
 import { checkedAnswer } from '../waits/answer-request.ts';
 import type { RecordedAnswer } from '../waits/api.ts';
 import { findExpiredRun } from './history.ts';
+
+type RemoveOptions = Parameters<NodeApi['remove']>[1];
 
 export function runWritesApi(client: ClusterClient) {
   function warnedOfCopies<T>(answer: T): Warned<T> {
@@ -26,10 +28,10 @@ export function runWritesApi(client: ClusterClient) {
   function remove(run: string): Promise<Warned<RunSummary>>;
   function remove(
     run: string,
-    options: WriteOptions,
+    options: RemoveOptions,
   ): Promise<Warned<RunSummary> | Pick<RunSummary, 'runId'>>;
-  function remove(run: string, given?: WriteOptions): Promise<Pick<RunSummary, 'runId'>> {
-    const options = given ?? {};
+  function remove(run: string, given: RemoveOptions = {}): Promise<Pick<RunSummary, 'runId'>> {
+    const { expired: includesExpired = false, ...options } = given;
     return client.withKey(options, async (key) => {
       const found = await client.resolve(run, STRONG).catch((error: unknown) => {
         if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
@@ -39,7 +41,7 @@ export function runWritesApi(client: ClusterClient) {
       const earlier = await earlierRun(client, options, 'remove', run, isGone ? undefined : found);
       if (earlier !== undefined) return { runId: earlier };
       if (isGone) {
-        const expired = given && (await findExpiredRun(client, run));
+        const expired = includesExpired ? await findExpiredRun(client, run) : undefined;
         if (expired === undefined) throw found;
         const { runId, keys, submittedAt } = expired;
         const write = writeId(key, ['remove'], runId);

@@ -107,7 +107,11 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
             <>
               <a
                 class="button quiet"
-                href={apiUrl('runs/{run}/files', { run: runId, layout: 'final' })}
+                href={apiUrl('runs/{run}/files', {
+                  run: runId,
+                  layout: 'final',
+                  suffix: 'results',
+                })}
                 download
               >
                 Download results

@@ -1,6 +1,6 @@
 /**
- * The global search dialog for pages, pipelines, triggers, runs, nodes and the open run's modules, the keyboard
- * shortcuts dialog, and the menu of the phone's tab bar.
+ * The global search dialog for pages, pipelines, triggers, runs, nodes and the open run's modules,
+ * the keyboard shortcuts dialog, and the menu of the phone's tab bar.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
@@ -133,7 +133,7 @@ function useRuns(text: string): readonly RunSummaryJson[] {
     const left = new AbortController();
     if (text === '') found.value = { text, runs: runs.peek() ?? [] };
     else
-      void get('runs', { limit: OF_EACH, find: text }, left.signal).then(
+      void get('runs', { limit: OF_EACH, find: text, findGit: 'true' }, left.signal).then(
         (list) => (found.value = { text, runs: list.runs }),
         () => undefined,
       );

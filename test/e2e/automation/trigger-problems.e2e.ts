@@ -100,6 +100,6 @@ scenario('reports triggers that do not do their work', { size: 1 }, async (clust
     const { code, stdout } = await runCli(cluster, ['doctor', ...restored]);
     assert.equal(code, 1);
     assert.match(stdout, /secrets +secrets are encrypted with another cluster key/);
-    assert.match(stdout, /triggers +ci: the secret HOOK/);
+    assert.match(stdout, /warn +triggers +ci: the secret HOOK/);
   });
 });

@@ -112,7 +112,8 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   const file = path('cluster.backup');
   await step('a deleted run leaves the history and later backups', async () => {
     const before = segments('n0').length;
-    await cli('n1', ['runs', 'rm', secret]);
+    assert.match(await cli('n1', ['runs', 'rm', secret], 2), /has expired[^]*runs rm --expired/);
+    await cli('n1', ['runs', 'rm', '--expired', secret]);
     assert.deepEqual(
       (await history('n1')).runs.map(({ runId }) => runId),
       [retained, failed],

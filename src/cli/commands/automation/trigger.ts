@@ -137,7 +137,7 @@ const view = defineCommand({
       const stored = await storedPipeline(client, trigger);
       const text = stored.authored ?? stored.text;
       if (isHumanReadable(flags.output)) io.stdout.writeData(`${text.trimEnd()}\n`);
-      else print({ text }, trigger, text);
+      else print(stored, trigger, text);
       return;
     }
     const found = await client.call('GET /api/v1/triggers/{trigger}', { trigger });

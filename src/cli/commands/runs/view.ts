@@ -34,7 +34,7 @@ const options = {
 export const view = defineCommand({
   usage: 'view <run>',
   summary: 'Show a run and its modules',
-  details: ['Of an expired run, it shows the summary that the history has kept.'],
+  details: ['For an expired run, it shows the summary from the history, and exits with 2.'],
   examples: [
     ['Show the most recent run', 'skein runs view latest'],
     ['Print the pipeline file of a run', 'skein runs view 7f01 --pipeline'],

@@ -90,9 +90,10 @@ function filterOf<R extends Listed>(
   {
     name = '*',
     find = '',
+    findGit = false,
     trigger,
     submittedMin = 0,
-  }: Pick<RunListOptions, 'name' | 'find' | 'trigger' | 'submittedMin'>,
+  }: Pick<RunListOptions, 'name' | 'find' | 'findGit' | 'trigger' | 'submittedMin'>,
   { paramsOf, triggerKindOf, gitOf }: Reader<R>,
 ): (run: R, name: string) => boolean {
   const wanted = find.toLowerCase();
@@ -104,7 +105,7 @@ function filterOf<R extends Listed>(
     (wanted === '' ||
       own.toLowerCase().includes(wanted) ||
       run.runId.startsWith(wanted) ||
-      fitsGit(gitOf(run), wanted) ||
+      (findGit && fitsGit(gitOf(run), wanted)) ||
       (isParam && paramsOf(run).toLowerCase().includes(wanted)));
 }
 

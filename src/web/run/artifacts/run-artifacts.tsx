@@ -49,7 +49,7 @@ export function RunArtifacts({ model }: { model: RunModel }) {
         {groups.length < value.count ? <Pages page={value} /> : null}
         <a
           class="button small"
-          href={apiUrl('runs/{run}/files', { run, layout: 'final' })}
+          href={apiUrl('runs/{run}/files', { run, layout: 'final', suffix: 'results' })}
           download
         >
           Download results
