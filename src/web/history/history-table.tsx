@@ -1,23 +1,19 @@
 /** The filters and the table for summaries of runs, which include expired runs. */
 import { groupedCount } from '../../core/text/count.ts';
-import { shortDuration } from '../../core/text/duration.ts';
 import type { HistoryJson, HistoryRunJson } from '../../http/views/history.ts';
 import type { ComponentChildren } from 'preact';
 import { now } from '../api/cluster.ts';
 import type { Loaded } from '../api/use-query.ts';
-import { commitText, elapsedMs, failureText } from '../overview/run-facts.ts';
-import { Pager, StartedBy } from '../overview/run-table-parts.tsx';
+import { commitText, failureText } from '../overview/run-facts.ts';
+import { isFiltered, noFilter, Pager, RunRow, RunTable } from '../overview/run-table-parts.tsx';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Link, Params, stateOfRun } from '../ui/components.tsx';
-import { dayAndTime } from '../ui/day-and-time.ts';
+import { Link, stateOfRun } from '../ui/components.tsx';
 import { Choice, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { when } from '../ui/format.ts';
-import { statuses, StatusIcon } from '../ui/icon.tsx';
+import { statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
-import { isFiltered, noFilter } from './use-history.ts';
 
-const PARAMS_SHOWN = 2;
 const results = (['succeeded', 'failed', 'cancelled'] as const).map(
   (phase) => [phase, [statuses[phase][2]]] as const,
 );
@@ -40,7 +36,7 @@ export function HistoryWarnings({ history: { value, error } }: { history: Loaded
   const gaps = value.gaps.map(({ cause, from, to, runs }) => {
     const period = `${groupedCount(runs, 'run')} between ${when(from, now.peek())} and ${when(to, now.peek())}`;
     return cause === 'dropped'
-      ? `No summary was stored for ${period}.`
+      ? `A limit forced out the summaries of ${period}.`
       : `No reachable node has the summaries of ${period}.`;
   });
   return (
@@ -87,25 +83,11 @@ export function HistoryTable({
   const { runs, nextCursor } = page;
   return (
     <Card>
-      <div class="scroll">
-        <table class="table" aria-label="Runs">
-          <thead>
-            <tr>
-              <th>Status</th>
-              <th>Run</th>
-              <th>Parameters</th>
-              <th>Trigger</th>
-              <th class="num">Started</th>
-              <th class="num">Duration</th>
-            </tr>
-          </thead>
-          <tbody>
-            {runs.map((run) => (
-              <Row key={run.runId} run={run} hasName={hasNames} />
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <RunTable>
+        {runs.map((run) => (
+          <Row key={run.runId} run={run} hasName={hasNames} />
+        ))}
+      </RunTable>
       <footer class="card-foot">
         {groupedCount(runs.length, 'run')}
         {(nextCursor !== null || query('cursor') !== '') && <Pager nextCursor={nextCursor} />}
@@ -115,47 +97,21 @@ export function HistoryTable({
 }
 
 function Row({ run, hasName }: { run: HistoryRunJson; hasName: boolean }) {
-  const state = stateOfRun(run);
   const cause = run.failure ? failureText(run.failure) : run.reason;
   return (
-    <tr>
-      <td class="of-status">
-        <span class="row">
-          <StatusIcon state={state} label="" />
-          <span>{statuses[state][2]}</span>
+    <RunRow run={run} state={stateOfRun(run)} note={cause} params={run.params}>
+      <Link to={`/runs/${run.runId}`} class="run-link">
+        <b class="clip" dir="auto">
+          {hasName ? run.name : run.shortId}
+        </b>{' '}
+        {hasName && <span class="id">{run.shortId}</span>}
+      </Link>
+      <bdi class="muted small clip">{run.file ?? commitText(run)}</bdi>
+      {!run.hasDetails && (
+        <span class="tag" title="Its logs and artifacts have been deleted">
+          Expired
         </span>
-      </td>
-      <td class="of-name">
-        <span class="row">
-          <Link to={`/runs/${run.runId}`} class="run-link">
-            <b class="clip" dir="auto">
-              {hasName ? run.name : run.shortId}
-            </b>{' '}
-            {hasName && <span class="id">{run.shortId}</span>}
-          </Link>
-          <bdi class="muted small clip">{run.file ?? commitText(run)}</bdi>
-          {!run.hasDetails && (
-            <span class="tag" title="Its logs and artifacts have been deleted">
-              Expired
-            </span>
-          )}
-        </span>
-        {cause !== '' && cause !== run.phase && (
-          <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={cause}>
-            {cause}
-          </span>
-        )}
-      </td>
-      <td class="of-params">
-        <Params params={run.params} max={PARAMS_SHOWN} />
-      </td>
-      <td class="of-trigger">
-        <StartedBy run={run} />
-      </td>
-      <td class="num of-start">{dayAndTime(run.submittedAt, now.peek())}</td>
-      <td class="num of-duration">
-        {shortDuration(elapsedMs(run, run.finishedAt === null ? now.value : 0))}
-      </td>
-    </tr>
+      )}
+    </RunRow>
   );
 }

@@ -3,22 +3,15 @@ import type { TriggerJson } from '../../http/automation/trigger-views.ts';
 import type { HistoryJson } from '../../http/views/history.ts';
 import { get, nodeNow, nonEmpty, type Fields } from '../api/api.ts';
 import { useLoaded, type Loaded } from '../api/use-query.ts';
+import { PAGE_SIZE } from '../overview/run-table-parts.tsx';
 import { query } from '../route.ts';
 import { periods } from '../ui/filters.tsx';
 
-export const PAGE_SIZE = 50;
 const PAGE_EVERY_MS = 3000;
 const TRIGGERS_EVERY_MS = 10_000;
 /** Each trigger costs a request, so a pipeline's page shows at most this many. */
 const TRIGGERS_MAX = 8;
 const REST_FACTOR = 5;
-
-/** The filters that the URL can hold, without values. */
-export const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
-
-export function isFiltered(): boolean {
-  return [...Object.keys(noFilter), 'cursor'].some((key) => query(key) !== '');
-}
 
 /**
  * Loads the summaries that match the filters in the URL. The previous answer stays while a changed

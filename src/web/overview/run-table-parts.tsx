@@ -1,9 +1,29 @@
 /** The parts that the tables of retained and of expired runs share. */
+import type { ComponentChildren } from 'preact';
+import { shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
+import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Link } from '../ui/components.tsx';
-import { Icon, type IconName } from '../ui/icon.tsx';
+import { Link, Params } from '../ui/components.tsx';
+import { clock, when } from '../ui/format.ts';
+import { Icon, statuses, StatusIcon, type IconName, type Status } from '../ui/icon.tsx';
+import { elapsedMs } from './run-facts.ts';
+
+type Run = Pick<
+  RunSummaryJson,
+  'name' | 'phase' | 'rerunOf' | 'trigger' | 'startedBy' | 'submittedAt' | 'finishedAt'
+>;
+
+export const PAGE_SIZE = 50;
+const PARAMS_SHOWN = 2;
+
+/** The filters that the URL can hold, without values. */
+export const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
+
+export function isFiltered(): boolean {
+  return [...Object.keys(noFilter), 'cursor'].some((key) => query(key) !== '');
+}
 
 export const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
   ['schedule', ['Schedule', 'calendar']],
@@ -42,11 +62,79 @@ export function Pager({ nextCursor }: { nextCursor: string | null }) {
   );
 }
 
-export function StartedBy({
-  run: { name, rerunOf, trigger, startedBy },
-}: {
-  run: Pick<RunSummaryJson, 'name' | 'rerunOf' | 'trigger' | 'startedBy'>;
+export function RunTable(props: { hasModules?: boolean; children: ComponentChildren }) {
+  return (
+    <div class="scroll">
+      <table class="table" aria-label="Runs">
+        <thead>
+          <tr>
+            <th>Status</th>
+            <th>Run</th>
+            <th>Parameters</th>
+            <th>Trigger</th>
+            {props.hasModules && <th class="wide-only">Modules</th>}
+            <th class="num" aria-sort="descending">
+              Started
+              <Icon name="desc" />
+            </th>
+            <th class="num">Duration</th>
+          </tr>
+        </thead>
+        <tbody>{props.children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+export function RunRow(props: {
+  run: Run;
+  state: Status;
+  /** Replaces the usual word for `state`. */
+  word?: string | undefined;
+  /** The line below the run's name, such as the cause of its failure. */
+  note: string;
+  params: Parameters<typeof Params>[0]['params'];
+  paramsTitle?: string | undefined;
+  /** The content of the column Modules, if the table has it. */
+  modules?: ComponentChildren;
+  /** The run's link and tags. */
+  children: ComponentChildren;
 }) {
+  const { run, state, word = statuses[state][2], note, params, paramsTitle, modules } = props;
+  const started = when(run.submittedAt, now.value);
+  return (
+    <tr>
+      <td class="of-status">
+        <span class="row">
+          <StatusIcon state={state} label="" />
+          <span>{word}</span>
+        </span>
+      </td>
+      <td class="of-name">
+        <span class="row">{props.children}</span>
+        {note !== '' && note !== run.phase && (
+          <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={note}>
+            {note}
+          </span>
+        )}
+      </td>
+      <td class="of-params" title={paramsTitle}>
+        <Params params={params} max={PARAMS_SHOWN} />
+      </td>
+      <td class="of-trigger">
+        <StartedBy run={run} />
+      </td>
+      {modules && <td class="wide-only">{modules}</td>}
+      <td class="num of-start">
+        {started === clock(run.submittedAt) && <span class="muted">Today </span>}
+        {started}
+      </td>
+      <td class="num of-duration">{shortDuration(elapsedMs(run, now.value))}</td>
+    </tr>
+  );
+}
+
+function StartedBy({ run: { name, rerunOf, trigger, startedBy } }: { run: Run }) {
   const kind = trigger?.kind ?? 'manual';
   const [text, icon] = triggerKinds.get(kind) ?? [kind, 'play'];
   const detail = kind === 'manual' ? startedBy : trigger?.name;

@@ -1,36 +1,39 @@
 /** The Runs page: a table of all runs, with filters that are kept in the URL. */
 import { grouped, groupedCount } from '../../core/text/count.ts';
-import { shortDuration } from '../../core/text/duration.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { type Fields } from '../api/api.ts';
-import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Bar, countsOf, Params } from '../ui/components.tsx';
+import { Bar, countsOf } from '../ui/components.tsx';
 import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filters.tsx';
-import { clock, when } from '../ui/format.ts';
-import { Icon, statuses, StatusIcon } from '../ui/icon.tsx';
+import { statuses } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
-import { blockerOf, causeOf, commitText, elapsedMs, paramsOf } from './run-facts.ts';
+import { blockerOf, causeOf, commitText, paramsOf } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
-import { Pager, StartedBy, triggerKinds } from './run-table-parts.tsx';
+import {
+  isFiltered,
+  noFilter,
+  PAGE_SIZE,
+  Pager,
+  RunRow,
+  RunTable,
+  triggerKinds,
+} from './run-table-parts.tsx';
 import { useRunList } from './use-run-list.tsx';
 
-const PAGE_SIZE = 50;
 const PIPELINES_MAX = 200;
-const PARAMS_SHOWN = 2;
 const WAITS_EVERY_MS = 5000;
 
-const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
 
 export function Runs() {
   const [name, cursor] = [query('name'), query('cursor')];
   const filter = {
     find: query('find').trim(),
+    findGit: 'true',
     name,
     phase: query('phase'),
     trigger: query('trigger'),
@@ -43,7 +46,6 @@ export function Runs() {
     useRunList({ group: 'name', limit: PIPELINES_MAX }, { pauseMs: 2000 }).list?.groups ?? [];
   const hasHistory = query('pipelines') === 'all';
   const charted = groups.filter((group) => hasHistory || group.name === name);
-  const isFiltered = [...Object.keys(noFilter), 'cursor'].some((key) => query(key) !== '');
   const includeExpired = (
     <Button onClick={() => setFilter({ expired: 'yes', trigger: '' })}>Include expired</Button>
   );
@@ -68,11 +70,11 @@ export function Runs() {
           {list === undefined ? (
             <Empty icon="warning" title="The runs could not be loaded">
               <p>{error}</p>
-              {isFiltered && clear}
+              {isFiltered() && clear}
             </Empty>
           ) : list.runs.length > 0 ? (
             <Table list={list} />
-          ) : isFiltered ? (
+          ) : isFiltered() ? (
             <Empty icon="search" title="No matching runs">
               {clear} {includeExpired}
             </Empty>
@@ -130,29 +132,11 @@ function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
   const waits = useQuery('queue/explain', isAnyIdle && {}, { everyMs: WAITS_EVERY_MS }).value;
   return (
     <>
-      <div class="scroll">
-        <table class="table" aria-label="Runs">
-          <thead>
-            <tr>
-              <th>Status</th>
-              <th>Run</th>
-              <th>Parameters</th>
-              <th>Trigger</th>
-              <th class="wide-only">Modules</th>
-              <th class="num" aria-sort="descending">
-                Started
-                <Icon name="desc" />
-              </th>
-              <th class="num">Duration</th>
-            </tr>
-          </thead>
-          <tbody>
-            {runs.map((run) => (
-              <Row key={run.runId} run={run} blocker={blockerOf(run, waits)} />
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <RunTable hasModules>
+        {runs.map((run) => (
+          <Row key={run.runId} run={run} blocker={blockerOf(run, waits)} />
+        ))}
+      </RunTable>
       <footer class="card-foot">
         {runs.length < count && `Showing ${runs.length} of `}
         {groupedCount(count, 'run')}
@@ -163,49 +147,28 @@ function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
 }
 
 function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
-  const { modules, submittedAt } = run;
+  const { succeeded, skipped, total } = run.modules;
   const state = statusOf(run);
   const isBlocked = blocker !== '' && (state === 'running' || state === 'ready');
-  const note = isBlocked ? blocker : causeOf(run) || commitText(run);
-  const started = when(submittedAt, now.value);
   return (
-    <tr>
-      <td class="of-status">
-        <span class="row">
-          <StatusIcon state={isBlocked ? 'warning' : state} label="" />
-          <span>{isBlocked ? 'Blocked' : statuses[state][2]}</span>
-        </span>
-      </td>
-      <td class="of-name">
-        <span class="row">
-          <RunLink run={run} />
-          {run.kept && <span class="tag">Kept</span>}
-        </span>
-        {note !== '' && note !== run.phase && (
-          <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={note}>
-            {note}
-          </span>
-        )}
-      </td>
-      <td class="of-params" title={run.paramSummary}>
-        <Params params={paramsOf(run)} max={PARAMS_SHOWN} />
-      </td>
-      <td class="of-trigger">
-        <StartedBy run={run} />
-      </td>
-      <td class="wide-only">
+    <RunRow
+      run={run}
+      state={isBlocked ? 'warning' : state}
+      word={isBlocked ? 'Blocked' : undefined}
+      note={isBlocked ? blocker : causeOf(run) || commitText(run)}
+      params={paramsOf(run)}
+      paramsTitle={run.paramSummary}
+      modules={
         <span class="row">
           <Bar counts={countsOf(run)} class="short" />
           <span class="soft small">
-            {grouped(modules.succeeded + modules.skipped)}/{grouped(modules.total)}
+            {grouped(succeeded + skipped)}/{grouped(total)}
           </span>
         </span>
-      </td>
-      <td class="num of-start">
-        {started === clock(submittedAt) && <span class="muted">Today </span>}
-        {started}
-      </td>
-      <td class="num of-duration">{shortDuration(elapsedMs(run, now.value))}</td>
-    </tr>
+      }
+    >
+      <RunLink run={run} />
+      {run.kept && <span class="tag">Kept</span>}
+    </RunRow>
   );
 }
