@@ -108,10 +108,11 @@ function bytesOf(file: string, suffix: string): Promise<Buffer> {
 }
 
 /**
- * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a pattern for
+ * The scripts to preload for a run's page (see src/web/run/run-page.tsx). Each pair is a pattern for
  * the URL and the file name prefix of the script that such a URL needs.
  */
 const runParts = [
+  [/^/, 'run-page-'],
   [/[?&](?:tab=modules|view=list|view=all)(?:&|$)/, 'module-list-'],
   [/[?&](?:tab=timeline|view=time)(?:&|$)/, 'timeline-view-'],
   [/[?&]tab=results(?:&|$)/, 'results-view-'],

@@ -10,12 +10,10 @@ import { pipelinePath } from '../pages.ts';
 import { Badge, Bar, Fact, Link, Params, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
-import { lazy } from '../ui/lazy.tsx';
+import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
 import { shownParams } from './run-params.ts';
 import { changes } from './run-store.ts';
-
-const ActionsPart = lazy(() => import('./run-actions.tsx'));
 
 const PARAMS_SHOWN = 4;
 const ESTIMATE_EVERY_MS = 3000;
@@ -43,9 +41,7 @@ export function RunHeader({
       <div class="page-head">
         <RunTitle run={run} />
         <Badge state={run.paused === null ? (isAsking ? 'approval' : stateOfRun(run)) : 'paused'} />
-        <ActionsPart>
-          {({ RunActions }) => <RunActions run={run} cleansUp={cleansUp} />}
-        </ActionsPart>
+        <RunActions run={run} cleansUp={cleansUp} />
       </div>
       <dl class="facts">
         <OriginFacts run={run} />
