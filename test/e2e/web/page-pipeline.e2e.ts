@@ -151,6 +151,18 @@ scenario(
       );
       assert.deepEqual(wrong, []);
     });
+
+    await step("an earlier run's pipeline replaces a draft only after a question", async () => {
+      const editor = page.locator('textarea').first();
+      await page.goto(new URL('/new', page.url()).href);
+      await editor.fill('name: draft');
+      await page.getByRole('link', { name: 'Runs' }).first().click();
+      await page.getByRole('link', { name: newest.shortId }).click();
+      const asked = page.waitForEvent('dialog');
+      await page.getByRole('link', { name: 'Edit and re-run' }).first().click();
+      await (await asked).dismiss();
+      assert.equal(await editor.inputValue(), 'name: draft');
+    });
     await page.close();
   },
 );
