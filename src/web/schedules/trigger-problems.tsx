@@ -48,7 +48,7 @@ export function TriggerProblems({ trigger }: { trigger: TriggerSummaryJson }) {
   );
 }
 
-/** Capitalises a clause of the node, unless it begins with a name that the user chose. */
+/** Capitalises a clause that the node sent, unless it begins with a name that the user chose. */
 export function sentence(text: string): string {
   return text.replace(/^(?:run|the|too|left|no|started|it|its|an?|only) /, (word) =>
     capitalized(word),
