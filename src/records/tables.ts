@@ -25,6 +25,7 @@ import {
   owedValue,
   receiverValue,
   streakValue,
+  burstSummaryValue,
   undeliveredValue,
 } from './automation/notifications.ts';
 import { BACKFILLS_MAX, TRIGGERS_MAX } from './automation/trigger-limits.ts';
@@ -364,6 +365,14 @@ export const tables = {
     key: 'trigger or pipeline name',
     value: retentionOverride,
     keysMax: RETENTION_OVERRIDES_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/notifications/summaries.ts`). */
+  burstSummaries: {
+    kind: 'object',
+    key: 'receiver id and burst',
+    value: burstSummaryValue,
+    keysMax: 1000,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -422,6 +422,7 @@ export const commands: Command[] = [
     code: 'overdue',
     message: 'late',
   },
+  { type: 'closeBursts', now: 3 },
   { type: 'triggerMark', now: 3, wall: 4, name: 'scans', row: 'r', mark: 'rejected', write: 'w' },
   { type: 'workerClaim', now: 3, run: 5, module: 2, worker: 'encoder-1', key: 'k' },
   {

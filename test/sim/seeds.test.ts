@@ -56,8 +56,6 @@ test('simulated clusters keep their invariants through partitions, merges and ot
 });
 
 test('no time, delivery or file of an unattended cluster is lost in silence [full]', () => {
-  // In seed 28, a slow fetch starts its run after a later one, and all nodes are drained. In seed
-  // 75, a node stops while it fetches a delivery for a branch that has failed before.
   for (const seed of ['28', '75']) {
     const { violation, figures } = simulate({ seed, nodes: 3, minutes: 1, triggers: true });
     assert.equal(violation, undefined, `seed ${seed}: ${violation?.message}`);

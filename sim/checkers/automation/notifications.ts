@@ -8,6 +8,7 @@
  */
 import { parseKey } from '../../../src/core/cell/notifications/outbox.ts';
 import { valueOf } from '../../../src/core/cell/notifications/rows.ts';
+import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { originsOf } from '../../../src/core/cell/state/lineage.ts';
@@ -42,8 +43,8 @@ const endings: Readonly<Record<string, string>> = {
  * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION ENDING` for an occasion without a
  * result, and undefined for any other event.
  */
-function outcomeOf({ event, run, unstarted, problem }: Occurrence): string | undefined {
-  if (problem !== undefined) return undefined;
+function outcomeOf({ event, run, unstarted, problem, summary }: Occurrence): string | undefined {
+  if (problem !== undefined || summary !== undefined) return undefined;
   if (event === 'failure' && run === undefined && unstarted !== undefined)
     return `${unstarted.triggerId} ${unstarted.occasion} ${endings[unstarted.cause ?? 'failed']}`;
   return phases[event] && `${run?.id} ${phases[event]}`;
@@ -54,6 +55,8 @@ export class NotificationChecker implements Checker {
   readonly #outcomes = new Set<string>();
   /** The request keys of each run ID. Partitioned cells may give one ID to several runs. */
   readonly #requests = new Map<string, Set<string>>();
+  /** The attempts of each delivery. A redelivery that fails again is another outcome. */
+  readonly #attempts = new Map<string, Set<string>>();
   /** A message is named `URL RUN PHASE`. These map messages to their IDs, and back. */
   readonly #ids = new Map<string, Set<string>>();
   readonly #messages = new Map<string, string>();
@@ -91,9 +94,21 @@ export class NotificationChecker implements Checker {
       const { row, kind, occasion, missed } = command;
       const ending = reply?.type === 'skipped' ? endings[reply.reason] : undefined;
       if (ending !== undefined) this.#outcomes.add(`${row} ${kind} ${occasion} ${ending}`);
+      if (reply?.type === 'skipped') this.#noteAttempt(state, command, reply.reason);
       if (missed !== undefined) this.#outcomes.add(`${row} ${kind} ${missed.last} late`);
     }
     if (command?.type === 'notified') this.#recorded(state, command, entry.index);
+  }
+
+  /** Each fetch begins an attempt, and so does the first delivery that a cell skips without one. */
+  #noteAttempt({ cellId }: CellState, command: CommandOf<'fire'>, reason: string): void {
+    const { row, kind, occasion, wall } = command;
+    if (kind !== 'webhook') return;
+    const key = `${row} ${kind} ${occasion}`;
+    const attempts = this.#attempts.get(key) ?? new Set<string>();
+    if (reason === 'fetching') attempts.add(`${cellId} ${wall}`);
+    else if (![...attempts].some((one) => one.startsWith(cellId))) attempts.add('unfetched');
+    this.#attempts.set(key, attempts);
   }
 
   #know(state: CellState, { number, requestKey }: RunRecord): void {
@@ -145,7 +160,7 @@ export class NotificationChecker implements Checker {
 
   arrived(arrival: Arrival): void {
     const { url, notification, reaction } = arrival;
-    const { id, event, run } = notification;
+    const { id, event, run, unstarted } = notification;
     if (isAccepted(arrival)) this.#accepted.add(id);
     const outcome = outcomeOf(notification);
     const message = `${url} ${outcome ?? event}`;
@@ -157,7 +172,10 @@ export class NotificationChecker implements Checker {
       this.#report('S70', `${url} was sent "${outcome}", which never happened`);
     const ids = (this.#ids.get(message) ?? new Set<string>()).add(id);
     this.#ids.set(message, ids);
-    if (ids.size > (this.#requests.get(run?.id ?? '')?.size ?? 1))
+    const sources = unstarted
+      ? this.#attempts.get(`${unstarted.triggerId} ${unstarted.occasion}`)
+      : this.#requests.get(run?.id ?? '');
+    if (ids.size > (sources?.size ?? 1))
       this.#report('S71', `${message} was sent with the IDs ${[...ids].join(' and ')}`);
     if (isAccepted(arrival) || reaction.type === 'refused') this.#settled.add(message);
   }

@@ -16,6 +16,10 @@ const OCCASIONAL_MAX = { schedule: 2, webhook: 9, files: 9 } as const;
 const QUEUED_MS_MAX = HOUR_MS;
 /** How long the next notification about a watch is put off after one was sent. */
 const WATCH_QUIET_MS = HOUR_MS;
+/** How long a run without a timeout may hang in silence. */
+const ENDLESS_MS_MAX = 24 * HOUR_MS;
+/** The length of a burst, whose summary follows at its end. */
+const BURST_MS = HOUR_MS;
 /** How long a fetch may take before its delivery counts as lost. */
 const FETCH_MS_MAX = HOUR_MS / 4;
 /** The time that a healthy cluster may take to commit a result or to fire a time. */
@@ -37,8 +41,10 @@ export interface Outage extends Period {
 export interface Occasion {
   /** The time in Unix ms, the ID of the delivery, or the name of the file. */
   readonly id: string;
-  /** What repeats have in common: '' for a schedule, the branch, or the name of the file. */
+  /** What a recovery has in common with it: '' for a schedule, the branch, or the name of the file. */
   readonly work: string;
+  /** The commit of a delivery. A repeat has the same work and the same commit. */
+  readonly commit?: string;
   /** The virtual time at which it was scheduled, sent or written. */
   readonly at: number;
   /** False for a delivery that was never acknowledged, whose sender knows that it failed. */
@@ -48,6 +54,8 @@ export interface Occasion {
   /** The state of a delivery's fetch, unless it has none or it succeeded. */
   fetch?: 'started' | 'failed' | undefined;
   runId?: string;
+  /** When its first execution started. */
+  startedAt?: number;
   /** Its latest execution. */
   execution?: ExecutionRecord;
   timeoutMs?: number;
@@ -87,7 +95,17 @@ interface Notice {
   readonly about: Occasion | undefined;
   /** The scheduled times that it names. */
   readonly times: Period | undefined;
-  readonly isSummary: boolean;
+  /** Whether it says that further failures are left to a summary. */
+  readonly opensBurst?: boolean;
+  /** Whether it is one of the names in a summary. */
+  readonly isSummary?: boolean;
+  readonly isStuck?: boolean;
+}
+
+/** The failures that a summary counts but does not name. Each accounts for one occasion. */
+interface Remainder extends Period {
+  readonly sentAt: number;
+  count: number;
 }
 
 /** Maps the causes of unstarted runs and the codes of problems. Others explain no lost work. */
@@ -135,7 +153,9 @@ class Audit {
   readonly #account: Account;
   readonly #outages: readonly Outage[];
   readonly #notices: readonly Notice[];
+  readonly #remainders: readonly Remainder[];
   readonly #successes: readonly Occasion[];
+  readonly #started: readonly Occasion[];
   readonly #now: number;
 
   constructor(
@@ -146,22 +166,26 @@ class Audit {
   ) {
     this.#account = account;
     this.#outages = outages;
-    this.#notices = accepted.flatMap((notification) => noticeOf(account, notification) ?? []);
+    this.#notices = accepted.flatMap((notification) => noticesOf(account, notification));
+    this.#remainders = accepted.flatMap((notification) => remainderOf(account, notification) ?? []);
     this.#successes = account.occasions.filter(hasSucceeded);
-    this.#now = now;
+    this.#started = account.occasions.filter(({ runId }) => runId !== undefined);
+    // A cluster that has reported a permanent stall cannot send what falls due later.
+    this.#now = this.#reportedStall()?.from ?? now;
   }
 
   endingOf(index: number): Ending | undefined {
     const occasion = this.#account.occasions[index]!;
     if (hasSucceeded(occasion)) return 'succeeded';
     if (occasion.isCancelled === true) return 'cancelled';
-    if (this.#notices.some((notice) => names(notice, occasion))) return 'notified';
+    const naming = this.#notices.find((notice) => names(notice, occasion));
+    if (naming !== undefined) return naming.isSummary === true ? 'summarised' : 'notified';
     if (this.#isPaused(occasion)) return 'paused';
     if (this.#isRepeat(occasion)) return 'repeated';
-    if (this.#isStalled(occasion)) return 'notified';
+    if (this.#isStalled(occasion) || this.#isReportedEndless(occasion)) return 'notified';
     if (!this.#isMissed(index) && this.#isHeldUp(occasion)) return 'notified';
     if (this.#isOccasional(index)) return 'occasional';
-    if (this.#isSummarised(occasion)) return 'summarised';
+    if (this.#takeRemainder(occasion)) return 'summarised';
     return this.#isUnfinished(occasion) ? 'unfinished' : undefined;
   }
 
@@ -192,14 +216,29 @@ class Audit {
     return Math.min(occasions[index + 1]?.at ?? Infinity, occasion.at + catchUpMs) < off.to;
   }
 
+  /** Returns the outage that never ends, if the cluster has reported it. */
+  #reportedStall(): Outage | undefined {
+    const last = this.#outages.at(-1);
+    const isReported =
+      last?.to === Infinity &&
+      this.#notices.some((notice) => notice.trouble === 'stalled' && notice.at >= last.from);
+    return isReported ? last : undefined;
+  }
+
   /** Whether the cluster reported a permanent stall while this occasion was still open. */
   #isStalled({ at }: Occasion): boolean {
-    const last = this.#outages.at(-1);
+    const stall = this.#reportedStall();
     return (
-      last?.to === Infinity &&
-      this.#notices.some((notice) => notice.trouble === 'stalled' && notice.at >= last.from) &&
-      !this.#successes.some((success) => at < success.at && success.at < last.from)
+      stall !== undefined &&
+      !this.#successes.some((success) => at < success.at && success.at < stall.from)
     );
+  }
+
+  /** Whether the trigger was reported as stuck since its oldest hanging run started. */
+  #isReportedEndless(occasion: Occasion): boolean {
+    if (!isEndless(occasion)) return false;
+    const { startedAt } = this.#account.occasions.find(isEndless)!;
+    return this.#notices.some(({ isStuck, at }) => isStuck === true && at >= startedAt!);
   }
 
   /** Whether the same work had the same trouble before, which was notified and has not ended. */
@@ -212,6 +251,7 @@ class Audit {
       (notice) =>
         notice.trouble === trouble &&
         notice.about?.work === occasion.work &&
+        notice.about.commit === occasion.commit &&
         notice.at <= this.#committedBy(at) &&
         at - notice.at < QUIET_MS &&
         !this.#successes.some(
@@ -254,16 +294,17 @@ class Audit {
 
   /**
    * Whether a notification reported what kept this occasion from running. It stands for the
-   * occasions on both sides of it, up to the nearest that succeeded.
+   * occasions on both sides of it, up to the nearest that succeeded, or for a watch, that got a run.
    */
   #isHeldUp(occasion: Occasion): boolean {
     const isLost =
       hasFailed(occasion) && this.#outageAt(occasion.execution?.endedAt ?? 0) === undefined;
     if (isLost || this.#isRefused(occasion)) return false;
-    const { kind, overlap } = this.#account;
+    const { kind } = this.#account;
     return this.#notices.some(({ trouble, about, at }) => {
       const applies = {
-        blocked: (kind === 'schedule' || overlap === 'replace') && occasion.at - at < QUIET_MS,
+        blocked:
+          (kind === 'schedule' || this.#isSuperseded(occasion)) && occasion.at - at < QUIET_MS,
         waiting: occasion.fetch === undefined,
         unwatched: occasion.runId === undefined,
         failed: false,
@@ -274,7 +315,8 @@ class Audit {
       if (about === occasion) return true;
       const named = trouble === 'blocked' ? (about?.at ?? at) : at;
       const [from, to] = [Math.min(named, occasion.at), Math.max(named, occasion.at)];
-      return !this.#successes.some((success) => from < success.at && success.at < to);
+      const proofs = trouble === 'unwatched' ? this.#started : this.#successes;
+      return !proofs.some((proof) => from < proof.at && proof.at < to);
     });
   }
 
@@ -306,11 +348,30 @@ class Audit {
         occasions.some((other) => other.at < at && at <= this.#endOf(other))
       );
     if (overlap !== 'replace' || execution?.end === 'running') return false;
-    if (kind !== 'schedule' && runId === undefined) return false;
+    if (kind !== 'schedule') return this.#isSuperseded(occasion);
     const end = hasFailed(occasion) ? this.#endOf(occasion) : Infinity;
-    const startOf = (other: Occasion): number =>
-      kind === 'schedule' ? other.at : (other.answeredAt ?? Infinity);
-    return occasions.some((other) => other !== occasion && startOf(other) >= at && other.at <= end);
+    return occasions.some((other) => other.at > at && other.at <= end);
+  }
+
+  /** Whether `overlap: replace` may have cancelled a delivery or a file in favour of the same work. */
+  #isSuperseded(occasion: Occasion): boolean {
+    const { overlap, occasions } = this.#account;
+    const { at, work, runId, execution } = occasion;
+    if (overlap !== 'replace' || runId === undefined || execution?.end === 'running') return false;
+    const later = occasions.filter(
+      (other) =>
+        other !== occasion &&
+        (other.answeredAt ?? Infinity) >= at &&
+        other.fetch !== 'failed' &&
+        !this.#isRefused(other),
+    );
+    // A run that is not executing ends as soon as the next one replaces it.
+    const next = later.filter((other) => other.runId && firedAt(other) > firedAt(occasion));
+    const replacedAt = this.#committedBy(Math.min(...next.map(firedAt)));
+    const end = hasFailed(occasion)
+      ? this.#endOf(occasion)
+      : Math.max(this.#endOf(occasion), replacedAt);
+    return later.some((other) => other.work === work && other.at <= end);
   }
 
   /** Returns the latest time at which the run of an occasion may have been unfinished. */
@@ -319,20 +380,48 @@ class Audit {
     return execution.end === 'running' ? Infinity : this.#committedBy(execution.endedAt);
   }
 
-  /** Whether a notification said that the trigger's further failures of that hour are left out. */
-  #isSummarised({ at, execution }: Occasion): boolean {
-    const end = execution?.endedAt ?? at;
+  /** Returns the span in which the cluster may have learnt that an occasion was lost, if it was. */
+  #lostIn(occasion: Occasion): Period | undefined {
+    const { at, runId, execution, fetch } = occasion;
+    if (execution?.end === 'running') return undefined;
+    if (fetch === 'started' && runId === undefined)
+      return { from: at + FETCH_MS_MAX, to: Infinity };
+    if (this.#ownTrouble(occasion) !== undefined) {
+      const end = execution?.endedAt ?? firedAt(occasion);
+      return { from: end - COMMIT_MS, to: this.#committedBy(end) };
+    }
+    const mayBeReplaced = this.#account.overlap === 'replace' && runId !== undefined;
+    return mayBeReplaced ? { from: at, to: Infinity } : undefined;
+  }
+
+  /** Uses up one unnamed failure of a summary that was sent after this occasion was lost. */
+  #takeRemainder(occasion: Occasion): boolean {
+    const lost = this.#lostIn(occasion);
+    const remainder =
+      lost &&
+      this.#remainders.find(
+        ({ from, to, sentAt, count }) =>
+          count > 0 && from <= lost.to && lost.from <= Math.min(to, sentAt),
+      );
+    if (remainder !== undefined) remainder.count -= 1;
+    return remainder !== undefined;
+  }
+
+  /** Whether it was lost in a burst that was announced less than an hour ago. */
+  #awaitsSummary(occasion: Occasion): boolean {
+    const lost = this.#lostIn(occasion);
     return this.#notices.some(
-      (notice) =>
-        notice.isSummary && at <= notice.at + HOUR_MS && notice.at <= this.#committedBy(end),
+      ({ opensBurst, at }) =>
+        opensBurst === true && lost !== undefined && at <= lost.to && this.#now - at < BURST_MS,
     );
   }
 
-  /** Whether it is too early to expect an ending. */
+  /** Whether it is too early to expect an ending. The workload then lets a day pass, and asks again. */
   #isUnfinished(occasion: Occasion): boolean {
     const { at, execution, fetch } = occasion;
     const { kind, overlap, occasions } = this.#account;
-    if (isEndless(occasion)) return true;
+    if (isEndless(occasion)) return this.#now - occasion.startedAt! < ENDLESS_MS_MAX;
+    if (this.#awaitsSummary(occasion)) return true;
     if (kind === 'files' && occasion.runId === undefined)
       return this.#notices.some(
         (notice) => notice.trouble === 'unwatched' && this.#now - notice.at < WATCH_QUIET_MS,
@@ -372,6 +461,30 @@ function names({ trouble, about, times }: Notice, occasion: Occasion): boolean {
   return times !== undefined && times.from <= occasion.at && occasion.at <= times.to;
 }
 
+function noticesOf(account: Account, sent: Notification): Notice[] {
+  const { summary, unstarted } = sent;
+  if (summary === undefined) return [noticeOf(account, sent) ?? []].flat();
+  if (unstarted?.trigger !== account.name) return [];
+  const at = sent.at - WALL_EPOCH_MS;
+  const named = new Set(summary.named.map(({ occasion }) => occasion));
+  return account.occasions
+    .filter((one) => named.has(`${account.kind} ${one.id}`) && one.at <= at)
+    .map((about) => {
+      const trouble = hasFailed(about) ? 'failed' : 'blocked';
+      return { trouble, at, about, times: undefined, isSummary: true };
+    });
+}
+
+function remainderOf(
+  { name }: Account,
+  { summary, unstarted, at }: Notification,
+): Remainder | undefined {
+  if (summary === undefined || unstarted?.trigger !== name) return undefined;
+  const from = summary.since - WALL_EPOCH_MS;
+  const count = summary.count - summary.named.length;
+  return { from, to: from + BURST_MS, sentAt: at - WALL_EPOCH_MS, count };
+}
+
 /** Returns undefined unless the notification reports trouble that concerns this trigger. */
 function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notice | undefined {
   const { event, run, unstarted, problem, burst } = sent;
@@ -379,7 +492,8 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
     at: sent.at - WALL_EPOCH_MS,
     about: run && occasions.find(({ runId }) => runId === run.id),
     times: undefined,
-    isSummary: burst !== undefined,
+    opensBurst: burst !== undefined,
+    isStuck: problem === 'stuck',
   };
   if (event === 'stalled') return { ...notice, trouble: 'stalled' };
   if ((run ?? unstarted)?.trigger !== name) return undefined;
@@ -393,7 +507,10 @@ function noticeOf({ name, kind, occasions }: Account, sent: Notification): Notic
   return {
     ...notice,
     trouble,
-    about: occasions.find(({ id }) => unstarted.occasion === `${kind} ${id}`),
+    // A redelivery has the ID of the attempt before it.
+    about: occasions.findLast(
+      ({ id, at }) => unstarted.occasion === `${kind} ${id}` && at <= notice.at + COMMIT_MS,
+    ),
     times: isRange ? { from: since - WALL_EPOCH_MS, to: time - WALL_EPOCH_MS } : undefined,
   };
 }

@@ -142,6 +142,21 @@ export const cellMutants = [
     breaks: 'The failure of one file, tag or delivery suppresses that of another.',
   },
   {
+    name: 'new-commit-suppressed',
+    rule: 'notifications',
+    breaks: 'The failure of one commit suppresses that of the next on its branch.',
+  },
+  {
+    name: 'burst-not-summarised',
+    rule: 'notifications',
+    breaks: 'The failures that a burst leaves out are never reported.',
+  },
+  {
+    name: 'returning-problem-not-notified',
+    rule: 'notifications',
+    breaks: 'A problem of a trigger that has ended and returned is not notified again.',
+  },
+  {
     name: 'drained-node-fits',
     rule: 'notifications',
     breaks: 'A module that only drained nodes could run is not reported.',

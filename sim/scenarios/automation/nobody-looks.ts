@@ -1,6 +1,7 @@
 /**
- * Nobody looks after a node with triggers. Two files and two branches fail, a scheduled job hangs,
- * and the node is off for longer than the catch-up window. The receiver must learn of all of it.
+ * Nobody looks after a node with triggers. A flood of files and three commits fail, scheduled jobs
+ * hang, the inbox breaks twice, and the node is off for longer than the catch-up window. The
+ * receiver must learn of all of it.
  */
 import { deliver } from '../../workload/unattended/deliveries.ts';
 import { Mishaps } from '../../workload/unattended/mishaps.ts';
@@ -17,6 +18,9 @@ export const nobodyLooks: Scenario = {
       'missed-time-not-notified',
       'blocked-schedule-not-notified',
       'separate-work-suppressed',
+      'new-commit-suppressed',
+      'burst-not-summarised',
+      'returning-problem-not-notified',
     ],
     invariants: ['L27'],
   },
@@ -28,19 +32,28 @@ export const nobodyLooks: Scenario = {
       schedules: [
         { periodMs: 10_000, overlap: 'skip', catchUpMs: 60_000 },
         { periodMs: HOUR_MS, overlap: 'allow', catchUpMs: 60_000 },
+        { periodMs: 40_000, overlap: 'allow', catchUpMs: 60_000 },
       ],
       webhook: { overlap: 'allow', runsMax: 100 },
       files: { overlap: 'allow' },
     } as const;
     const workload = new Unattended(cluster, mix, random);
-    new Mishaps(cluster, workload, random).outage(1.5 * HOUR_MS);
+    const mishaps = new Mishaps(cluster, workload, random);
+    mishaps.outage(1.5 * HOUR_MS);
     workload.stopArrivals();
     workload.edit(scene.leader, workload.schedules[0]!, 'endless');
-    for (const branch of ['main', 'next']) {
-      workload.inbox.write('failing');
+    workload.edit(scene.leader, workload.schedules[2]!, 'endless');
+    for (const branch of ['main', 'next', 'main'])
       deliver(cluster, scene.leader, workload.webhook, { branch, job: 'failing' });
-    }
+    mishaps.breakOrMendInbox();
+    scene.run(40_000);
+    mishaps.breakOrMendInbox();
+    scene.run(10_000);
+    mishaps.flood(35);
     scene.run(30_000);
-    workload.finish(60_000);
+    mishaps.breakOrMendInbox();
+    workload.inbox.write('quick');
+    scene.run(30_000);
+    mishaps.finish(120_000);
   },
 };

@@ -10,32 +10,39 @@ const BRANCHES = ['main', 'main', 'next'];
 const FETCH_RATE = 0.5;
 const FETCH_FAILURE_RATE = 0.2;
 const FETCH_MEAN_MS = 5000;
+const REDELIVERY_RATE = 0.5;
+const REDELIVERY_AFTER_MS = 3000;
 
 interface Push {
   readonly branch: string;
   readonly job: Job;
   /** Undefined if the node need not fetch the source. */
   readonly fetch?: { readonly ms: number; readonly fails: boolean };
+  /** What a user sends with the same ID if the fetch fails. */
+  readonly again?: Push;
 }
 
 export function drawPush(random: Prng): Push {
   const fetch = { ms: random.exponential(FETCH_MEAN_MS), fails: random.chance(FETCH_FAILURE_RATE) };
   const push = { branch: random.pick(BRANCHES), job: random.pick(FINITE_JOBS) };
-  return random.chance(FETCH_RATE) ? { ...push, fetch } : push;
+  if (!random.chance(FETCH_RATE)) return push;
+  const again = { ...push, fetch: { ms: 4 * fetch.ms, fails: random.chance(0.5) } };
+  return { ...push, fetch, ...(random.chance(REDELIVERY_RATE) && { again }) };
 }
 
-/** Sends one push to a node. Like a forge, the sender never tries again. */
+/** Sends one push to a node. Like a forge, the sender never tries again by itself. */
 export function deliver(
   cluster: Cluster,
   node: SimNode,
   trigger: Trigger,
-  { branch, job, fetch }: Push,
+  { branch, job, fetch, again }: Push,
+  id = String(trigger.occasions.length + 1),
 ): void {
   const process = node.incarnation?.process;
   if (process === undefined) return;
-  const id = String(trigger.occasions.length + 1);
-  const push = { branch, tag: '', commit: id.padStart(40, '0') };
-  const occasion: Occasion = { id, work: branch, at: cluster.kernel.now, isOwed: false };
+  const commit = id.padStart(40, '0');
+  const push = { branch, tag: '', commit };
+  const occasion: Occasion = { id, work: branch, commit, at: cluster.kernel.now, isOwed: false };
   trigger.occasions.push(occasion);
   cluster.line(node.name, `receives delivery ${id} for ${trigger.name} (${branch}, ${job})`);
 
@@ -46,6 +53,8 @@ export function deliver(
       const reason = reply.type === 'skipped' ? reply.reason : undefined;
       occasion.fetch = reason === 'fetching' ? 'started' : reason === 'failed' ? reason : undefined;
       if (reason === 'fetching') then?.();
+      if (reason === 'failed' && again !== undefined)
+        process.setTimer(REDELIVERY_AFTER_MS, () => deliver(cluster, node, trigger, again, id));
     });
   const spec = { ...runOf(trigger.name, job, id), git: { ...push, dirty: false } };
   const start = (): void => send({ spec: encodeStoredRun(spec) });

@@ -21,6 +21,12 @@ const RECOVERY_MS = 60_000;
 /** A new leader waits for the others' clocks before it fires a time. */
 const CLOCK_POLL_MS = 6000;
 const ANSWER_MS = 200;
+/** A burst has more than 11 failures, and its summary names 20 of the others. */
+const FLOOD_SIZES = [14, 14, 35];
+/** This is longer than any notification may be put off. */
+const LONG_WAIT_MS = 25 * HOUR_MS;
+/** A run that ends after one wait may begin another burst, or let a hanging one start. */
+const LONG_WAITS_MAX = 3;
 
 /** @returns How often each mishap happened, and how the occasions ended. */
 export function playUnattended(
@@ -42,7 +48,7 @@ export function playUnattended(
       mishaps[name]();
     }
     workload.run(2 * MISHAP_EVERY_MS);
-    endings = workload.finish();
+    endings = mishaps.finish();
   } catch (error) {
     if (!(error instanceof ScriptEnded)) throw error;
   }
@@ -61,6 +67,7 @@ const MISHAPS = [
   'outage',
   'outage',
   'breakOrMendInbox',
+  'flood',
   'pause',
   'cancel',
 ] as const;
@@ -112,9 +119,7 @@ export class Mishaps {
     const isWhole = nodes.length > 2 && nodes.length === this.#cluster.nodes.length;
     const lost = Number(isWhole && this.#random.chance(0.15));
     this.#interrupt((outage) => {
-      this.#stop(nodes);
-      const { now } = this.#cluster.kernel;
-      outage.off = { from: now, to: now + ms };
+      this.#switchOff(nodes, outage, ms);
       this.#workload.stopArrivals();
       this.#workload.inbox.write(this.#random.pick(FINITE_JOBS));
       this.#workload.run(ms);
@@ -127,6 +132,29 @@ export class Mishaps {
     const { inbox } = this.#workload;
     inbox.isBroken = !inbox.isBroken;
     this.#cluster.line('world', `the inbox is ${inbox.isBroken ? 'unreadable' : 'readable'}`);
+  }
+
+  flood(size = this.#random.pick(FLOOD_SIZES)): void {
+    for (let file = 0; file < size; file++) this.#workload.inbox.write('failing');
+  }
+
+  /**
+   * Requires an ending for everything that is due by now. While it is too early for one, a day
+   * passes with all nodes off, which costs nothing to simulate.
+   */
+  finish(withinMs?: number): Verdict['endings'] {
+    const dueBy = this.#cluster.kernel.now;
+    let endings = this.#workload.finish(dueBy, withinMs);
+    for (let waits = 0; endings.unfinished && this.hasLeader && waits < LONG_WAITS_MAX; waits++) {
+      const nodes = this.#cluster.up();
+      this.#interrupt((outage) => {
+        this.#switchOff(nodes, outage, LONG_WAIT_MS);
+        this.#workload.run(LONG_WAIT_MS);
+        for (const node of nodes) this.#boot(node);
+      });
+      endings = this.#workload.finish(dueBy, withinMs);
+    }
+    return endings;
   }
 
   pause(): void {
@@ -180,6 +208,12 @@ export class Mishaps {
       }
       cluster.crashNode(node, 'power');
     }
+  }
+
+  #switchOff(nodes: readonly SimNode[], outage: Outage, ms: number): void {
+    this.#stop(nodes);
+    const { now } = this.#cluster.kernel;
+    outage.off = { from: now, to: now + ms };
   }
 
   #boot(node: SimNode): void {

@@ -150,10 +150,10 @@ export class Unattended {
     this.#stream += 1;
   }
 
-  /** Requires an ending for everything that is due by now. Whatever is broken stays broken. */
-  finish(withinMs = ENDINGS_MS): Verdict['endings'] {
+  /** Requires an ending for everything that was due by `dueBy`. Whatever is broken stays broken. */
+  finish(dueBy: number, withinMs = ENDINGS_MS): Verdict['endings'] {
     const { kernel, receivers } = this.#cluster;
-    const dueBy = kernel.now;
+    const deadline = kernel.now + withinMs;
     this.stopArrivals();
     for (;;) {
       this.run(JUDGE_EVERY_MS);
@@ -161,7 +161,7 @@ export class Unattended {
       const accepted = receivers.accepted(urlOf(RECEIVER));
       const { endings, silence } = judge(this.triggers, this.outages, accepted, dueBy, kernel.now);
       if (silence === undefined) return endings;
-      if (kernel.now < dueBy + withinMs) continue;
+      if (kernel.now < deadline) continue;
       this.#cluster.report('L27', silence);
       throw new ScriptEnded();
     }
@@ -198,6 +198,7 @@ export class Unattended {
       return this.#cluster.report('S125', `run ${runId} is for ${id}, which was never due`);
     if ((occasion.runId ?? runId) !== runId)
       return this.#cluster.report('S125', `${id} started both run ${occasion.runId} and ${runId}`);
+    occasion.startedAt ??= execution.startedAt;
     Object.assign(occasion, { runId, execution, timeoutMs: spec.timeoutMs || Infinity });
   }
 }

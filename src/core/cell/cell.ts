@@ -11,6 +11,7 @@ import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
 import { alert } from './notifications/causes.ts';
 import { notified } from './notifications/outbox.ts';
+import { closeBursts } from './notifications/summaries.ts';
 import { audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
@@ -185,6 +186,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   triggerAlert: recordAlert,
   triggerMark: markTrigger,
   notified,
+  closeBursts,
   alert,
   waits: advanceWaits,
   answer,

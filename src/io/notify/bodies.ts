@@ -8,6 +8,7 @@ const ZERO_WIDTH_SPACE = '\u200b';
 /** The body of a JSON webhook. The members up to `failures` are null if they do not apply. */
 export function webhookBody(notification: Notification): object {
   const { id, event, at, cluster, run, error, failures, subject, unstarted, burst } = notification;
+  const { summary } = notification;
   const message = messageOf(notification);
   const orNull = (text: string): string | null => (text === '' ? null : plainText(text));
   return {
@@ -39,12 +40,16 @@ export function webhookBody(notification: Notification): object {
         branch: orNull(subject.branch),
         tag: orNull(subject.tag),
         commit: orNull(subject.commit),
+        ...(subject.repository && { repository: plainText(subject.repository) }),
       },
     }),
     ...(unstarted && { trigger: plainText(unstarted.trigger) }),
     ...(unstarted?.cause && { cause: unstarted.cause }),
     ...(notification.problem !== undefined && { problem: notification.problem }),
     ...(burst !== undefined && { burst }),
+    ...(summary && {
+      summary: { count: summary.count, named: summary.named.map(({ label }) => plainText(label)) },
+    }),
   };
 }
 

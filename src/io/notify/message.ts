@@ -13,7 +13,8 @@ import { TITLE_BYTES_MAX } from './limits.ts';
 
 type Unstarted = NonNullable<Notification['unstarted']>;
 
-const BURST_NOTE = 'Further failures in this hour are not reported separately. This is the latest:';
+const BURST_NOTE =
+  'Further failures in this hour are reported together at its end. This is the latest:';
 
 export interface Message {
   /** One line. */
@@ -42,6 +43,16 @@ function headline(notification: Notification): [string, ...string[]] {
   const view = `skein runs view ${id}`;
   switch (event) {
     case 'failure': {
+      if (notification.summary !== undefined && unstarted !== undefined) {
+        const { count } = notification.summary;
+        const list = `skein runs list --name ${shellQuote(unstarted.pipeline)}`;
+        return [
+          `Trigger ${unstarted.trigger} had ${formatCount(count, 'more failure')}`,
+          `skein trigger view ${shellQuote(unstarted.trigger)}`,
+          `${list} --phase failed`,
+          `${list} --phase cancelled`,
+        ];
+      }
       if (burst !== undefined) {
         const trigger = (run ?? unstarted)?.trigger ?? '';
         return [
@@ -103,7 +114,7 @@ function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: 
     case 'full':
       return occasion.startsWith('schedule ') ? 'is blocked' : 'skipped a delivery';
     case 'replaced':
-      return since === time && occasion.startsWith('webhook ')
+      return since === time && !occasion.startsWith('schedule ')
         ? 'replaced an unfinished run'
         : 'keeps replacing runs before they finish';
     default:
@@ -122,11 +133,20 @@ function timeText(at: number): string {
   return `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }
 
+function summaryText({ count, since, named }: NonNullable<Notification['summary']>): string {
+  return [
+    `Not reported separately in the hour from ${timeText(since)}:`,
+    ...named.map(({ label }) => `- ${oneLine(label)}`),
+    ...(count > named.length ? [`and ${count - named.length} more`] : []),
+  ].join('\n');
+}
+
 function detailsOf(notification: Notification): string {
   const { run, module, step, node, reason, error, lastLines, holder, cluster, at } = notification;
-  const { unstarted, subject, burst } = notification;
+  const { unstarted, subject, burst, summary } = notification;
   const facts = {
     File: subject?.file,
+    Repository: subject?.repository,
     Branch: subject?.branch,
     Tag: subject?.tag,
     Commit: subject?.commit,
@@ -151,6 +171,7 @@ function detailsOf(notification: Notification): string {
   const log = plainText(lastLines).trimEnd().replaceAll(/^/gm, '| ');
   const parts = [
     burst === undefined ? '' : BURST_NOTE,
+    summary === undefined ? '' : summaryText(summary),
     oneLine(reason),
     lines.join('\n'),
     log === '| ' ? '' : `End of the log:\n${log}`,

@@ -15,6 +15,8 @@ export interface Push {
   readonly ref: string;
   /** The ID of the pushed commit, or of an annotated tag. */
   readonly commit: string;
+  /** The sender's name for the repository. It is absent if the trigger fetches its own `source`. */
+  readonly repository?: string;
 }
 
 export interface WantedDelivery {
@@ -43,7 +45,7 @@ export function readDelivery(
   if (event === 'ping') return 'a ping starts no run';
   if (settings.events.length > 0 && !settings.events.includes(event))
     return `the event ${quoted(event)} is not in \`events\` (${settings.events.join(', ')})`;
-  const push = event === 'push' ? pushOf(json) : undefined;
+  const push = event === 'push' ? pushOf(json, settings) : undefined;
   const ignored = push && whyIgnored(push, settings);
   if (ignored !== undefined) return ignored;
   const params = mapped(settings, json);
@@ -77,7 +79,7 @@ function eventOf(provider: WebhookProvider, delivery: Delivery, json: Json | und
   }
 }
 
-function pushOf(json: Json | undefined): Push {
+function pushOf(json: Json | undefined, { provider, fetches }: WebhookSettings): Push {
   const ref = fieldOf(json, 'ref');
   const commit = fieldOf(json, 'after');
   if (typeof ref !== 'string' || !ref.startsWith('refs/') || !isRefName(ref))
@@ -87,13 +89,20 @@ function pushOf(json: Json | undefined): Push {
     );
   if (typeof commit !== 'string' || !isObjectId(commit))
     throw new SkeinError('REQUEST_INVALID', 'the `after` of a push must be a full commit ID');
-  return { ref, commit };
+  const path = provider === 'gitlab' ? 'project.path_with_namespace' : 'repository.full_name';
+  const repository = fetches ? undefined : fieldOf(json, path);
+  return { ref, commit, ...(typeof repository === 'string' && { repository }) };
 }
 
 /** Returns a push as the history of a trigger records it. */
-export function pushedRefOf({ ref, commit }: Push): PushedRef {
+export function pushedRefOf({ ref, commit, repository }: Push): PushedRef {
   const { branch, tag } = splitRef(ref);
-  return { branch: fitWidth(branch, NAME_LENGTH_MAX), tag: fitWidth(tag, NAME_LENGTH_MAX), commit };
+  return {
+    branch: fitWidth(branch, NAME_LENGTH_MAX),
+    tag: fitWidth(tag, NAME_LENGTH_MAX),
+    commit,
+    ...(repository && { repository: fitWidth(repository.toWellFormed(), NAME_LENGTH_MAX) }),
+  };
 }
 
 function whyIgnored({ ref, commit }: Push, settings: WebhookSettings): string | undefined {

@@ -5,6 +5,7 @@ import {
   added,
   choice,
   flag,
+  list,
   optional,
   struct,
   text,
@@ -57,6 +58,26 @@ export const receiverValue = struct({
 /** Why an occasion has no result: a skip reason, or `replaced` if its runs are replaced each time. */
 const unstartedCause = choice('refused', 'failed', 'late', 'overlap', 'full', 'replaced');
 export type UnstartedCause = Infer<typeof unstartedCause>;
+
+/** Failures that the summary of a burst names. It counts the others. @limit triggers */
+export const SUMMARY_NAMES_MAX = 20;
+
+const summarisedFailure = struct({
+  /** The kind and ID of the occasion, such as `webhook 42`. */
+  occasion: detail,
+  /** Names the work and its fate for people. */
+  label: name,
+});
+export type SummarisedFailure = Infer<typeof summarisedFailure>;
+
+/** The failures of a burst that were not reported separately. */
+const summary = struct({
+  count,
+  /** When the burst began, in wall-clock ms. */
+  since: count,
+  /** The first of them. */
+  named: list(summarisedFailure, SUMMARY_NAMES_MAX),
+});
 
 /** What happened. A text that does not apply is ''. */
 export const occurrence = struct({
@@ -117,19 +138,25 @@ export const occurrence = struct({
   burst: added(6, count),
   /** Set if the `failure` reports a problem of the trigger in `unstarted`. It is the problem's code. */
   problem: added(6, name),
+  /** Set if the `failure` closes a burst of the trigger in `unstarted`. */
+  summary: added(6, summary),
 });
 export type Occurrence = Infer<typeof occurrence>;
 
-/** A row of the table `outbox`: a notification that is owed to one receiver. */
-export const owedValue = struct({
+const addressee = {
   /** Identifies the receiver: the ID of its row, or a digest of `listed`. */
   receiver: name,
   /** The receiver's name in the table `receivers`, or '' if the pipeline lists it. */
   name,
   listed: optional(runReceiver),
-  occurrence,
-});
+} as const;
+
+/** A row of the table `outbox`: a notification that is owed to one receiver. */
+export const owedValue = struct({ ...addressee, occurrence });
 export type Owed = Infer<typeof owedValue>;
+
+/** A row of the table `burstSummaries`: what one receiver is sent at the end of a burst. */
+export const burstSummaryValue = struct({ ...addressee, pipeline: name, trigger: name, summary });
 
 /** A row of the table `streaks`: the latest runs of a pipeline or trigger have failed. */
 export const streakValue = struct({
@@ -138,6 +165,8 @@ export const streakValue = struct({
   reportedAt: count,
   /** The time of the latest occasion that failed. The success of an earlier one is no recovery. */
   time: added(6, count),
+  /** The commit of the failure that was last reported. */
+  commit: added(6, name),
 });
 
 /** A row of the table `undelivered`: the latest delivery to a receiver did not succeed. */

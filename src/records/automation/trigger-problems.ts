@@ -41,6 +41,7 @@ export const triggerAlert = struct({
   trigger: name,
   code,
   isOpen: flag,
+  /** It is '' once the problem has ended, unless its notification is still put off. */
   message,
   /** When the leader first recorded the problem. */
   since: time,

@@ -115,7 +115,13 @@ export type SkipReason = (typeof skipReasons)[number];
 const commit = text(64);
 
 /** The ref that a delivery reports as pushed. Either `branch` or `tag` is ''. */
-export const pushedRef = struct({ branch: name, tag: name, commit });
+export const pushedRef = struct({
+  branch: name,
+  tag: name,
+  commit,
+  /** The name of the repository, such as `team/app`, unless the trigger's `source` decides it. */
+  repository: added(6, name),
+});
 export type PushedRef = Infer<typeof pushedRef>;
 
 /** What a run or an occasion works on. A text that does not apply is ''. */

@@ -9,6 +9,7 @@ import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { StallWatch } from './stall-watch.ts';
+import { SummaryTimer } from './summary-timer.ts';
 import { TriggerWatch } from './trigger-watch.ts';
 import { yieldsToPredecessor } from './yielding.ts';
 
@@ -30,7 +31,13 @@ export class Notifications {
   readonly stalls: StallWatch;
   readonly #node: Node;
   #leading:
-    | { leader: Leader; delivery: Delivery; alerts: Alerts; triggers: TriggerWatch }
+    | {
+        leader: Leader;
+        delivery: Delivery;
+        alerts: Alerts;
+        triggers: TriggerWatch;
+        summaries: SummaryTimer;
+      }
     | undefined;
   readonly #heartbeat: Heartbeat;
 
@@ -56,10 +63,12 @@ export class Notifications {
           delivery: new Delivery(context, replica),
           alerts: new Alerts(context, replica, discovery),
           triggers: new TriggerWatch(context, replica),
+          summaries: new SummaryTimer(context, replica),
         };
     }
     this.#leading?.alerts.tick();
     this.#leading?.triggers.tick();
+    this.#leading?.summaries.tick();
     this.#leading?.delivery.tick();
     this.stalls.tick();
     this.#heartbeat.tick();

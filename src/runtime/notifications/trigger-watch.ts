@@ -4,7 +4,7 @@
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
-import { dueNotification, openAlertsOf } from '../../core/cell/triggers/alerts.ts';
+import { dueNotification, openAlertsOf, putOffAlertsOf } from '../../core/cell/triggers/alerts.ts';
 import { triggerProblems, type Problem } from '../../core/plan/problems/trigger-problems.ts';
 import type { ProblemCode } from '../../records/automation/trigger-problems.ts';
 import type { NodeContext } from '../context.ts';
@@ -57,6 +57,8 @@ export class TriggerWatch {
     const recorded = openAlertsOf(state, row.id);
     for (const { code } of recorded)
       if (problems.every((problem) => problem.code !== code)) this.#propose(name, row, code, '');
+    for (const alert of putOffAlertsOf(state, row.id))
+      if (dueNotification(state, row, alert, wall)) this.#propose(name, row, alert.code, '');
     for (const { code, message, delay } of problems) {
       const alert = recorded.find((one) => one.code === code);
       if (alert === undefined) {

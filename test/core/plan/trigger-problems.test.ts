@@ -315,6 +315,41 @@ test('a problem that keeps returning is notified once an hour', () => {
   assert.equal(bench.owed, 'ops,ops');
 });
 
+test('a problem that returns within the hour is notified after it, even if it has ended', () => {
+  for (const isPaused of [false, true]) {
+    const bench = new Bench({ files });
+    bench.listen('ops', ['failure']);
+    for (const message of ['cannot read a.csv', '', 'cannot read b.csv', '', '']) {
+      bench.cell.now += 60_000;
+      bench.alert('watch-failed', message);
+    }
+    assert.equal(bench.owed, 'ops');
+    assert.deepEqual(openAlerts(bench.cell.state), []);
+    if (isPaused) bench.change('pause');
+    for (let hour = 0; hour < 3; hour++) {
+      bench.cell.now += HOUR;
+      bench.alert('watch-failed', '');
+      assert.equal(bench.owed, isPaused ? 'ops' : 'ops,ops');
+    }
+  }
+});
+
+test('a run without a time limit is a problem after a day, even if nothing waits for it', () => {
+  for (const [timeoutMs, limit, codes] of [
+    [0, {}, 'stuck'],
+    [72 * HOUR, {}, ''],
+    [0, { deadlineMs: 72 * HOUR }, ''],
+  ] as const) {
+    const run = { ...spec([module('m', [], { timeoutMs })]), ...limit };
+    const bench = new Bench({ schedule, overlap: 'allow' }, run);
+    bench.cell.claim(bench.fire(), 0, bench.session);
+    bench.cell.now += 23 * HOUR;
+    assert.equal(bench.codes, '');
+    bench.cell.now += HOUR;
+    assert.equal(bench.codes, codes);
+  }
+});
+
 test('a merge keeps the later record of a problem, and a removal drops it', () => {
   const bench = new Bench({ files });
   bench.alert('unwatched', 'offline');

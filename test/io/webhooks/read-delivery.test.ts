@@ -1,7 +1,7 @@
 /** Goal: a delivery starts a run only if the filters accept it, and gives it only declared data. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { readDelivery } from '../../../src/io/webhooks/read-delivery.ts';
+import { pushedRefOf, readDelivery } from '../../../src/io/webhooks/read-delivery.ts';
 import { isSelected } from '../../../src/io/webhooks/ref-patterns.ts';
 import type { WebhookSettings } from '../../../src/records/automation/webhook.ts';
 
@@ -57,6 +57,19 @@ test('webhooks for pings, deletions and non-matching events or refs are ignored 
       'run',
     ],
   );
+});
+
+test('a push names its repository, unless the trigger fetches its own', () => {
+  const repositoryOf = (settings: Partial<WebhookSettings>, json: object): unknown => {
+    const wanted = read(settings, { ref: 'refs/heads/main', after, ...json });
+    return typeof wanted === 'string' ? wanted : pushedRefOf(wanted.push!).repository;
+  };
+  const github = { repository: { full_name: 'team/app' } };
+  const gitlab = { object_kind: 'push', project: { path_with_namespace: 'team/lib' } };
+  assert.equal(repositoryOf({}, github), 'team/app');
+  assert.equal(repositoryOf({ provider: 'gitlab' }, gitlab), 'team/lib');
+  assert.equal(repositoryOf({ fetches: true }, github), undefined);
+  assert.equal(repositoryOf({}, { repository: { full_name: 7 } }), undefined);
 });
 
 test('a push webhook with an invalid ref or commit is rejected', () => {

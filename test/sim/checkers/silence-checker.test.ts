@@ -12,17 +12,23 @@ import type { ExecutionRecord } from '../../../sim/ledger.ts';
 import type { Notification } from '../../../src/ports/notifier.ts';
 
 const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+function failure(at: number, more: object): object {
+  return { event: 'failure', at: WALL_EPOCH_MS + at, unstarted: { trigger: 't' }, ...more };
+}
 
 /**
  * Returns one occasion for each letter: `o` succeeds, `f` fails, `s` succeeds after the occasions
  * that never run (`-`) have passed, `r` is stopped by the next, and `h` hangs without a timeout.
  */
-function occasionsOf(story: string, everyMs: number, works = ''): Occasion[] {
+function occasionsOf(story: string, everyMs: number, works = '', commits = ''): Occasion[] {
   return story.split('').map((letter, index) => {
     const at = index * everyMs;
     const occasion = {
       id: String(index),
       work: works[index] ?? '',
+      commit: commits[index] ?? '',
       at,
       answeredAt: at,
       isOwed: true,
@@ -35,13 +41,18 @@ function occasionsOf(story: string, everyMs: number, works = ''): Occasion[] {
       end: { r: 'stopped', h: 'running' }[letter] ?? 'finished',
       ok: 'os'.includes(letter),
     } as ExecutionRecord;
-    return { ...occasion, runId: `run${index}`, execution, timeoutMs: Infinity };
+    return { ...occasion, runId: `run${index}`, execution, startedAt: at, timeoutMs: Infinity };
   });
 }
 
 interface Case extends Partial<Account> {
   readonly everyMs?: number;
   readonly works?: string;
+  readonly commits?: string;
+  /** Further notifications, made by `failure`. */
+  readonly more?: readonly object[];
+  /** When the story is judged. The default is its end. */
+  readonly now?: number;
   readonly outages?: readonly Outage[];
   /** What was notified for each position: `run`, `problem`, or the cause of an unstarted run. */
   readonly sent?: Readonly<Record<number, string>>;
@@ -49,8 +60,9 @@ interface Case extends Partial<Account> {
 
 /** Returns the position of the first occasion that ended in silence. */
 function silent(story: string, options: Case = {}): number | undefined {
-  const { everyMs = MINUTE_MS, works, outages = [], sent = {}, ...settings } = options;
-  const occasions = occasionsOf(story, everyMs, works);
+  const { everyMs = MINUTE_MS, works, commits, outages = [], sent = {}, ...rest } = options;
+  const { more = [], now = story.length * everyMs, ...settings } = rest;
+  const occasions = occasionsOf(story, everyMs, works, commits);
   const usual = { name: 't', kind: 'schedule', overlap: 'skip', catchUpMs: MINUTE_MS } as const;
   const account = { ...usual, pauses: [], occasions, ...settings };
   const accepted = Object.entries(sent).map(([index, cause]) => {
@@ -62,7 +74,8 @@ function silent(story: string, options: Case = {}): number | undefined {
       ...(cause === 'problem' && { problem: 'unwatched' }),
     } as Notification;
   });
-  const { silence } = judge([account], outages, accepted, Infinity, story.length * everyMs);
+  const all = [...accepted, ...(more as Notification[])];
+  const { silence } = judge([account], outages, all, Infinity, now);
   return silence === undefined ? undefined : Number(silence.split(' ')[1]);
 }
 
@@ -103,6 +116,10 @@ test('a problem of the watch stands for waiting files, but not for failed ones o
   const options = { kind: 'files', sent: { 0: 'problem' } } as const;
   assert.equal(silent('---', options), undefined);
   assert.equal(silent('-f-', options), 1);
+  assert.equal(
+    silent('-f-', { ...options, sent: { 0: 'problem', 1: 'run' }, now: 2 * HOUR_MS }),
+    2,
+  );
   assert.equal(silent('oo-', options), undefined);
   assert.equal(silent('oo-', { ...options, everyMs: 30 * MINUTE_MS }), 2);
 });
@@ -118,4 +135,38 @@ test('a skipped delivery is quiet only after one for the same branch was notifie
 test('a run may wait in silence behind a hanging one for an hour', () => {
   assert.equal(silent('h---', { overlap: 'queue' }), undefined);
   assert.equal(silent('h---', { overlap: 'queue', everyMs: 30 * MINUTE_MS }), 1);
+});
+
+test('the failure of another commit on a branch is no repeat', () => {
+  const options = { kind: 'webhook', sent: { 0: 'run' } } as const;
+  assert.equal(silent('ff', { ...options, commits: 'aa' }), undefined);
+  assert.equal(silent('ff', { ...options, commits: 'ab' }), 1);
+});
+
+test('only the same work may replace a delivery in silence', () => {
+  const options = { kind: 'webhook', overlap: 'replace' } as const;
+  assert.equal(silent('rro', { ...options, works: 'aaa' }), undefined);
+  assert.equal(silent('roo', { ...options, works: 'aba' }), 0);
+  assert.equal(silent('rro', { ...options, works: 'abc', sent: { 0: 'replaced' } }), 1);
+});
+
+test('each failure of a burst needs a name or a place in the count of a later summary', () => {
+  const burst = failure(20, { run: { id: 'run0', trigger: 't' }, unstarted: undefined, burst: 11 });
+  const summary = (count: number, at = HOUR_MS): object =>
+    failure(at, { summary: { count, since: WALL_EPOCH_MS, named: [{ occasion: 'files 1' }] } });
+  const after = (now: number, ...more: object[]): number | undefined =>
+    silent('ffff', { kind: 'files', works: 'abcd', now, more: [burst, ...more] });
+  assert.equal(after(HOUR_MS / 2), undefined);
+  assert.equal(after(2 * HOUR_MS), 1);
+  assert.equal(after(2 * HOUR_MS, summary(3)), undefined);
+  assert.equal(after(2 * HOUR_MS, summary(2)), 3);
+  assert.equal(after(2 * HOUR_MS, summary(3, 1.5 * MINUTE_MS)), 2);
+});
+
+test('a run without a timeout may hang in silence for a day', () => {
+  const options = { overlap: 'allow', now: 25 * HOUR_MS } as const;
+  const stuck = failure(24 * HOUR_MS, { problem: 'stuck' });
+  assert.equal(silent('ho', { ...options, now: 23 * HOUR_MS }), undefined);
+  assert.equal(silent('ho', options), 0);
+  assert.equal(silent('ho', { ...options, more: [stuck] }), undefined);
 });

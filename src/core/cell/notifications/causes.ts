@@ -8,6 +8,7 @@ import { moduleName } from '../state/accessors.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { isFired } from '../state/trigger-runs.ts';
+import { occasionText, subjectOf } from '../occasions/subject.ts';
 import { describe, failureDetails, type Details } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';
@@ -51,9 +52,19 @@ function verdictOf(state: CellState, run: RunRecord, receiver: Receiver): Verdic
     const isRecovery = failures !== undefined && receiver.on.includes('recovery');
     return isRecovery ? ['recovery', { failures }] : ['success', {}];
   }
-  const { kind, time = 0 } = run.spec.trigger ?? {};
+  const { kind = 'manual', time = 0 } = run.spec.trigger ?? {};
   const isAutomatic = isFired(run) && kind !== 'manual';
-  const failure = { time, isAutomatic, isNew: kind === 'files', isCounted: run.hasFailed };
+  const subject = subjectOf(run.spec);
+  const id = run.spec.occasion?.id ?? '';
+  const failure = {
+    time,
+    commit: subject.commit,
+    occasion: `${kind} ${id}`,
+    label: `${occasionText({ kind, id, time }, subject)}: run ${run.shortId} failed`,
+    isAutomatic,
+    isNew: kind === 'files',
+    isCounted: run.hasFailed,
+  };
   return ['failure', extendStreak(state, streakOf(state, run), receiver, failure)];
 }
 

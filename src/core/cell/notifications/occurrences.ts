@@ -23,7 +23,7 @@ export function describe(
   run?: RunRecord,
 ): Occurrence {
   const { module, step, node, reason, error, lastLines, failures = 0, holder, unstarted } = details;
-  const { subject = run && subjectOf(run.spec), burst, problem } = details;
+  const { subject = run && subjectOf(run.spec), burst, problem, summary } = details;
   return {
     event,
     at,
@@ -56,6 +56,7 @@ export function describe(
     }),
     ...(subject && subjectText(subject) !== '' && { subject }),
     ...(burst !== undefined && { burst }),
+    ...(summary && { summary }),
   };
 }
 

@@ -122,7 +122,7 @@ function recordProblem(
 /** Deletes the notifications and delivery problems of receivers that were removed. */
 export function forgetRemovedReceivers(state: CellState): [] {
   const { tombstones } = state.tables.receivers;
-  for (const table of ['outbox', 'undelivered'] as const)
+  for (const table of ['outbox', 'burstSummaries', 'undelivered'] as const)
     for (const key of state.tables[table].rows.keys())
       if (tombstones.has(parseKey(key).receiver)) erase(state, table, key);
   return [];

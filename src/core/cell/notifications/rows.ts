@@ -6,7 +6,7 @@ import type { CellState } from '../state/state.ts';
 import { createRow, deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
 
-type Written = 'outbox' | 'streaks' | 'undelivered';
+type Written = 'outbox' | 'streaks' | 'burstSummaries' | 'undelivered';
 
 /**
  * These tables change often, so they keep fewer tombstones than others. A forgotten tombstone costs

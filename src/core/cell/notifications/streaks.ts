@@ -2,6 +2,7 @@
  * Counts consecutive failures, to decide which of them are reported and which success is a recovery.
  * Failures are counted for each receiver, so that a new one is notified of a trigger that is failing.
  */
+import type { SummarisedFailure } from '../../../records/automation/notifications.ts';
 import {
   BURST_MS,
   BURST_REPORTS_MAX,
@@ -19,6 +20,7 @@ import { unknownWork, workOf } from '../occasions/subject.ts';
 import type { Details } from './occurrences.ts';
 import type { Receiver } from './receivers.ts';
 import { erase, read, write } from './rows.ts';
+import { addToSummary } from './summaries.ts';
 
 /**
  * How long further failures of the same work go unreported after one was reported. It is shorter
@@ -28,7 +30,7 @@ const REPEATED_FAILURE_QUIET_MS = 12 * 3_600_000;
 
 /**
  * Each kind of fault has its own streak, so that one does not hide another. A `displaced` run was
- * replaced by the run of another branch or tag.
+ * replaced by a run for other work.
  */
 const faults = ['failed', 'late', 'blocked', 'displaced'] as const;
 export type Fault = (typeof faults)[number];
@@ -43,7 +45,9 @@ export interface Streak {
   readonly fault: Fault;
 }
 
-export interface Failure {
+export interface Failure extends SummarisedFailure {
+  /** The commit that failed, or ''. Another commit is no repeat, but can recover its branch. */
+  readonly commit: string;
   /** The time of the trigger's occasion, or 0. */
   readonly time: number;
   /** Whether a trigger acted by itself. A person who starts a run wants its result. */
@@ -82,36 +86,52 @@ export function extendStreak(
   state: CellState,
   streak: Streak,
   receiver: Receiver,
-  { time, isAutomatic, isNew = false, isCounted = false }: Failure,
+  failure: Failure,
 ): Details | undefined {
+  const { time, commit, isAutomatic, isNew = false, isCounted = false } = failure;
   const hasResults = supports(state.level, 'triggerResults');
   const key = keyOf(state, streak, receiver);
   const before = read(state, 'streaks', key);
   const failures = before === undefined ? 1 : before.failures + Number(!isCounted);
+  const isNewCommit =
+    commit !== '' && commit !== before?.commit && !mutant(state.hooks, 'new-commit-suppressed');
   const isRepeat =
     before !== undefined &&
     isAutomatic &&
-    (!isNew || !hasResults || mutant(state.hooks, 'separate-work-suppressed')) &&
+    (!(isNew || isNewCommit) || !hasResults || mutant(state.hooks, 'separate-work-suppressed')) &&
     Math.abs(state.now - before.reportedAt) < REPEATED_FAILURE_QUIET_MS;
-  const burst = hasResults && isAutomatic && !isRepeat ? extendBurst(state, streak, receiver) : 0;
+  const burst =
+    hasResults && isAutomatic && !isRepeat ? extendBurst(state, streak, receiver, failure) : 0;
   const isQuiet = isRepeat || !isReported(burst);
-  // A failure that was never reported has no recovery, which bounds the recoveries after a burst.
+  // A failure that was not reported separately has no recovery, which bounds the recoveries after a burst.
   if (isQuiet && before === undefined) return undefined;
+  const reported = isQuiet ? before!.commit : commit;
   store(state, key, {
     failures,
     reportedAt: isQuiet ? before!.reportedAt : state.now,
     ...(hasResults && { time: Math.max(time, timeOf(state, before, time)) }),
+    ...(hasResults && reported && { commit: reported }),
   });
   return isQuiet ? undefined : { failures, ...(burst > BURST_REPORTS_MAX && { burst }) };
 }
 
-/** Returns the number of a trigger's failures in the current period, including a new one. */
-function extendBurst(state: CellState, { pipeline, trigger }: Streak, to: Receiver): number {
+/**
+ * Counts a failure of the current period, and leaves it to the summary if there are too many.
+ * @returns The number of the trigger's failures in that period.
+ */
+function extendBurst(
+  state: CellState,
+  { pipeline, trigger }: Streak,
+  to: Receiver,
+  failure: Failure,
+): number {
   const key = new Hasher().text(JSON.stringify([pipeline, trigger, to.receiver])).hex();
   const before = read(state, 'streaks', key);
   const isOpen = before !== undefined && Math.abs(state.now - before.reportedAt) < BURST_MS;
   const { failures, reportedAt } = isOpen ? before : { failures: 0, reportedAt: state.now };
   store(state, key, { failures: failures + 1, reportedAt });
+  if (!isReported(failures + 1))
+    addToSummary(state, to, { pipeline, trigger, since: reportedAt }, failure);
   return failures + 1;
 }
 

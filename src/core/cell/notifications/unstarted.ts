@@ -12,13 +12,14 @@ import { supports } from '../spec/level.ts';
 import { parseRunId } from '../spec/run-id.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { isFired, triggerIdOf } from '../state/trigger-runs.ts';
+import { runsOfKey } from '../state/requests/duplicates.ts';
+import { isFired, liveRunsOf, occasionKey, triggerIdOf } from '../state/trigger-runs.ts';
 import { blockedOccasions } from '../occasions/blocked.ts';
 import { progressOf } from '../occasions/progress.ts';
 import { entryOfRun } from '../occasions/results.ts';
 import { overlapOf, triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { decodeStoredRun } from '../occasions/stored-run.ts';
-import { workOf, workOfOccasion, type Work } from '../occasions/subject.ts';
+import { occasionText, workOf, workOfOccasion, type Work } from '../occasions/subject.ts';
 import { describe } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { receiversOf, type Subject } from './receivers.ts';
@@ -33,6 +34,15 @@ const faults: Readonly<Partial<Record<Occasion['outcome'] | UnstartedCause, Faul
   replaced: 'blocked',
 };
 
+const fates: Readonly<Record<UnstartedCause, string>> = {
+  refused: 'refused',
+  failed: 'could not start',
+  late: 'missed',
+  overlap: 'skipped',
+  full: 'skipped',
+  replaced: 'replaced',
+};
+
 /** One occasion without a result, or several scheduled times. */
 interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Work {
   readonly trigger: string;
@@ -43,6 +53,10 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
   readonly fault?: Fault;
   /** Whether it is reported even if the same work has failed recently. */
   readonly isNew?: boolean;
+  /** The commit that is never built. The default is that of `subject`. */
+  readonly commit?: string;
+  /** When its fetch began, which tells a redelivery from the attempts before it. */
+  readonly fetchedAt?: number | undefined;
 }
 
 /**
@@ -52,7 +66,7 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
  */
 export function notifySkipped(
   state: CellState,
-  command: CommandOf<'fire'>,
+  command: CommandOf<'fire'> & { readonly isBackfill?: boolean },
   entry: Occasion,
   before: readonly Occasion[],
 ): void {
@@ -73,6 +87,7 @@ export function notifySkipped(
   const given = command.spec === '' ? stored : decodeStoredRun(command.spec);
   const isValid = stored !== undefined && specProblem(stored) === undefined;
   const cause = outcome as UnstartedCause;
+  const fetchedAt = earlier.find((one) => one.outcome === 'fetching')?.time;
   report(
     state,
     { spec: isValid ? stored : { name: '' } },
@@ -85,7 +100,8 @@ export function notifySkipped(
       cause,
       reason: reasonOf(entry, lost.length),
       // The sender may have been told that the delivery is pending, and its commit is never built.
-      isNew: earlier.some((one) => one.outcome === 'fetching'),
+      isNew: fetchedAt !== undefined,
+      fetchedAt,
     },
   );
 }
@@ -105,42 +121,51 @@ function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): stri
 }
 
 /**
- * Reports a run that a newer one has replaced, if the runs before it were replaced too, or if no
- * newer run builds its branch or tag.
+ * Reports a run that a newer one has replaced, if no newer run does its work, or if the runs before
+ * it were replaced too. To supersede a run by the same work now and then is what the user asked for.
  */
 export function notifyLostRun(state: CellState, run: RunRecord): void {
   if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
     return;
+  const { name: trigger, kind, time } = run.spec.trigger!;
+  // The history may have dropped the entry while the run cleaned up.
   const entry = entryOfRun(state, run);
-  if (entry === undefined || entry.kind === 'manual') return;
+  const id = run.spec.occasion?.id ?? entry?.id;
+  if (id === undefined || kind === 'manual') return;
   const triggerId = triggerIdOf(run);
-  const trigger = run.spec.trigger!.name;
+  const occasion = { trigger, triggerId, kind, id, time, since: time };
+  const what = { ...occasion, ...workOf(run.spec), cause: 'replaced' } as const;
   const { history } = progressOf(state, triggerId);
-  const what = { ...entry, ...workOf(run.spec), trigger, triggerId, cause: 'replaced' } as const;
-  const lost = blockedOccasions(history, entry.kind);
-  if (lost.includes(entry)) {
-    const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
-    return report(state, run, { ...what, since: lost.at(-1)!.since, reason });
+  if (isDisplaced(state, run, history)) {
+    const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
+    return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
   }
-  // A concurrency group is the user's own definition of the same work.
-  const row = triggerRow(state, trigger, triggerId);
-  const overlap = row && overlapOf(triggerValueOf(row.versions[0]).on, entry.kind);
-  if (overlap !== 'replace' || !isDisplaced(entry, history)) return;
-  const reason = `a delivery for another branch or tag has replaced run ${run.shortId}; to replace only runs of the same branch, use a \`concurrency\` group instead of \`overlap: replace\``;
-  report(state, run, { ...what, fault: 'displaced', reason });
+  const lost = blockedOccasions(history, kind);
+  if (entry === undefined || !lost.includes(entry)) return;
+  const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
+  report(state, run, { ...what, since: lost.at(-1)!.since, reason, commit: '' });
 }
 
-/** Whether a push was followed by other deliveries, none of which has a run for its branch or tag. */
-function isDisplaced(entry: Occasion, history: readonly Occasion[]): boolean {
-  const { branch = '', tag = '' } = entry.subject ?? {};
-  if (branch === '' && tag === '') return false;
-  const later = history.filter(
-    (one) =>
-      one !== entry && one.kind === 'webhook' && one.outcome === 'fired' && one.time >= entry.time,
-  );
+/**
+ * Whether `overlap: replace` has cancelled the run of a delivery or a file, and no later run does
+ * the same work. A concurrency group is the user's own definition of the same work.
+ */
+function isDisplaced(state: CellState, run: RunRecord, history: readonly Occasion[]): boolean {
+  const { name, kind, time } = run.spec.trigger!;
+  const id = triggerIdOf(run);
+  const row = triggerRow(state, name, id);
+  if (kind === 'schedule' || row === undefined) return false;
+  if (overlapOf(triggerValueOf(row.versions[0]).on, kind) !== 'replace') return false;
+  const fired = history
+    .filter((entry) => entry.outcome === 'fired' && entry.time >= time)
+    .flatMap((entry) => runsOfKey(state, occasionKey(id, entry.kind, entry.id)));
+  const later = [...fired, ...liveRunsOf(state, id)]
+    .filter(({ number, requestKey }) => number > run.number && requestKey !== run.requestKey)
+    .map(({ spec }) => workOf(spec));
+  const { work, subject } = workOf(run.spec);
   return (
     later.length > 0 &&
-    later.every(({ subject }) => subject?.branch !== branch || subject.tag !== tag)
+    later.every((other) => other.work !== work || other.subject.branch !== subject.branch)
   );
 }
 
@@ -163,6 +188,8 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
     work,
     reason,
     isNew = false,
+    commit = subject.commit,
+    fetchedAt,
   } = what;
   const hasResults = supports(state.level, 'triggerResults');
   const pipeline = run.spec.name;
@@ -175,8 +202,16 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
     ? { reason, subject, unstarted: { ...named, cause, since, time } }
     : { reason, unstarted: named };
   const ending = fault === 'failed' ? 'unstarted' : fault;
-  const occasion = JSON.stringify([triggerId, named.occasion, ending]);
-  const failure = { time, isAutomatic: kind !== 'manual', isNew };
+  const attempt = hasResults && fetchedAt !== undefined ? [fetchedAt] : [];
+  const occasion = JSON.stringify([triggerId, named.occasion, ending, ...attempt]);
+  const failure = {
+    time,
+    commit,
+    occasion: named.occasion,
+    label: `${occasionText(what, subject)}: ${fates[cause]}`,
+    isAutomatic: kind !== 'manual',
+    isNew,
+  };
   for (const receiver of receiversOf(state, run)) {
     const counts = extendStreak(state, streak, receiver, failure);
     if (counts === undefined || !receiver.on.includes('failure')) continue;

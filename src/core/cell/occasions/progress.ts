@@ -36,16 +36,32 @@ export function isTrusted(time: number, wall: number): boolean {
 /** Adds an entry to the history, or combines it with the one for the same occasion. */
 export function addOccasion(state: CellState, id: string, occasion: Occasion): void {
   const progress = progressOf(state, id);
-  // A delivery that is sent again after a pause must be visible until it has a run.
-  const isResent = occasion.outcome === 'fetching' && supports(state.level, 'triggerResults');
-  const history = progress.history.filter(
-    (entry) => !isResent || entry.outcome !== 'paused' || keyOf(entry) !== keyOf(occasion),
-  );
+  // A fetch replaces the skip of an earlier attempt, and its outcome replaces it, whatever the clocks say.
+  const isSuperseded = (entry: Occasion): boolean =>
+    (entry.outcome === 'fetching' ||
+      (occasion.outcome === 'fetching' && entry.outcome !== 'fired')) &&
+    keyOf(entry) === keyOf(occasion) &&
+    supports(state.level, 'triggerResults');
+  const history = progress.history.filter((entry) => !isSuperseded(entry));
   storeProgress(
     state,
     id,
     combine(state.level, { ...progress, history }, { ...none, history: [occasion] }),
   );
+}
+
+/** Drops the open entry of a delivery that has a run. A merge can bring such an entry back. */
+export function closeFetch(
+  state: CellState,
+  trigger: string,
+  { kind, id }: Pick<Occasion, 'kind' | 'id'>,
+): void {
+  const progress = progressOf(state, trigger);
+  const history = progress.history.filter(
+    (entry) => entry.outcome !== 'fetching' || entry.kind !== kind || entry.id !== id,
+  );
+  if (history.length < progress.history.length && supports(state.level, 'triggerResults'))
+    storeProgress(state, trigger, { ...progress, history });
 }
 
 /** Records the time of a success, which replaces one that cannot be trusted. */
@@ -78,7 +94,10 @@ function combine(level: number, a: TriggerProgress, b: TriggerProgress): Trigger
   const best = new Map<string, Occasion>();
   for (const occasion of [...a.history, ...b.history]) {
     const other = best.get(keyOf(occasion));
-    best.set(keyOf(occasion), other === undefined ? occasion : combineAccounts(occasion, other));
+    best.set(
+      keyOf(occasion),
+      other === undefined ? occasion : combineAccounts(level, occasion, other),
+    );
   }
   // Runs and skips have separate budgets, so that a long pause does not hide the last run. So do
   // open deliveries, which must stay until they have an outcome.
@@ -109,8 +128,8 @@ function roundOf({ backfill, id }: Occasion): number {
 }
 
 /** Combines two accounts of one occasion. Either of them may have the result of its run. */
-function combineAccounts(a: Occasion, b: Occasion): Occasion {
-  const winner = outranks(a, b) ? a : b;
+function combineAccounts(level: number, a: Occasion, b: Occasion): Occasion {
+  const winner = outranks(level, a, b) ? a : b;
   const { ending } = endingRank(a) > endingRank(b) ? a : b;
   return ending === undefined ? winner : { ...winner, ending };
 }
@@ -129,9 +148,16 @@ function keyOf({ kind, id, since, time }: Occasion): string {
   return `${kind} ${time - since} ${id}`;
 }
 
-/** Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last. */
-function outranks(a: Occasion, b: Occasion): boolean {
-  const rank = ({ outcome, time, run, detail, subject, backfill }: Occasion): string =>
-    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${String(time).padStart(16, '0')} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}${backfill ? ' backfill' : ''}`;
+/**
+ * Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last.
+ * From level 6 on, a fetch outranks an earlier skip, because it is a redelivery.
+ */
+function outranks(level: number, a: Occasion, b: Occasion): boolean {
+  const keepsOpen = supports(level, 'triggerResults');
+  const rank = ({ outcome, time, run, detail, subject, backfill }: Occasion): string => {
+    const isOpen = outcome === 'elsewhere' || (outcome === 'fetching' && !keepsOpen);
+    const isEnded = Number(outcome !== 'fetching');
+    return `${outcome === 'fired' ? 2 : Number(!isOpen)} ${String(time).padStart(16, '0')} ${keepsOpen ? isEnded : ''} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}${backfill ? ' backfill' : ''}`;
+  };
   return rank(a) > rank(b);
 }

@@ -2,17 +2,20 @@
  * Says what a run works on. The subject names it for people, and the digest `work` decides whether
  * one run repeats the work of another.
  */
-import type { RunOccasion, Subject } from '../../../records/automation/trigger.ts';
+import type { Occasion, RunOccasion, Subject } from '../../../records/automation/trigger.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
+import { wallText } from '../../lib/wall-text.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { filesOfParam } from '../spec/files.ts';
 import { declaredParams } from '../spec/source.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { clip } from '../state/mutate.ts';
 
-type Fire = Pick<CommandOf<'fire'>, 'kind' | 'occasion' | 'push' | 'withheld'>;
+type Fire = Pick<CommandOf<'fire'>, 'kind' | 'occasion' | 'push' | 'withheld'> & {
+  readonly isBackfill?: boolean;
+};
 
 /** Two runs of a pipeline do the same work if they have the same `work` and the same branch. */
 export type Work = Pick<RunOccasion, 'subject' | 'work'>;
@@ -32,11 +35,19 @@ export function subjectOf({ occasion, git }: Pick<RunSpec, 'occasion' | 'git'>):
 }
 
 /** Returns a phrase such as `branch main, commit 0123456789ab`, or '' if the subject is empty. */
-export function subjectText({ file, branch, tag, commit }: Subject): string {
+export function subjectText({ file, branch, tag, commit, repository = '' }: Subject): string {
   if (file !== '') return `file ${file}`;
-  return Object.entries({ branch, tag, commit: commit.slice(0, COMMIT_LENGTH_SHOWN) })
+  return Object.entries({ branch, tag, commit: commit.slice(0, COMMIT_LENGTH_SHOWN), repository })
     .flatMap(([label, value]) => (value === '' ? [] : `${label} ${value}`))
     .join(', ');
+}
+
+/** Names an occasion by its scheduled time, its subject or the ID of its delivery. */
+export function occasionText(
+  { kind, id, time }: Pick<Occasion, 'kind' | 'id' | 'time'>,
+  subject: Subject,
+): string {
+  return kind === 'schedule' ? wallText(time) : subjectText(subject) || `delivery ${id}`;
 }
 
 /** Returns the work of any run. */
@@ -44,7 +55,14 @@ export function workOf(spec: RunSpec): Work {
   const { occasion } = spec;
   if (occasion !== undefined) return { subject: occasion.subject, work: occasion.work };
   const parts = spec.trigger?.kind === 'schedule' ? [] : differences(spec, undefined);
-  return { subject: subjectOf(spec), work: digestOf([...parts, ...execCommand(spec)]) };
+  const source = spec.trigger === undefined ? repositoryParts(spec.git) : [];
+  return { subject: subjectOf(spec), work: digestOf([...parts, ...source, ...execCommand(spec)]) };
+}
+
+function repositoryParts({
+  repository = '',
+}: { readonly repository?: string | undefined } = {}): string[] {
+  return repository === '' ? [] : ['repository', repository];
 }
 
 /**
@@ -61,7 +79,7 @@ function execCommand({ name, modules }: RunSpec): string[] {
  * @param given The run of the occasion, if it can be decoded.
  */
 export function workOfOccasion(
-  { kind, occasion, push, withheld }: Fire,
+  { kind, occasion, push, withheld, isBackfill }: Fire,
   given: RunSpec | undefined,
   stored: RunSpec | undefined,
 ): Work {
@@ -74,12 +92,18 @@ export function workOfOccasion(
     // The push of an annotated tag has the ID of the tag object, and only the fetch finds the commit.
     const isFetched = withheld === undefined && given !== stored && given?.git?.tag === push.tag;
     const commit = isFetched && push.tag !== '' ? given.git.commit : push.commit;
-    const work = digestOf(push.tag === '' ? [] : ['tag', push.tag]);
+    const work = digestOf([
+      ...(push.tag === '' ? [] : ['tag', push.tag]),
+      ...repositoryParts(push),
+    ]);
     return { subject: { ...none, ...push, commit }, work };
   }
   if (withheld !== undefined || given === undefined)
     return { subject: none, work: unknownWork(occasion) };
-  return workOfChanges(given, stored);
+  const usual = workOfChanges(given, stored);
+  // Each backfilled time is separate work, which no other time repeats or recovers.
+  // The suffix of a further round is left out, so that it can recover its time.
+  return isBackfill === true ? { ...usual, work: unknownWork(occasion.split('-')[0]!) } : usual;
 }
 
 /** Returns the work of a run by what it changes in the stored run of its trigger. */

@@ -153,6 +153,7 @@ const views: Partial<Record<TableName, View>> = {
   receivers: forgetRemovedReceivers,
   outbox: forgetRemovedReceivers,
   undelivered: forgetRemovedReceivers,
+  burstSummaries: forgetRemovedReceivers,
   pauses(state) {
     const wasOn = state.queuePaused !== null;
     state.queuePaused = pauseOf(state.tables.pauses);
@@ -179,6 +180,7 @@ const LEVEL_6_TABLES = [
   'historyDeletions',
   'keptRuns',
   'retentionOverrides',
+  'burstSummaries',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */

@@ -775,6 +775,8 @@ export const commands = {
     ...unlessMoving,
     fields: { now, run, modules: values(count, ITEMS_PER_ENTRY_MAX) },
   },
+  /** Moves the summaries of the bursts that are over to the outbox. */
+  closeBursts: { since: 6, ...unlessClosed, fields: { now } },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -52,6 +52,8 @@
  *      last success, and notifications have a `subject`.
  *    - Triggers have `expectMs`. Their problems are in the tables `triggerAlerts` and
  *      `triggerMarks`, with the commands `triggerAlert` and `triggerMark`.
+ *    - Bursts of failures end with a `summary`: the table `burstSummaries` and the command `closeBursts`.
+ *      Streaks have a `commit`, and a push has a `repository`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.

@@ -19,13 +19,13 @@ import { copiesAt } from '../tables/combined.ts';
 import { storeLatest } from '../tables/latest.ts';
 import type { Row } from '../tables/table.ts';
 import { outlineOf } from './outline.ts';
-import { triggerRow } from '../occasions/rows.ts';
+import { isTriggerPaused, triggerRow } from '../occasions/rows.ts';
 
 const HOUR_MS = 3_600_000;
 
 /**
  * The least time between two notifications of a trigger's problem. One that returns sooner is
- * notified once that time has passed. The other codes are notified elsewhere: `elsewhere` as
+ * notified once that time has passed, even if it has ended again. The other codes are notified elsewhere: `elsewhere` as
  * `stalled`, and the rest by the command `fire`.
  */
 const QUIET_MS: Partial<Record<ProblemCode, number>> = {
@@ -49,6 +49,14 @@ export function openAlertsOf(state: CellState, id: string): TriggerAlert[] {
   return problemCodes.flatMap((code) => alertOf(state, id, code) ?? []).filter(isOpen);
 }
 
+/** Returns the problems of a trigger that ended while their notification was put off. */
+export function putOffAlertsOf(state: CellState, id: string): TriggerAlert[] {
+  if (state.tables.triggerAlerts.rows.size === 0) return [];
+  return problemCodes
+    .flatMap((code) => alertOf(state, id, code) ?? [])
+    .filter((alert) => !alert.isOpen && alert.message !== '');
+}
+
 /** Returns the current problems of all triggers, oldest first. */
 export function openAlerts(state: CellState): TriggerAlert[] {
   return [...state.tables.triggerAlerts.rows.keys()]
@@ -65,25 +73,42 @@ function isOpen(alert: TriggerAlert): boolean {
 export function recordAlert(state: CellState, command: CommandOf<'triggerAlert'>): Applied {
   const { name: trigger, row: id, code, message, wall } = command;
   const row = triggerRow(state, trigger, id);
-  if (row === undefined || message === '') {
-    closeAlerts(state, id, wall, [code]);
-    return { reply: ok, events: [] };
-  }
   const before = alertOf(state, id, code);
-  const isNew = before?.isOpen !== true || mutant(state.hooks, 'trigger-alert-repeated');
-  const alert: TriggerAlert = {
-    ...(before ?? { trigger, code, notified: '', notifiedAt: 0, audience: '' }),
-    isOpen: true,
-    message: message.toWellFormed(),
-    since: isNew ? wall : before.since,
-  };
+  if (row !== undefined && message !== '') {
+    const isNew = before?.isOpen !== true || mutant(state.hooks, 'trigger-alert-repeated');
+    const alert: TriggerAlert = {
+      ...(before ?? { trigger, code, notified: '', notifiedAt: 0, audience: '' }),
+      isOpen: true,
+      message: message.toWellFormed(),
+      since: isNew ? wall : before.since,
+    };
+    storeAlert(state, row, alert, wall);
+  } else if (row !== undefined && before !== undefined && isPutOff(state, row, before))
+    storeAlert(state, row, { ...before, isOpen: false }, wall);
+  else closeAlerts(state, id, wall, [code]);
+  return { reply: ok, events: [] };
+}
+
+/** Whether a problem has returned since its last notification, and still needs one. */
+function isPutOff(state: CellState, row: Row, alert: TriggerAlert): boolean {
+  const { message, notified } = alert;
+  if (message === '' || notified === '' || isTriggerPaused(state, row.id)) return false;
+  return notified !== noticeOf(row, alert);
+}
+
+/** Stores a problem, and notifies of it if that is due. One that has ended keeps its message until then. */
+function storeAlert(state: CellState, row: Row, alert: TriggerAlert, wall: number): void {
+  const { trigger, code, message } = alert;
   const due = dueNotification(state, row, alert, wall);
-  const unstarted = { trigger, triggerId: id, pipeline: outlineOf(row).spec.name, occasion: code };
-  const details = { reason: alert.message, unstarted, problem: code };
+  const pipeline = outlineOf(row).spec.name;
+  const unstarted = { trigger, triggerId: row.id, pipeline, occasion: code };
+  const reason = alert.isOpen ? message : `the problem returned, and has ended since: ${message}`;
+  const details = { reason, unstarted, problem: code };
   for (const receiver of due?.receivers ?? [])
     owe(state, receiver, due!.record.notified, describe('failure', state.now, details));
-  storeLatest(state, 'triggerAlerts', `${id}/${code}`, { ...alert, ...due?.record }, wall);
-  return { reply: ok, events: [] };
+  const isSettled = due !== undefined && !alert.isOpen;
+  const stored = { ...alert, ...due?.record, ...(isSettled && { message: '' }) };
+  storeLatest(state, 'triggerAlerts', `${row.id}/${code}`, stored, wall);
 }
 
 interface DueNotification {
@@ -92,7 +117,7 @@ interface DueNotification {
 }
 
 /**
- * Returns the notification that an open problem is due, if any. It is due again when the receivers
+ * Returns the notification that a problem is due, if any. It is due again when the receivers
  * change, so that a new one learns of the problem. The outbox leaves out those that have had it.
  */
 export function dueNotification(
@@ -101,7 +126,7 @@ export function dueNotification(
   alert: TriggerAlert,
   wall: number,
 ): DueNotification | undefined {
-  const { code, since, message } = alert;
+  const { code } = alert;
   const quietMs = mutant(state.hooks, 'trigger-alert-repeated') ? 0 : QUIET_MS[code];
   if (quietMs === undefined) return undefined;
   if (code === 'unwatched' && mutant(state.hooks, 'unwatched-not-notified')) return undefined;
@@ -109,17 +134,26 @@ export function dueNotification(
     ({ on }) => on.includes('failure') && !(code === 'unplaceable' && on.includes(code)),
   );
   if (receivers.length === 0) return undefined;
-  const digest = (...parts: unknown[]): string => new Hasher().text(JSON.stringify(parts)).hex();
-  // Another message from a watcher may be about another file.
-  const notified = digest(row.id, code, since, code === 'watch-failed' ? message : '');
+  const notified = noticeOf(row, alert);
   const audience = digest(...receivers.map(({ receiver }) => receiver).sort());
   const isDue =
     notified === alert.notified
       ? audience !== alert.audience
-      : Math.abs(wall - alert.notifiedAt) >= quietMs;
+      : Math.abs(wall - alert.notifiedAt) >= quietMs &&
+        (alert.notified === '' || !mutant(state.hooks, 'returning-problem-not-notified'));
   return isDue ? { receivers, record: { notified, notifiedAt: wall, audience } } : undefined;
 }
 
+/** Identifies the notification of a problem. Another message from a watcher may be about another file. */
+function noticeOf(row: Row, { code, since, message }: TriggerAlert): string {
+  return digest(row.id, code, since, code === 'watch-failed' ? message : '');
+}
+
+function digest(...parts: unknown[]): string {
+  return new Hasher().text(JSON.stringify(parts)).hex();
+}
+
+/** Ends problems that a user has dealt with, so a notification that was put off is dropped. */
 export function closeAlerts(
   state: CellState,
   id: string,
@@ -128,7 +162,7 @@ export function closeAlerts(
 ): void {
   for (const code of codes) {
     const alert = alertOf(state, id, code);
-    if (alert?.isOpen !== true) continue;
+    if (alert === undefined || alert.message === '') continue;
     const closed = { ...alert, isOpen: false, message: '' };
     storeLatest(state, 'triggerAlerts', `${id}/${code}`, closed, wall);
   }

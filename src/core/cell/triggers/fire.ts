@@ -38,7 +38,7 @@ import { isRunFinal, type CellState } from '../state/state.ts';
 import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
 import { holdReason } from './holds.ts';
-import { isTrusted, progressOf } from '../occasions/progress.ts';
+import { closeFetch, isTrusted, progressOf } from '../occasions/progress.ts';
 import { advance, record } from './progress.ts';
 import {
   isTriggerPaused,
@@ -49,7 +49,7 @@ import {
 } from '../occasions/rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from '../occasions/stored-run.ts';
-import { unknownWork, workOfOccasion } from '../occasions/subject.ts';
+import { workOfOccasion } from '../occasions/subject.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
 
@@ -88,7 +88,10 @@ function fireOccasion(state: CellState, command: Fire): Applied {
     return only(refuse('REQUEST_INVALID', 'the occasion of a schedule must be a time'));
   if (!occasion.isWellFormed()) return only(refuse('REQUEST_INVALID', 'the occasion is not valid'));
   const earlier = kind === 'schedule' ? undefined : earlierRun(state, command);
-  if (earlier !== undefined) return only(earlier);
+  if (earlier !== undefined) {
+    closeFetch(state, id, { kind, id: occasion });
+    return only(earlier);
+  }
   if (row.versions[0].id !== version)
     return only({ type: 'skipped', reason: 'changed', detail: '' });
   if (kind === 'schedule') return fireScheduled(state, row, command);
@@ -241,9 +244,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
   const { occasion: _ignored, ...own } = given;
-  const usual = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
-  // Each backfilled time is separate work, which no other time repeats or recovers.
-  const work = isBackfill ? { ...usual, work: unknownWork(String(timeOf(command))) } : usual;
+  const work = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
   const spec = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {

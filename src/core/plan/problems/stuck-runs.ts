@@ -4,7 +4,7 @@ import {
   LIVE_RUNS_PER_TRIGGER_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, TriggerSettings } from '../../../records/automation/trigger.ts';
-import { liveClaims, moduleName } from '../../cell/state/accessors.ts';
+import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../cell/state/state.ts';
 import { isHeldByRestore, isQueued } from '../../cell/state/trigger-runs.ts';
 import { isApproval, openWaitsOf } from '../../cell/waits/status.ts';
@@ -12,7 +12,7 @@ import { shellQuote } from '../../text/shell-quote.ts';
 
 /** Time for which a pause, an approval or a slow run may hold up a trigger. @limit triggers */
 const HOLD_UP_MS_MAX = 3_600_000;
-/** Age at which a run that is idle, or that any other waits for, counts as stuck. @limit triggers */
+/** Age at which a run that is idle, has no time limit, or that any other waits for, counts as stuck. @limit triggers */
 const STUCK_RUN_AGE_MS = 24 * 3_600_000;
 
 export interface RunsOfTrigger {
@@ -41,7 +41,9 @@ export function whyStuck(
     return now - state.queuePaused.at >= HOLD_UP_MS_MAX && runs.some(isIdle)
       ? 'its runs wait, because the queue has been paused for over an hour; run `skein queue resume`'
       : undefined;
-  return whyHeldUp({ ...trigger, runs }, first, now) ?? whyIdle(first, now);
+  return (
+    whyHeldUp({ ...trigger, runs }, first, now) ?? whyIdle(first, now) ?? whyEndless(runs, now)
+  );
 }
 
 /** Says why later times, deliveries or files wait for the oldest run, or are skipped for it. */
@@ -77,6 +79,19 @@ function whyIdle(run: RunRecord, now: number): string | undefined {
   if (now - run.submittedAt < STUCK_RUN_AGE_MS || !isIdle(run)) return undefined;
   if (run.paused !== null || openWaitsOf(run).length > 0) return undefined;
   return `run ${run.shortId} is over a day old, and none of its modules is running; see \`skein runs view ${run.shortId}\``;
+}
+
+/** Nothing ends a module that hangs without a timeout, and with `overlap: allow` nothing waits for it. */
+function whyEndless(runs: readonly RunRecord[], now: number): string | undefined {
+  const run = runs.find(
+    ({ startedAt, spec, modules }) =>
+      startedAt !== 0 &&
+      now - startedAt >= STUCK_RUN_AGE_MS &&
+      spec.deadlineMs === undefined &&
+      modules.some((module) => module.phase === 'claimed' && specOf(module).timeoutMs === 0),
+  );
+  if (run === undefined) return undefined;
+  return `run ${run.shortId} has been running for over a day without a time limit; see \`skein runs view ${run.shortId}\`, and set a \`timeout\` or a \`deadline\` if it may take that long`;
 }
 
 function isIdle(run: RunRecord): boolean {

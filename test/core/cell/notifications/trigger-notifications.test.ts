@@ -5,17 +5,29 @@ import { read } from '../../../../src/core/cell/notifications/rows.ts';
 import type { Outcome, Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
+import { seriesOf } from '../../../../src/core/cell/occasions/series.ts';
 import { webhookBody } from '../../../../src/io/notify/bodies.ts';
 import { messageOf } from '../../../../src/io/notify/message.ts';
 import type { Notification } from '../../../../src/ports/notifier.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
 import { cron, DAY, HOUR, MINUTE, Schedules } from '../../../runtime/triggers/schedules.ts';
 import { failed, module, spec, succeeded } from '../support/cells.ts';
-import { isWhole } from '../support/halves.ts';
+import {
+  chunksOf,
+  copyOf,
+  goOn,
+  handOver,
+  importChunks,
+  isWhole,
+  successor,
+} from '../support/halves.ts';
 
 const COMMIT = 'c0ffee'.padEnd(40, '0');
 const fetching = { reason: 'fetching', detail: 'anser was fetching c0ffee' } as const;
-const branch = (name: string) => ({ push: { branch: name, tag: '', commit: COMMIT } });
+const branch = (name: string, more = {}) => ({
+  push: { branch: name, tag: '', commit: COMMIT, ...more },
+});
+const unfetched = { reason: 'failed', detail: 'no such commit' } as const;
 const tag = (name: string) => ({ push: { branch: '', tag: name, commit: COMMIT } });
 const withParams = (params: RunSpec['params']) => ({
   spec: encodeStoredRun({ ...spec([module('a')]), params }),
@@ -65,6 +77,20 @@ class Watched extends Schedules {
       cell.apply({ type: 'notified', key, result: 'delivered', error: '' });
       return { ...occurrence, id: key, cluster: 'skein' };
     });
+  }
+
+  /** Returns the other side of a partition that begins now. */
+  split({ yields = false } = {}): Watched {
+    const other = new Watched();
+    Object.assign(other.cell, copyOf(this.cell));
+    goOn(other.cell, ['a'], { yields });
+    other.wall = this.wall;
+    return other;
+  }
+
+  closeBursts(afterMs: number): void {
+    this.cell.now += afterMs;
+    this.cell.apply({ type: 'closeBursts' });
   }
 
   titles(): string[] {
@@ -332,4 +358,136 @@ test('the success of another `skein exec` command is no recovery', () => {
   assert.deepEqual(titles(failed(), './backup.sh'), ['exec failed']);
   assert.deepEqual(titles(succeeded(), 'uname -a'), []);
   assert.deepEqual(titles(succeeded(), './backup.sh'), ['exec recovered after 1 failed run']);
+});
+
+test('a summary at the end of a burst accounts for every failure that was not reported', () => {
+  const clock = new Watched();
+  for (let file = 1; file <= 40; file++) clock.end(failed(), clock.file(`${file}.csv`));
+  assert.equal(clock.take().length, 11);
+  isWhole(clock.cell);
+  clock.closeBursts(50 * MINUTE);
+  assert.deepEqual(clock.titles(), []);
+  clock.closeBursts(10 * MINUTE);
+  clock.closeBursts(HOUR);
+  const [summary, ...others] = clock.take();
+  assert.deepEqual(others, []);
+  const { title, details, commands } = messageOf(summary!);
+  assert.equal(title, 'Trigger t had 29 more failures');
+  assert.match(details, /:\n- file 12\.csv: run \w+ failed\n[^]*file 31\.csv.*\nand 9 more\n/);
+  assert.ok(commands.includes('skein runs list --name pipeline --phase failed'));
+  assert.partialDeepStrictEqual(webhookBody(summary!), { trigger: 't', summary: { count: 29 } });
+});
+
+test('a merge keeps what both sides have added to a burst, and counts nothing twice', () => {
+  const clock = new Watched();
+  const lose = (side: Watched, name: string) =>
+    side.deliver(name, { ...tag(name), withheld: unfetched });
+  for (let version = 1; version <= 12; version++) lose(clock, `v${version}`);
+  clock.take();
+  const other = clock.split();
+  lose(clock, 'here');
+  lose(other, 'there');
+  handOver(other.cell.state, clock.cell);
+  clock.closeBursts(HOUR);
+  const named = clock.take().flatMap(({ summary }) => summary!.named.map((one) => one.occasion));
+  assert.deepEqual(named.toSorted(), ['webhook here', 'webhook there', 'webhook v12']);
+});
+
+test('each failing commit of a branch is reported once, and a later one recovers the branch', () => {
+  const clock = new Watched();
+  for (const [id, commit] of ['aaa', 'aaa', 'bbb', 'bbb'].entries())
+    clock.end(failed(), clock.deliver(String(id), branch('main', { commit })));
+  clock.end(succeeded(), clock.deliver('fix', branch('main', { commit: 'ccc' })));
+  assert.deepEqual(clock.titles(), [
+    'pipeline failed (branch main, commit aaa)',
+    'pipeline failed 3 times in a row (branch main, commit bbb)',
+    'pipeline recovered after 4 failed runs (branch main, commit ccc)',
+  ]);
+});
+
+test('the same branch of another repository is other work', () => {
+  const clock = new Watched();
+  const push = (outcome: Outcome, repository: string): string[] => {
+    clock.end(outcome, clock.deliver(`${clock.cell.index}`, branch('main', { repository })));
+    return clock.titles();
+  };
+  assert.deepEqual(push(failed(), 'a/app'), ['pipeline failed (branch main, repository a/app)']);
+  assert.deepEqual(push(succeeded(), 'a/lib'), []);
+  assert.deepEqual(push(failed(), 'a/lib'), ['pipeline failed (branch main, repository a/lib)']);
+  assert.match(push(succeeded(), 'a/app').join(), /recovered after 1 failed run .*a\/app/);
+  isWhole(clock.cell);
+});
+
+test('reports a redelivery whose node stops during the fetch, also after a merge', () => {
+  const clock = new Watched();
+  const lost = ['Trigger t could not start its run (tag v1)'];
+  clock.deliver('1', { ...tag('v1'), withheld: fetching });
+  clock.deliver('1', { ...tag('v1'), withheld: unfetched });
+  assert.deepEqual(clock.titles(), lost);
+  const other = clock.split();
+  clock.deliver('1', { ...tag('v1'), withheld: fetching });
+  handOver(other.cell.state, clock.cell);
+  clock.pass(20 * MINUTE, MINUTE);
+  assert.deepEqual(clock.titles(), lost);
+  clock.pass(HOUR, MINUTE);
+  assert.deepEqual(clock.titles(), []);
+});
+
+test('an old `fetching` entry is no failure while a merge is bringing its run', () => {
+  const clock = new Watched();
+  clock.deliver('1', { ...tag('v1'), withheld: fetching });
+  const other = clock.split();
+  other.end(succeeded(), other.deliver('1', tag('v1')));
+  for (let id = 2; id < 30; id++) other.end(succeeded(), other.deliver(String(id)));
+  const chunks = chunksOf(other.cell.state, clock.cell);
+  clock.wall += HOUR;
+  importChunks(clock.cell, successor, chunks.slice(0, 2));
+  clock.pass(MINUTE);
+  importChunks(clock.cell, successor, chunks);
+  clock.pass(HOUR, MINUTE);
+  assert.deepEqual(clock.titles(), []);
+  assert.ok(clock.view().history.every(({ outcome }) => outcome === 'fired'));
+});
+
+test('a side that yields does not fail a delivery that the other side may have fetched', () => {
+  const clock = new Watched();
+  clock.deliver('1', { ...tag('v1'), withheld: fetching });
+  const other = clock.split({ yields: true });
+  other.pass(HOUR, MINUTE);
+  assert.deepEqual(other.titles(), []);
+});
+
+test('a refused backfill and its schedule do not hide each other', () => {
+  const clock = new Watched();
+  const secret = { table: 'secrets', key: 'GONE', row: '' } as const;
+  const value = encodeValue('secrets', { sealed: '0.key.text', by: '', at: 0 });
+  clock.cell.apply({ type: 'put', ...secret, value });
+  clock.put(cron('0 3 * * *'), spec([module('a', [], { secrets: ['GONE'] })]));
+  clock.cell.apply({ type: 'delete', ...secret });
+  clock.pass(10 * MINUTE);
+  const time = clock.wall - 5 * DAY;
+  const period = { from: time, to: time, times: seriesOf([time]) };
+  const choices = { onlyFailed: false, includeUnknown: true, parallel: 1 };
+  const request = { ...period, ...choices, leftOut: 0, leftOutFailed: 0, by: '' };
+  clock.cell.apply({ type: 'backfill', name: 't', row: clock.view().id, id: 'b', request });
+  clock.cell.apply({ type: 'backfillStep', id: 'b' });
+  assert.deepEqual(
+    clock.take().map(({ unstarted }) => `${unstarted!.cause} ${unstarted!.time}`),
+    [`refused ${clock.wall}`, `refused ${time}`],
+  );
+});
+
+test('reports a file or a delivery that other work replaces, but not one that the same work does', () => {
+  const clock = new Watched({ overlap: 'replace' });
+  for (const path of ['a.csv', 'a.csv', 'b.csv']) clock.file(path);
+  for (const [id, customer] of ['x', 'x', 'y'].entries())
+    clock.deliver(String(id), withParams({ customer }));
+  assert.deepEqual(
+    clock.take().map(({ unstarted }) => `${unstarted!.cause} ${unstarted!.occasion}`),
+    [
+      'replaced files a.csv#0000000000000002',
+      'replaced files b.csv#0000000000000003',
+      'replaced webhook 1',
+    ],
+  );
 });

@@ -145,6 +145,7 @@ function compare(
     case 'audit':
     case 'alert':
     case 'notified':
+    case 'closeBursts':
     case 'trigger':
     case 'fire':
     case 'forgetFiles':
