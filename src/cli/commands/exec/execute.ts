@@ -54,6 +54,11 @@ export async function execute(
   typed: readonly string[],
   flags: ExecFlags,
 ): Promise<number> {
+  if (flags.allNodes === true && flags.resume === true)
+    throw usageError(
+      '--resume continues a list of items, so it cannot be used with --all-nodes',
+      'To repeat the command on the nodes where it has not succeeded, find its run with `skein runs list`, and run `skein runs rerun RUN --failed`.',
+    );
   const outputFile = outputFileOf(io);
   if (typed.length === 0) {
     const { stored, ...latest } = latestCommand(io, { ...flags, ...withValues(io, flags) });

@@ -26,7 +26,7 @@ export const execOptions = {
   },
   '--all-nodes': {
     help: 'Run the command once on every node that meets the requirements',
-    conflicts: ['null', 'values', 'resume'],
+    conflicts: ['null', 'values'],
   },
   '--offline <action>': {
     help: 'Choose what --all-nodes does about a node that is offline, asleep, drained or without slots (default: fail)',

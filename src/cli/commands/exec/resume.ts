@@ -61,7 +61,7 @@ export function latestCommand(io: CliIo, given: ExecFlags): Command & { stored: 
   if (stored === undefined || command === undefined)
     throw usageError(
       'There is nothing to resume: no `skein exec` with items has run in this directory',
-      'Change to the directory in which it ran.',
+      'Change to the directory in which it ran. After --all-nodes, run `skein runs rerun RUN --failed`.',
     );
   const isMoved = CONNECTION.some((name) => given[name] !== undefined);
   const kept = Object.entries(command.flags).filter(

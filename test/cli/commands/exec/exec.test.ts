@@ -45,6 +45,15 @@ test('`skein exec` runs nothing if its input list is empty', async (t) => {
   assert.match(stderr, /no items, so nothing was run/);
 });
 
+test('`skein exec --all-nodes --resume` names the command that repeats the other nodes', async (t) => {
+  const bed = new TestBed(t);
+  for (const words of [['--all-nodes'], ['--all-nodes', 'uptime'], []]) {
+    const { code, stderr } = await bed.run(['exec', '--resume', ...words]);
+    assert.notEqual(code, 0);
+    assert.match(stderr, /\nhint: .*`skein runs rerun RUN --failed`/);
+  }
+});
+
 test('`skein exec` preserves all items in order when a list exceeds the foreach limit', async () => {
   const items = Array.from({ length: 10_002 }, (_, at) => ({
     argument: String(at),
