@@ -119,7 +119,10 @@ export interface Libp2pTransport extends Transport {
   setSeeking(on: boolean): void;
   /** Returns the addresses for join commands, best first. */
   joinAddresses(): string[];
-  /** Whether a node responds at an address of this unconnected peer, but the handshake fails. */
+  /**
+   * Whether a node responds at an address of this unconnected peer, but the handshake fails. While
+   * this node has no peers, the bootstrap addresses stand in for those that it does not know.
+   */
   isRejectedBy(peer: NodeId): boolean;
   /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
@@ -425,10 +428,14 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   isRejectedBy(peer: NodeId): boolean {
-    return (
-      !this.isConnected(peer) &&
-      this.#lastPlaces(peer).some((address) => this.#connector.isRejectedAt(address))
-    );
+    if (this.isConnected(peer)) return false;
+    const known = this.#lastPlaces(peer);
+    // A restarted node learns its peers' addresses only once one of them accepts it.
+    const places =
+      known.length === 0 && this.peers().length === 0
+        ? inZones(this.#running?.bootstrap.addresses() ?? [], zonesToTry())
+        : known;
+    return places.some((address) => this.#connector.isRejectedAt(address));
   }
 
   joinAddresses(): string[] {

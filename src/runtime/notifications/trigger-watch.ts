@@ -41,6 +41,7 @@ export class TriggerWatch {
       now: this.#replica.logNow,
       wall: this.#replica.wall,
       unreadableSecrets: new Set(unreadableSecrets(state, this.#context.ports.sealer)),
+      isRejectedBy: this.#context.ports.isRejectedBy,
     });
     const before = this.#seen;
     this.#seen = new Map();

@@ -16,7 +16,7 @@ import type { ProblemCode } from '../../../src/records/automation/trigger-proble
 import type { TriggerSettings } from '../../../src/records/automation/trigger.ts';
 import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
 import { failed, module, spec, succeeded, TestCell } from '../cell/support/cells.ts';
-import { copyOf } from '../cell/support/halves.ts';
+import { copyOf, goOn } from '../cell/support/halves.ts';
 
 const HOUR = 3_600_000;
 const name = 'job';
@@ -368,4 +368,20 @@ test('a merge keeps the later record of a problem, and a removal drops it', () =
     );
   bench.change('remove');
   assert.equal(bench.cell.state.tables.triggerAlerts.rows.size, 0);
+});
+
+test('a side that leaves its schedules to a node with another key does not suggest --vouch', () => {
+  const bench = new Bench({ schedule });
+  bench.cell.open('b');
+  goOn(bench.cell, ['b'], { yields: true });
+  bench.fire();
+  const { state, now } = bench.cell;
+  const messageIf = (isRejected: boolean): string => {
+    const facts = { now, wall: now, unreadableSecrets: new Set<string>() };
+    const [found] = triggerProblems(state, { ...facts, isRejectedBy: () => isRejected });
+    return found!.problems[0]!.message;
+  };
+  assert.match(messageIf(false), /--vouch/);
+  assert.match(messageIf(true), /node-b is rejecting connections.*`skein join` on the other$/);
+  assert.doesNotMatch(messageIf(true), /vouch/);
 });

@@ -17,6 +17,19 @@ import { privateNetwork } from '../../../src/io/libp2p/protector.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { makeTransport, pskOf, silence, stopAll, testPsk, until } from './support.ts';
 
+test('a restarted node notices that its bootstrap address has another key [full]', async (t) => {
+  const rotated = await makeTransport({ psk: pskOf(2) });
+  const restarted = await makeTransport({ bootstrap: [`127.0.0.1:${rotated.port}`] });
+  const accepting = await makeTransport();
+  t.after(() => stopAll([rotated, restarted, accepting]));
+  for (const transport of [rotated, restarted, accepting]) transport.start(silence);
+  await until(() => restarted.isRejectedBy(rotated.self), 'the rejection is noticed');
+  // Once a peer accepts the key, a rejection is no longer attributed to nodes without an address.
+  restarted.learn(accepting.self, accepting.addresses());
+  await until(() => restarted.isConnected(accepting.self), 'they are connected');
+  assert.equal(restarted.isRejectedBy(rotated.self), false);
+});
+
 test('refuses a peer with a different cluster key and logs how to fix it', async (t) => {
   const notes: Note[] = [];
   const dial = t.mock.method(Connector.prototype, 'dial');

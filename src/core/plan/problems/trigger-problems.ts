@@ -8,6 +8,7 @@ import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-l
 import { REJECTIONS_MAX, type ProblemCode } from '../../../records/automation/trigger-problems.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
 import { describeUnusable } from '../../cell/secrets/lookup.ts';
+import { absentNodes } from '../../cell/rules/diverged-cells.ts';
 import { isUnlisted, joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { clip } from '../../cell/state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../cell/state/state.ts';
@@ -23,6 +24,7 @@ import { watchersOf } from '../../cell/triggers/watchers.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { wallText } from '../../lib/wall-text.ts';
 import { formatDuration } from '../../text/duration.ts';
+import { keyAdvice } from '../../text/health.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { PlacementCheck } from './placement-check.ts';
 import { whyStuck, type RunsOfTrigger } from './stuck-runs.ts';
@@ -42,6 +44,8 @@ export interface ProblemFacts {
   readonly wall: number;
   /** The names of the secrets that cannot be decrypted. */
   readonly unreadableSecrets: ReadonlySet<string>;
+  /** Whether a node's address responds but rejects the handshake, as it does with another key. */
+  readonly isRejectedBy?: ((node: NodeId) => boolean) | undefined;
 }
 
 export interface ProblemsOfTrigger {
@@ -111,13 +115,17 @@ function problem(code: ProblemCode, message: string, delay = 0): Problem {
 }
 
 /** The side of a partition that yields cannot judge the other's work, so it keeps what is recorded. */
-function whileYielding({ state, row, history }: Subject): Problem[] {
+function whileYielding({ state, row, history, isRejectedBy }: Subject): Problem[] {
   const recorded = openAlertsOf(state, row.id).flatMap(({ code, message }) =>
     code === 'elsewhere' ? [] : problem(code, message),
   );
   if (history.find(isScheduled)?.outcome !== 'elsewhere') return recorded;
-  const message =
-    'its scheduled times are left to nodes that this one cannot reach; start them, or if they are off, run `skein cluster recover --vouch`';
+  const rejecting = absentNodes(state).filter((node) => isRejectedBy?.(node) === true);
+  const advice =
+    rejecting.length > 0
+      ? keyAdvice(rejecting.map((node) => state.nodeNames.get(node) ?? node))
+      : 'start them, or if they are off, run `skein cluster recover --vouch`';
+  const message = `its scheduled times are left to nodes that this one cannot reach; ${advice}`;
   return [...recorded, problem('elsewhere', message)];
 }
 

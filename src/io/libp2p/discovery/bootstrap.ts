@@ -42,6 +42,8 @@ interface Entry {
   readonly text: string;
   failures: number;
   timer: Timer | undefined;
+  /** The addresses that the entry last resolved to. */
+  addresses: readonly string[];
   /**
    * The peer found at each resolved address of this bootstrap entry, or 'self' if it is this node.
    */
@@ -62,6 +64,7 @@ export class Bootstrap {
       text,
       failures: 0,
       timer: undefined,
+      addresses: [],
       found: new Map(),
     }));
   }
@@ -86,6 +89,10 @@ export class Bootstrap {
     return this.#entries.some((entry) => leadsTo(entry, peer));
   }
 
+  addresses(): string[] {
+    return this.#entries.flatMap(({ addresses }) => addresses);
+  }
+
   stop(): void {
     this.#stopped = true;
     for (const entry of this.#entries) entry.timer?.cancel();
@@ -100,6 +107,7 @@ export class Bootstrap {
   async #attempt(entry: Entry): Promise<void> {
     entry.timer = undefined;
     const addresses = await this.#resolve(entry);
+    entry.addresses = addresses;
     const reached = await Promise.all(addresses.map((address) => this.#reach(entry, address)));
     if (this.#stopped) return;
     const all = addresses.length > 0 && reached.every(Boolean);
