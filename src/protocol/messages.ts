@@ -32,7 +32,7 @@ import {
   type CustomCodecShape,
   type Infer,
 } from '../records/shape.ts';
-import { tables } from '../records/tables.ts';
+import { joinedNodeFields } from '../records/tables.ts';
 import { assignFields, readAssign, type AssignItem } from './assign-codec.ts';
 import { clientRequest, type ClientRequest } from './client-request.ts';
 import { readOne, readResult, readRunning, resultFields, runningFields } from './command-codec.ts';
@@ -233,7 +233,7 @@ export const workMessage = union({
       list(
         struct({
           nodeId: text<NodeId>(TEXT_LENGTH_MAX),
-          ...tables.nodes.value.fields,
+          ...joinedNodeFields,
           asleep: added(5, flag),
         }),
         OFFLINE_NODES_SENT_MAX,

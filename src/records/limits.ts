@@ -97,6 +97,12 @@ export const DESCRIPTION_LENGTH_MAX = 1_000;
  */
 export const OFFLINE_NODES_MAX = 256;
 
+/**
+ * Length of the encoded record of an offline node. A longer one omits the node's labels and hardware.
+ * @limit cluster
+ */
+export const OFFLINE_NODE_LENGTH_MAX = 4096;
+
 /** Receivers of notifications in the cluster. @limit cluster */
 export const RECEIVERS_MAX = 100;
 /** Receivers of notifications in one pipeline. @limit pipeline */

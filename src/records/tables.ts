@@ -7,6 +7,7 @@ import { backfillValue, triggerTimes } from './automation/backfill.ts';
 import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
+import { nodeCapabilities } from './capabilities.ts';
 import { HISTORY_SEGMENTS_MAX, historyMark, historySegment } from './history.ts';
 import { WORKERS_MAX, workerValue } from './http-workers.ts';
 import {
@@ -107,6 +108,20 @@ const requestFacts = {
   isPrivate: true,
 } as const;
 
+/** The fields of the `nodes` table that the leader also sends to nodes without a log. */
+export const joinedNodeFields = {
+  name: text(NAME_LENGTH_MAX),
+  os: text(NAME_LENGTH_MAX),
+  arch: text(NAME_LENGTH_MAX),
+  slots: whole(0, CPU_PER_MODULE_MAX),
+  /** When the node's session last began or ended, in wall-clock ms. */
+  seenAt: whole(0, Number.MAX_SAFE_INTEGER),
+  /** Whether the node left gracefully. */
+  stopped: flag,
+  /** Set if the node runs with `--roaming`. */
+  roaming: added(6, flag),
+} as const;
+
 export const tables = {
   drains: { kind: 'flag', key: 'node id', value: struct({}), keysMax: DRAINED_NODES_MAX },
   pauses: {
@@ -120,16 +135,9 @@ export const tables = {
     kind: 'object',
     key: 'node id',
     value: struct({
-      name: text(NAME_LENGTH_MAX),
-      os: text(NAME_LENGTH_MAX),
-      arch: text(NAME_LENGTH_MAX),
-      slots: whole(0, CPU_PER_MODULE_MAX),
-      /** When the node's session last began or ended, in wall-clock ms. */
-      seenAt: whole(0, Number.MAX_SAFE_INTEGER),
-      /** Whether the node left gracefully. */
-      stopped: flag,
-      /** Set if the node runs with `--roaming`. */
-      roaming: added(6, flag),
+      ...joinedNodeFields,
+      /** What the node offered when its session ended, without its tools. Absent if unknown. */
+      capabilities: added(6, nodeCapabilities),
     }),
     keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },

@@ -14,12 +14,13 @@ export const everyNodeApart: Scenario = {
   proof: { mutants: ['item-not-pinned'], invariants: ['S145'] },
   scenery: { ...TWO_NODES, slots: 16 },
   play(scene) {
-    // The other node knows that it lacks this label, so only its side has this node's item first.
-    const labelled = scene.cluster.nodes[1]!;
-    labelled.capabilities = { labels: { disk: '' } };
-    scene.crash(labelled);
-    scene.boot(labelled);
-    scene.run(20_000);
+    // Only the first node's side knows that its tool is too old, so the two lists differ.
+    for (const node of scene.cluster.nodes) {
+      node.capabilities = { tools: { fsck: String(node.index + 1) } };
+      scene.crash(node);
+      scene.boot(node);
+      scene.run(20_000);
+    }
     const [server, laptop] = pairOf(scene);
     const submit = (offline: OfflinePolicy, durationMs: number): string =>
       scene.submit([...chain(8000), { ...onEveryNode(offline, durationMs), needs: [0] }], {
@@ -28,7 +29,7 @@ export const everyNodeApart: Scenario = {
     const keys = [submit('fail', 100), submit('skip', 100), submit('wait', 100)] as const;
     const running = submit('fail', 70_000);
     const prune = onEveryNode('fail', 100);
-    const requires = { ...prune.requires, labels: ['disk'] };
+    const requires = { ...prune.requires, tools: { fsck: '>=2' } };
     const shifted = scene.submit([...chain(8000), { ...prune, requires, needs: [0] }]);
     scene.run(500);
     partition(scene, laptop);

@@ -7,6 +7,7 @@ import { clip, editRun, setNote } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { NAME_SHOWN_MAX, withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { matchOf } from '../rules/every-node/matching-nodes.ts';
 import { withLeftOutWarning } from '../rules/every-node/summary.ts';
 
 /**
@@ -45,7 +46,7 @@ export function warnOfLeftOutNodes(
   const { leftOut = [] } = ours;
   const known = new Set(leftOut.map(({ nodeId }) => nodeId));
   const added = itemsOf(other, theirs)
-    .filter(mayMatch)
+    .filter((item) => mayMatch(state, item))
     .map((item) => nodeOfItem(item)!)
     .concat(theirs.leftOut ?? [])
     .filter(({ nodeId }) => !known.has(nodeId) && itemOfNode(run, index, nodeId) === undefined);
@@ -57,12 +58,14 @@ export function warnOfLeftOutNodes(
 }
 
 /**
- * A side lists the other side's nodes in case they match. If the other side did not list such a
- * node, it knew better.
+ * A side lists an offline node in case it matches. The other side may have left it out because it
+ * does not, or because it has never seen the node, so only this cell's knowledge rules it out.
  */
-function mayMatch(item: ModuleRecord): boolean {
-  const { hasMatched, wasOnline } = nodeOfItem(item)!;
-  return (hasMatched || wasOnline || item.startedAt !== 0) && !hasNoteCode(item, 'nodeUnmatched');
+function mayMatch(state: CellState, item: ModuleRecord): boolean {
+  if (hasNoteCode(item, 'nodeUnmatched')) return false;
+  const { nodeId, hasMatched, wasOnline } = nodeOfItem(item)!;
+  if (hasMatched || wasOnline || item.startedAt !== 0) return true;
+  return matchOf(state, nodeId, item.run.modules[item.template]!.requirement) !== 'no';
 }
 
 function notedFor(template: ModuleRecord): ModuleRecord {

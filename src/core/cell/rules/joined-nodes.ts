@@ -5,14 +5,15 @@
  * The rows are written when sessions open and close, so they cost no log entries. They do not make
  * a cell established: a new cell that only knows its own nodes still closes without a merge.
  */
-import { OFFLINE_NODES_MAX } from '../../../records/limits.ts';
+import type { Capabilities } from '../../../records/capabilities.ts';
+import { OFFLINE_NODE_LENGTH_MAX, OFFLINE_NODES_MAX } from '../../../records/limits.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import { SHORT_LIVED_MS } from '../spec/limits.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
 import { sleeperOf } from '../tables/sleepers.ts';
-import { createRow, deleteRows, editRow, type Row } from '../tables/table.ts';
+import { createRow, deleteRows, editRow, type Version } from '../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
 
 export type JoinedNode = ValueOf<'nodes'> & {
@@ -22,20 +23,27 @@ export type JoinedNode = ValueOf<'nodes'> & {
 };
 
 /** Rows are immutable, and the status reads them several times a second. */
-const decoded = new WeakMap<Row, ValueOf<'nodes'>>();
+const decoded = new WeakMap<Version, ValueOf<'nodes'>>();
 
-function valueOf(row: Row): ValueOf<'nodes'> {
-  const value = decoded.get(row) ?? decodeValue('nodes', row.versions[0].value)!;
-  decoded.set(row, value);
+function valueOf(version: Version): ValueOf<'nodes'> {
+  const value = decoded.get(version) ?? decodeValue('nodes', version.value)!;
+  decoded.set(version, value);
   return value;
 }
 
 /** Returns the record of a node. If a merge left several, the most recent one is used. */
 export function joinedNode(state: CellState, nodeId: NodeId): JoinedNode | undefined {
-  const values = (state.tables.nodes.rows.get(nodeId) ?? []).map(valueOf);
+  const rows = state.tables.nodes.rows.get(nodeId) ?? [];
+  const values = rows.map(({ versions }) => valueOf(versions[0]));
   const [latest] = values.sort((a, b) => b.seenAt - a.seenAt);
   const asleep = sleeperOf(state, nodeId)?.phase === 'asleep';
   return latest && { ...latest, nodeId, ...(asleep && { asleep }) };
+}
+
+/** Returns all records of a node. There are several if the sides of a partition each wrote one. */
+export function recordsOfNode(state: CellState, nodeId: NodeId): ValueOf<'nodes'>[] {
+  const rows = state.tables.nodes.rows.get(nodeId) ?? [];
+  return rows.flatMap(({ versions }) => versions.map(valueOf));
 }
 
 /** Returns the listed nodes that have no session, most recently seen first. */
@@ -73,7 +81,8 @@ export function recordArrival(state: CellState, session: SessionRecord): void {
   if (first === undefined)
     for (const { nodeId, name, stopped } of offlineNodes(state))
       if (stopped && name === session.name) deleteRows(table, nodeId);
-  create(state, session, false, first?.at ?? state.now);
+  const value = encodeValue('nodes', basicsOf(state, session, false));
+  create(state, session.nodeId, value, first?.at ?? state.now);
 }
 
 /**
@@ -96,17 +105,15 @@ export function recordDeparture(state: CellState, session: SessionRecord, stoppe
     mutant(state.hooks, 'offline-nodes-forgotten')
   )
     return deleteRows(table, nodeId);
-  if (rows.length === 0) create(state, session, stopped, joinedAt);
-  for (const row of rows)
-    editRow(table, nodeId, row, writeOf(state, nodeId), encoded(state, session, stopped));
+  const value = departed(state, session, stopped);
+  if (rows.length === 0) create(state, nodeId, value, joinedAt);
+  for (const row of rows) editRow(table, nodeId, row, writeOf(state, nodeId), value);
   if (table.rows.size - state.sessions.size > OFFLINE_NODES_MAX)
     for (const oldest of offlineNodes(state).slice(OFFLINE_NODES_MAX))
       deleteRows(table, oldest.nodeId);
 }
 
-function create(state: CellState, session: SessionRecord, stopped: boolean, at: number): void {
-  const { nodeId } = session;
-  const value = encoded(state, session, stopped);
+function create(state: CellState, nodeId: NodeId, value: string, at: number): void {
   createRow(state.tables.nodes, nodeId, writeOf(state, nodeId), value, at);
   // A merge must send the tables once. Later changes need not hold it up, because the nodes open
   // new sessions in the merge target.
@@ -117,9 +124,26 @@ function writeOf({ cellId, appliedIndex }: CellState, node: NodeId): string {
   return `${cellId} ${appliedIndex} ${node}`;
 }
 
-function encoded(state: CellState, session: SessionRecord, stopped: boolean): string {
+function basicsOf(state: CellState, session: SessionRecord, stopped: boolean): ValueOf<'nodes'> {
   const { name, capabilities } = session;
   const { os, arch, slots, roaming } = capabilities;
   const value = { name, os, arch, slots, seenAt: state.now, stopped };
-  return encodeValue('nodes', roaming === true ? { ...value, roaming } : value);
+  return roaming === true ? { ...value, roaming } : value;
+}
+
+/** Encodes the record of a node that goes offline. Until then, its session has its capabilities. */
+function departed(state: CellState, session: SessionRecord, stopped: boolean): string {
+  const basics = basicsOf(state, session, stopped);
+  if (supports(state.level, 'everyNode')) {
+    const value = encodeValue('nodes', { ...basics, capabilities: lasting(session.capabilities) });
+    if (value.length <= OFFLINE_NODE_LENGTH_MAX) return value;
+  }
+  return encodeValue('nodes', basics);
+}
+
+/** Keeps what requirements refer to, except for tools, which a node looks for only on demand. */
+function lasting(capabilities: Capabilities): Capabilities {
+  const { os, arch, slots, memory, gpus, labels, functions, gpuDevices } = capabilities;
+  const kept = { os, arch, slots, memory, gpus, labels, functions, tools: {} };
+  return gpuDevices === undefined ? kept : { ...kept, gpuDevices };
 }

@@ -79,7 +79,7 @@
  *    - Runs have `deadlineMs`, which the command `expire` enforces.
  *    - The modules of `skein exec` have an `invocation`.
  *    - A `foreach` may run over `nodes`, which its expansion stores, with the command
- *      `nodesUnavailable`.
+ *      `nodesUnavailable`. The table `nodes` keeps the `capabilities` of an offline node.
  *    - Files may arrive while their run is in progress: the table `uploads`, and the commands
  *      `upload` and `uploadFailed`. A submission has `awaitsFiles`.
  *    - Claims can be granted `ahead`, with the command `start` and the messages `started` and

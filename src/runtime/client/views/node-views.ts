@@ -118,7 +118,7 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
     .map((node) => joinedNode(state, node)!);
 }
 
-/** Describes an offline node by its last beacon, or else by its row, which has only the basics. */
+/** Describes an offline node by its last beacon, or else by its row, which has no tools. */
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
   const { nodeId, name, os, arch, slots, seenAt, stopped, asleep, roaming } = joined;
   const remembered = runtime.shown && sleeperOf(runtime.shown.state, nodeId)?.wakeable;
@@ -143,6 +143,7 @@ function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
         tools: {},
         labels: {},
         functions: [],
+        ...joined.capabilities,
         ...(roaming && { roaming }),
       },
     slotsUsed: 0,

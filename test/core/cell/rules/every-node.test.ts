@@ -1,6 +1,7 @@
 /** A module with `foreach: nodes` runs once on every matching node, and leaves none out silently. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { mergeTables } from '../../../../src/core/cell/rules/table-rows.ts';
 import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { idempotencyKeyOf } from '../../../../src/core/cell/state/idempotency.ts';
@@ -15,6 +16,7 @@ import { Explainer } from '../../../../src/core/plan/explain/explain.ts';
 import { PlacementCheck } from '../../../../src/core/plan/problems/placement-check.ts';
 import { specForWorker } from '../../../../src/protocol/downgrade.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
+import { OFFLINE_NODE_LENGTH_MAX } from '../../../../src/records/limits.ts';
 import type { OfflinePolicy } from '../../../../src/records/module.ts';
 import {
   capabilities,
@@ -28,6 +30,12 @@ import {
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 
 const GPU = { labels: { gpu: '' } };
+/** The cell does not keep this many labels of an offline node. */
+const TOO_MANY_LABELS = {
+  labels: Object.fromEntries(
+    Array.from({ length: OFFLINE_NODE_LENGTH_MAX / 8 }, (_, at) => [`label-${at}`, '']),
+  ),
+};
 const NEEDS_GPU = { requires: { labels: ['gpu'] } };
 
 function everywhere(offline: OfflinePolicy, more: ModuleSketch = {}, needs: number[] = []) {
@@ -184,7 +192,8 @@ test('a paused run does not give up on a node, and a skip does not hide a failed
 });
 
 test('a node is left off the list only if it is known not to match', () => {
-  const cell = cellOf('plain', 'gone');
+  const cell = cellOf('plain');
+  cell.open('gone', { capabilities: TOO_MANY_LABELS });
   cell.open('gpu', { capabilities: GPU });
   cell.open('mac', { capabilities: { ...GPU, os: 'darwin' } });
   cell.open('old', { capabilities: { ...GPU, tools: { flac: '0.9' } } });
@@ -197,6 +206,51 @@ test('a node is left off the list only if it is known not to match', () => {
   cell.open('gone');
   giveUp(cell, run);
   assert.equal(story(cell, run), 'succeeded: gone skipped, gpu succeeded');
+});
+
+test('an offline node is judged by the labels and memory that it last had', () => {
+  const cell = cellOf('laptop');
+  for (const node of ['a', 'b', 'changed']) cell.open(node, { capabilities: GPU });
+  cell.open('changed');
+  cell.open('small', { capabilities: { ...GPU, memory: 99 } });
+  for (const node of ['laptop', 'b', 'changed', 'small']) lose(cell, node);
+  for (const one of [copyOf(cell), cell]) {
+    const run = one.submit([everywhere('fail', { requires: { labels: ['gpu'], memory: 100 } })]);
+    giveUp(one, run);
+    work(one, run, 'a');
+    assert.equal(story(one, run), 'failed: a succeeded, b failed');
+    assert.equal(itemOn(one, run, 'b').note, 'node node-b is offline');
+  }
+});
+
+test('a node that went offline below level 6 may match any label', () => {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: 5 });
+  cell.open('a');
+  lose(cell, 'a');
+  cell.apply({ type: 'level', level: 6 });
+  const run = cell.submit([everywhere('fail', NEEDS_GPU)]);
+  giveUp(cell, run);
+  assert.equal(
+    itemOn(cell, run, 'a').note,
+    'node node-a is offline, and may meet the requirements',
+  );
+});
+
+test('an offline node is listed if the sides of a partition saw it with different labels', () => {
+  const left = cellOf('a', 'b');
+  const right = copyOf(left);
+  goOn(right, ['a']);
+  right.open('b', { capabilities: GPU });
+  for (const cell of [left, right]) lose(cell, 'b');
+  for (const [to, from] of [
+    [left, right],
+    [right, left],
+  ] as const) {
+    const cell = copyOf(to);
+    mergeTables(cell.state, copyOf(from).state.tables);
+    assert.ok(itemOn(cell, cell.submit([everywhere('fail', NEEDS_GPU)]), 'b'));
+  }
 });
 
 test('a module that runs on no node fails', () => {
@@ -276,9 +330,10 @@ interface Sides {
   readonly right: TestCell;
 }
 
-/** Splits a cell before `prune` is ready. Only `b` and `c` have GPUs. */
+/** Splits a cell before `prune` is ready. Only `b` and `c` have GPUs, but `right` cannot tell. */
 function split(prune: ModuleSpec): Sides {
-  const left = cellOf('a');
+  const left = cellOf();
+  left.open('a', { capabilities: TOO_MANY_LABELS });
   for (const node of ['b', 'c']) left.open(node, { capabilities: GPU });
   const run = left.submit([module('first'), { ...prune, needs: [0] }]);
   const right = copyOf(left);
@@ -427,6 +482,27 @@ test('a merge names a skipped node together with a new one that is still looking
   assert.equal(story(left, run), 'succeeded: b succeeded, c skipped');
   assert.match(warningIn(left.module(run, 1).note)!, /run it: node-c\b.* for node-new, which/);
 });
+
+for (const tools of [{}, { flac: '*' }])
+  test(`a merge names a node that joined the other side and went offline (${Object.keys(tools).length} tools)`, () => {
+    const { run, left, right } = split(
+      everywhere('fail', { requires: { labels: ['gpu'], tools } }),
+    );
+    const able = { capabilities: { ...GPU, tools: { flac: '1.4' } } };
+    left.open('b', able);
+    for (const node of ['c', 'new']) right.open(node, able);
+    lose(right, 'new');
+    begin(left, run, 'b');
+    begin(right, run, 'c');
+    work(left, run, 'b');
+    work(right, run, 'c');
+    handOver(right.state, left);
+    assert.equal(story(left, run), 'succeeded: b succeeded, c succeeded');
+    assert.equal(
+      warningIn(left.module(run, 1).note),
+      'no result is recorded for node-new, which only one side of a partition listed',
+    );
+  });
 
 test('a sleeping node is judged by its labels, and only the node of a waiting item is woken', () => {
   const cell = cellOf('a');

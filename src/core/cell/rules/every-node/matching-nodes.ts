@@ -15,7 +15,8 @@ import { clip } from '../../state/mutate.ts';
 import { sessionFits } from '../../state/node-capacity.ts';
 import type { CellState, ListedNode } from '../../state/state.ts';
 import { isResting, sleeperOf } from '../../tables/sleepers.ts';
-import { joinedNode } from '../joined-nodes.ts';
+import type { ValueOf } from '../../tables/values.ts';
+import { joinedNode, recordsOfNode } from '../joined-nodes.ts';
 import { mutant } from '../../../lib/mutants.ts';
 
 /** This many characters from the end of a node's ID tell it from others of the same name. */
@@ -45,12 +46,20 @@ export function matchingNodes(state: CellState, requirement: Requirement): Liste
     .sort((a, b) => ((a.name === b.name ? a.nodeId < b.nodeId : a.name < b.name) ? -1 : 1));
 }
 
-function matchOf(state: CellState, node: NodeId, requirement: Requirement): Match {
+/** Judges an offline node by what it last offered. Records that disagree leave the match open. */
+export function matchOf(state: CellState, node: NodeId, requirement: Requirement): Match {
   const known = (sessionOf(state, node) ?? sleeperOf(state, node)?.wakeable)?.capabilities;
   if (known !== undefined) return matchOfCapabilities(known, requirement);
   if (mutant(state.hooks, 'offline-node-unlisted')) return 'no';
-  // The cell keeps only the platform and the slots of an offline node.
-  const { os, arch, slots } = joinedNode(state, node)!;
+  const [first = 'unknown', ...others] = recordsOfNode(state, node).map((record) =>
+    matchOfRecord(record, requirement),
+  );
+  return others.every((match) => match === first) ? first : 'unknown';
+}
+
+function matchOfRecord(record: ValueOf<'nodes'>, requirement: Requirement): Match {
+  const { os, arch, slots, capabilities } = record;
+  if (capabilities !== undefined) return matchOfCapabilities(capabilities, requirement);
   const { requires } = requirement;
   const isExcluded =
     (requires.os.length > 0 && !requires.os.includes(os)) ||
