@@ -498,6 +498,7 @@ function createRuntime(
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       isRejectedBy: (node) => transport.isRejectedBy(node),
+      isLockedOut: () => transport.isLockedOut(),
       leftOutAt: (node) => keyring.leftOutAt(node),
       compressor: zstdCompressor(),
       ...(!isRehearsal && { notifier: realNotifier, sendWakePacket }),

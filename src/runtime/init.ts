@@ -82,6 +82,8 @@ export interface NodePorts {
   readonly leftOutAt?: (name: string) => number | undefined;
   /** Whether a node's address responds but rejects the handshake, as it does with another key. */
   readonly isRejectedBy?: (node: NodeId) => boolean;
+  /** Whether this node has no peers, and some address rejects the handshake. */
+  readonly isLockedOut?: () => boolean;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

@@ -52,6 +52,8 @@ export interface HealthFacts {
   readonly leftOut?: readonly string[];
   /** The names of the offline nodes whose address responds but rejects the handshake. */
   readonly rejecting?: readonly string[];
+  /** Whether this node has no peers, and some address rejects the handshake. */
+  readonly isLockedOut?: boolean;
   /** The names of the reachable nodes, including this one. */
   readonly online: readonly string[];
   readonly offline: readonly { readonly name: string; readonly stopped: boolean }[];
@@ -78,6 +80,9 @@ export function healthOf(facts: HealthFacts): Health {
       'To continue with this key without them: skein key accept',
     ]);
   if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
+  // A restarted node knows no other node by name until it has applied its log.
+  if (!facts.quorum && offline.length === 0 && facts.isLockedOut === true)
+    return rejected('no-quorum', []);
   const partition = partitioned(facts);
   if (partition !== undefined)
     return rejecting.length === 0 ? partition : rejected(partition.code, rejecting);
@@ -116,7 +121,11 @@ export function scheduleAdvice(names: readonly string[]): string {
 
 /** Says what to do about nodes that reject this one. They are running, so nobody may vouch for them. */
 export function keyAdvice(names: readonly string[]): string {
-  return `${listed(names)} ${isOrAre(names.length)} rejecting connections, most likely because the cluster keys differ; run \`skein invite\` on a node with the current key and \`skein join\` on the other`;
+  return `${whoIs(names)} rejecting connections, most likely because the cluster keys differ; run \`skein invite\` on a node with the current key and \`skein join\` on the other`;
+}
+
+function whoIs(names: readonly string[]): string {
+  return names.length === 0 ? 'Other nodes are' : `${listed(names)} ${isOrAre(names.length)}`;
 }
 
 /** Says how the offline nodes, and those that a key rotation left out, will rejoin. */
@@ -143,15 +152,11 @@ function partitioned(facts: HealthFacts): Health | undefined {
 
 /** The named nodes are running, so the advice must not suggest confirming that they are off. */
 function rejected(code: Health['code'], names: readonly string[]): Health {
-  return error(
-    code,
-    `${listed(names)} ${isOrAre(names.length)} rejecting this node's connections`,
-    [
-      'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
-      'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
-      'To check the network and the key: skein doctor',
-    ],
-  );
+  return error(code, `${whoIs(names)} rejecting this node's connections`, [
+    'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
+    'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
+    'To check the network and the key: skein doctor',
+  ]);
 }
 
 function away({ quorum }: HealthFacts): Health {

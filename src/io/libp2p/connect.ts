@@ -54,6 +54,10 @@ export class Connector {
     return performance.now() - (this.#rejectedAt.get(address) ?? -Infinity) < REJECTION_KEPT_MS;
   }
 
+  hasRejections(): boolean {
+    return [...this.#rejectedAt.keys()].some((address) => this.isRejectedAt(address));
+  }
+
   /**
    * @param address A multiaddr without a peer ID.
    * @param peer The expected peer, or '' to accept any.

@@ -124,6 +124,8 @@ export interface Libp2pTransport extends Transport {
    * this node has no peers, the bootstrap addresses stand in for those that it does not know.
    */
   isRejectedBy(peer: NodeId): boolean;
+  /** Whether this node has no peers, and its handshake fails at some address that responds. */
+  isLockedOut(): boolean;
   /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
 }
@@ -436,6 +438,10 @@ class TransportOnLibp2p implements Libp2pTransport {
         ? inZones(this.#running?.bootstrap.addresses() ?? [], zonesToTry())
         : known;
     return places.some((address) => this.#connector.isRejectedAt(address));
+  }
+
+  isLockedOut(): boolean {
+    return this.peers().length === 0 && this.#connector.hasRejections();
   }
 
   joinAddresses(): string[] {

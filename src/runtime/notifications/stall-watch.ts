@@ -90,7 +90,8 @@ export class StallWatch {
     const rejecting = [...(absent.size > 0 ? absent : (state?.nodeNames.keys() ?? []))]
       .filter((node) => this.#context.ports.isRejectedBy?.(node) === true)
       .map((node) => this.#context.nameOf(node));
-    if (rejecting.length > 0) return `${reason}. ${keyAdvice(rejecting)}`;
+    const isLockedOut = absent.size === 0 && this.#context.ports.isLockedOut?.() === true;
+    if (rejecting.length > 0 || isLockedOut) return `${reason}. ${keyAdvice(rejecting)}`;
     return `${reason}. ${scheduleAdvice(Array.from(absent, (node) => this.#context.nameOf(node)))}`;
   }
 

@@ -88,6 +88,15 @@ test('the health report suggests `skein join` instead of vouching for a node tha
   }
 });
 
+test('a restarted node that is locked out is told to join, although it knows no other node', () => {
+  const facts = { ...healthy, online: ['a'], quorum: false, isStalled: true };
+  assert.match(healthOf(facts).details.join(), /vouch/);
+  const { summary, details } = healthOf({ ...facts, isLockedOut: true });
+  assert.equal(summary, "Other nodes are rejecting this node's connections");
+  assert.match(details.join(), /skein join/);
+  assert.doesNotMatch(details.join(), /vouch|recover/);
+});
+
 test('health blames the key if as many nodes reject this one as are online', () => {
   const facts = { ...healthy, online: ['a'], offline: offline('c'), rejecting: ['c'] };
   assert.equal(healthOf(facts).summary, "c is rejecting this node's connections");

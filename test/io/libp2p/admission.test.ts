@@ -24,10 +24,12 @@ test('a restarted node notices that its bootstrap address has another key [full]
   t.after(() => stopAll([rotated, restarted, accepting]));
   for (const transport of [rotated, restarted, accepting]) transport.start(silence);
   await until(() => restarted.isRejectedBy(rotated.self), 'the rejection is noticed');
+  assert.equal(restarted.isLockedOut(), true);
   // Once a peer accepts the key, a rejection is no longer attributed to nodes without an address.
   restarted.learn(accepting.self, accepting.addresses());
   await until(() => restarted.isConnected(accepting.self), 'they are connected');
   assert.equal(restarted.isRejectedBy(rotated.self), false);
+  assert.equal(restarted.isLockedOut(), false);
 });
 
 test('refuses a peer with a different cluster key and logs how to fix it', async (t) => {

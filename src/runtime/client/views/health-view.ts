@@ -34,6 +34,7 @@ export function healthView(
     isRoaming: runtime.context.init.roaming === true,
     leftOut,
     rejecting,
+    isLockedOut: runtime.context.ports.isLockedOut?.() === true,
     online,
     offline,
     takeover: coming,
