@@ -43,7 +43,12 @@ export class IdempotencyChecker implements Checker {
     const run = this.#runs.get(runId);
     // An older node that joins in the middle of a run computes keys in the old way.
     if (run === undefined || (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency'))) return;
-    const module = `${run.requestKey} ${spec.name}`;
+    // The sides of a partition may list a node at different positions, so its name identifies it.
+    const name =
+      spec.foreach?.source.type === 'nodes'
+        ? spec.name.replace(/\d+]$/, `${JSON.stringify(item?.value)}]`)
+        : spec.name;
+    const module = `${run.requestKey} ${name}`;
     const other = this.#moduleOfKey.get(key) ?? module;
     if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
     this.#moduleOfKey.set(key, module);

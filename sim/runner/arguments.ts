@@ -26,6 +26,7 @@ Random simulations:
                        basic omits laptops, removed runs, lost nodes and upgrades
   --http-workers       Include HTTP workers in every seed, instead of one in four
   --batches            Include long lists of short items, so that modules are claimed ahead
+  --every-node         Include modules that run on every node, and deadlines of runs
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
@@ -98,6 +99,7 @@ export interface MainArguments {
   readonly parting: PartingMode;
   readonly httpWorkers: boolean;
   readonly batches: boolean;
+  readonly everyNode: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
@@ -144,6 +146,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--parting': { takes: 'optional', mode: 'seeds' },
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--batches': { takes: 'nothing', mode: 'seeds' },
+  '--every-node': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
@@ -177,7 +180,13 @@ const ALIASES: Readonly<Record<string, string>> = {
   '--story': '--scenario',
   '--scenarios': '--list',
 };
-const NOT_WITH_TRIGGERS = ['--no-faults', '--parting', '--http-workers', '--batches'];
+const NOT_WITH_TRIGGERS = [
+  '--no-faults',
+  '--parting',
+  '--http-workers',
+  '--batches',
+  '--every-node',
+];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
 const SEEDS_MAX = 1_000_000;
@@ -203,6 +212,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     parting: readParting(one('--parting')),
     httpWorkers: given.has('--http-workers'),
     batches: given.has('--batches'),
+    everyNode: given.has('--every-node'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),

@@ -53,6 +53,11 @@ export interface SimArguments {
    */
   readonly batches?: boolean;
   /**
+   * Whether runs have deadlines, and modules with `foreach: nodes`.
+   * @default false
+   */
+  readonly everyNode?: boolean;
+  /**
    * Whether triggers and their mishaps take the place of the usual clients and faults.
    * @default false
    */
@@ -184,6 +189,7 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(args.batches === true && {
         batches: drawBatches(random.fork('batches'), nodes * slots, submitEveryMs),
       }),
+      ...(args.everyNode === true && { everyNode: true }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -245,6 +251,7 @@ export function describeOptions(options: SimOptions): string {
   if (workload.httpWorkers !== undefined)
     parts.push(`httpWorkers=${shortJson(workload.httpWorkers)}`);
   if (workload.batches !== undefined) parts.push(`batches=${shortJson(workload.batches)}`);
+  if (workload.everyNode === true) parts.push('everyNode=true');
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
   const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };

@@ -6,6 +6,7 @@ import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { separateClusterPaths } from '../faults/cell-faults.ts';
 import { LivenessChecker } from '../checkers/liveness.ts';
 import { demandRepair } from '../checkers/files/repair.ts';
+import { EveryNodeChecker } from '../checkers/scheduling/every-node.ts';
 import { healAndCheckMerge } from '../checkers/final-merge.ts';
 import { Cluster, type Violation } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from './formation.ts';
@@ -17,6 +18,7 @@ import { WIRED } from '../ports/network-options.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
 import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
 import type { SimNode } from '../sim-node.ts';
+import { DISK_LABEL } from '../workload/every-node.ts';
 import { drawNodeGpus } from '../workload/gpus.ts';
 import { Notifying } from '../workload/notifying.ts';
 import { Triggering } from '../workload/triggering.ts';
@@ -155,6 +157,7 @@ export class Simulation {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
     }
+    if (workload.everyNode === true) this.#prepareEveryNode();
     const { extras } = options.parting ?? {};
     // Earlier versions have no `--roaming`.
     if (extras?.isRoaming === true && faults.upgradeEveryMs === 0) {
@@ -166,6 +169,16 @@ export class Simulation {
     this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));
     this.#sleeping = randomSleeping(this.#cluster, this.#cluster.random.fork('sleeping'));
     this.#workload.adapt = (spec) => this.#notifying.withReceiver(spec);
+  }
+
+  #prepareEveryNode(): void {
+    const cluster = this.#cluster;
+    const random = cluster.random.fork('labels');
+    for (const node of cluster.nodes.filter(() => random.chance(0.6))) {
+      const labels = { ...node.capabilities.labels, [DISK_LABEL]: '' };
+      node.capabilities = { ...node.capabilities, labels };
+    }
+    cluster.checkers.watch(new EveryNodeChecker((id, message) => cluster.report(id, message)));
   }
 
   /** The cluster, for inspection after the simulation or between its phases. */

@@ -9,7 +9,8 @@ import { SimReporter } from './reporter.ts';
 export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
-  const { nodes, minutes, faults, parting, httpWorkers, batches, triggers, mutants } = args;
+  const { nodes, minutes, faults, parting, httpWorkers, batches, everyNode, triggers, mutants } =
+    args;
   return {
     seed,
     nodes,
@@ -18,20 +19,21 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     parting,
     httpWorkers,
     batches,
+    everyNode,
     triggers,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
-export function replayCommand(
-  { nodes, minutes, faults, parting, httpWorkers, batches, triggers, mutants }: MainArguments,
-  seed: string,
-): string {
+export function replayCommand(args: MainArguments, seed: string): string {
+  const { nodes, minutes, faults, parting, httpWorkers, batches, everyNode, triggers, mutants } =
+    args;
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
     ...(httpWorkers ? ['--http-workers'] : []),
     ...(batches ? ['--batches'] : []),
+    ...(everyNode ? ['--every-node'] : []),
     ...(triggers ? ['--triggers'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];

@@ -30,6 +30,7 @@ import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 import { Answering } from './waits.ts';
+import { withEveryNode } from './every-node.ts';
 import { withFailedValues } from './failed-values.ts';
 import { withBatch, type BatchMix } from './batches.ts';
 
@@ -69,6 +70,8 @@ export interface WorkloadMix {
   readonly httpWorkers?: HttpWorkerMix;
   /** Long lists of short items. @default none */
   readonly batches?: BatchMix;
+  /** Modules with `foreach: nodes`, and deadlines. @default false */
+  readonly everyNode?: boolean;
   /** How clients behave during long partitions. @default they pick any node, and never hang up */
   readonly partitioned?: PartitionedClientMix;
 }
@@ -149,6 +152,7 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
   readonly #batches: Prng;
+  readonly #everyNode: Prng;
   readonly #affinities: Prng;
   readonly #failedValues: Prng;
   readonly #answering: Answering;
@@ -191,6 +195,7 @@ export class Workload {
     this.#groups = random.fork('groups');
     this.#checkpoints = random.fork('checkpoints');
     this.#batches = random.fork('batches');
+    this.#everyNode = random.fork('every-node');
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
     this.#failedValues = random.fork('failed-values');
@@ -340,11 +345,13 @@ export class Workload {
     const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
     const whole = this.#repeating?.instead(enclosed) ?? enclosed;
     const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
+    const gated = isUpgraded ? this.#answering.withWaits(shared) : whole;
+    const hasLists = isUpgraded && this.#mix.everyNode === true;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),
       key,
-      spec: isUpgraded ? this.#answering.withWaits(shared) : whole,
+      spec: hasLists ? withEveryNode(this.#everyNode, gated) : gated,
       attempt: 0,
       asked: new Set(),
       answered: false,

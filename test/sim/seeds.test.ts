@@ -17,6 +17,7 @@ interface CorpusSeed {
   readonly minutes: number;
   readonly parting?: PartingMode;
   readonly httpWorkers?: boolean;
+  readonly everyNode?: boolean;
   readonly found: string;
 }
 
@@ -61,6 +62,16 @@ test('no time, delivery or file of an unattended cluster is lost in silence [ful
     assert.equal(violation, undefined, `seed ${seed}: ${violation?.message}`);
     assert.ok(figures.faults['ended-succeeded']! > 0 && figures.faults['ended-notified']! > 0);
   }
+});
+
+test('no matching node is left out under faults, and the checker notices if one is [full]', () => {
+  const settings = { nodes: 3, minutes: 0.5, parting: true, everyNode: true };
+  const mutants = new Set(['offline-node-unlisted']);
+  const seed = ['4', '5', '6', '7', '8', '9'].find(
+    (one) => simulate({ ...settings, seed: one, mutants }).violation?.invariant === 'S146',
+  );
+  assert.ok(seed !== undefined);
+  passes({ ...settings, seed });
 });
 
 test('the same seed gives the same history, and a different seed gives a different history [full]', () => {

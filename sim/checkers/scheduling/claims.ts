@@ -76,8 +76,10 @@ function generationsOf({ expansions, modules }: RunRecord, index: number): numbe
 /** Whether a run has a key that lets modules continue after one that did not succeed. */
 function usesConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
-    ({ condition, continueOnError, excusedItems, after, together }) =>
-      continueOnError === true || (condition ?? excusedItems ?? after ?? together) !== undefined,
+    ({ condition, continueOnError, excusedItems, after, together, foreach }) =>
+      continueOnError === true ||
+      foreach?.source.type === 'nodes' ||
+      (condition ?? excusedItems ?? after ?? together) !== undefined,
   );
 }
 

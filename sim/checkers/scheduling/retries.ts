@@ -76,6 +76,7 @@ function suits(node: SessionRecord, { requirement }: ModuleRecord, chosen: Sessi
   if (has.gpus.length > 0) offered.push('gpu');
   const devices = (has.gpuDevices ?? []).filter((device) => device.memory >= (gpu?.memory ?? 0));
   return (
+    (requirement.node ?? node.nodeId) === node.nodeId &&
     node.memoryUsed + memory <= has.memory &&
     devices.length >= (gpu?.count ?? 0) &&
     (os.length === 0 || os.includes(has.os)) &&
