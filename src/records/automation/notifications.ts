@@ -59,7 +59,7 @@ export const receiverValue = struct({
 const unstartedCause = choice('refused', 'failed', 'late', 'overlap', 'full', 'replaced');
 export type UnstartedCause = Infer<typeof unstartedCause>;
 
-/** Failures that the summary of a burst names. It counts the others. @limit triggers */
+/** Failures that the summary of a burst names. It counts the others. */
 export const SUMMARY_NAMES_MAX = 20;
 
 const summarisedFailure = struct({
