@@ -65,7 +65,11 @@ export class ConditionChecker implements Checker {
     }
     if (command?.type === 'invalidate')
       for (const { run } of command.items) this.#disturb(cell, run);
-    if (command?.type === 'expire' && applied.events.length > 0) this.#disturb(cell, command.run);
+    if (command?.type === 'expire') {
+      // A deadline causes no event if every unfinished module is waiting or belongs to the clean-up.
+      const ending = applied.node.replica?.state.runs.get(command.run)?.flow?.ending;
+      if (applied.events.length > 0 || ending?.phase === 'failed') this.#disturb(cell, command.run);
+    }
     if (command?.type === 'decide')
       for (const { run, module, under } of command.items)
         this.#runs.get(`${cell} ${run}`)?.answers.set(module, under);
