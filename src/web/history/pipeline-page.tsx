@@ -9,7 +9,7 @@ import { now } from '../api/cluster.ts';
 import { query } from '../route.ts';
 import { TriggerProblems } from '../schedules/trigger-problems.tsx';
 import { Button } from '../ui/button.tsx';
-import { Link } from '../ui/components.tsx';
+import { Link, RunsCrumb } from '../ui/components.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Choice, optionsOf } from '../ui/filters.tsx';
 import { ago, percentText } from '../ui/format.ts';
@@ -49,12 +49,7 @@ export function PipelinePage({ name }: { name: string }) {
   return (
     <Page class="run-list pipeline-page">
       <header class="page-head">
-        <Link class="crumbs" to="/runs">
-          Runs
-        </Link>
-        <span class="crumbs" aria-hidden="true">
-          /
-        </span>
+        <RunsCrumb />
         <h1>
           <bdi>{name}</bdi>
         </h1>

@@ -7,7 +7,7 @@ import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { pipelinePath } from '../pages.ts';
-import { Badge, Bar, Fact, Link, Params, stateOfRun } from '../ui/components.tsx';
+import { Badge, Bar, Fact, Link, Params, RunsCrumb, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
@@ -100,12 +100,7 @@ export function RunHeader({
 export function RunTitle({ run }: { run: Pick<RunSummaryJson, 'name' | 'shortId'> }) {
   return (
     <>
-      <Link class="crumbs" to="/runs">
-        Runs
-      </Link>
-      <span class="crumbs" aria-hidden="true">
-        /
-      </span>
+      <RunsCrumb />
       <h1>
         <Link class="pipeline-link" to={pipelinePath(run.name)}>
           <bdi>{run.name}</bdi>

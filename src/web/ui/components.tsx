@@ -143,3 +143,17 @@ export function Fact({
     </div>
   );
 }
+
+/** The link to the list of runs that precedes the title of a run or a pipeline. */
+export function RunsCrumb() {
+  return (
+    <>
+      <Link class="crumbs" to="/runs">
+        Runs
+      </Link>
+      <span class="crumbs" aria-hidden="true">
+        /
+      </span>
+    </>
+  );
+}
