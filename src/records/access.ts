@@ -1,5 +1,5 @@
 /** Declares the records of access control: tokens, actors and audit entries. */
-import { choice, flag, struct, text, type Infer } from './shape.ts';
+import { added, choice, flag, optional, struct, text, values, whole, type Infer } from './shape.ts';
 
 export const roles = ['viewer', 'runner', 'admin', 'worker'] as const;
 export type Role = (typeof roles)[number];
@@ -9,8 +9,46 @@ export const AUDIT_TEXT_LENGTH_MAX = 200;
 
 const label = text(AUDIT_TEXT_LENGTH_MAX);
 
+/** Triggers that a token may start or approve, and parameters that it may set. @limit http */
+export const TOKEN_NAMES_MAX = 32;
+/** The highest request rate and the highest number of slots that a token can be given. */
+export const TOKEN_COUNT_MAX = 1_000_000;
+/** The latest time at which a token can expire, which is the end of the year 9999. */
+export const TOKEN_EXPIRY_MAX = 253_402_300_799_999;
+
+const names = values(label, TOKEN_NAMES_MAX);
+
+/** The only changes that a token with a scope may make. Triggers are identified by name. */
+const tokenScope = struct({
+  /** The triggers that it may start. */
+  start: names,
+  /** The triggers whose runs it may approve or reject. */
+  approve: names,
+  /** The parameters to which it may give arbitrary text when it starts a trigger. */
+  params: names,
+});
+export type TokenScope = Infer<typeof tokenScope>;
+
+/** What restricts a token beyond its role. A number is 0 if it sets no limit. */
+const tokenLimits = struct({
+  /** The time from which the token is refused, in Unix milliseconds. */
+  expiresAt: whole(0, TOKEN_EXPIRY_MAX),
+  /** How many requests each node accepts per minute. */
+  requestsPerMinute: whole(0, TOKEN_COUNT_MAX),
+  /** How many slots the token's runs may use together. */
+  slots: whole(0, TOKEN_COUNT_MAX),
+  scope: optional(tokenScope),
+});
+export type TokenLimits = Infer<typeof tokenLimits>;
+
 /** A row of the table `tokens`. `sha256` is the digest of the token, in hexadecimal. */
-export const tokenValue = struct({ role: choice(...roles), sha256: text(64, 64), by: label });
+export const tokenValue = struct({
+  role: choice(...roles),
+  sha256: text(64, 64),
+  by: label,
+  limits: added(6, tokenLimits),
+});
+export type TokenValue = Infer<typeof tokenValue>;
 
 /** Who made a request. */
 export const actor = struct({
