@@ -46,11 +46,12 @@ import {
   parseTool,
 } from './options/values.ts';
 import { resolveElastic, type ElasticOptions } from './options/elastic.ts';
+import { resolveIsolation, type IsolationOptions } from './options/isolation.ts';
 
 type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 type LogFormat = 'pretty' | 'json';
 
-export interface NodeOptions extends ElasticOptions {
+export interface NodeOptions extends ElasticOptions, IsolationOptions {
   /**
    * Multiaddrs of nodes to connect to at startup. They are retried indefinitely.
    * @default []
@@ -393,6 +394,7 @@ export function resolveOptions(
     fence: one('fence', (text) => text, fallback.fence),
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
     heartbeatUrl: one('heartbeat-url', parseHeartbeatUrl, ''),
+    ...resolveIsolation(one, many),
     ...resolveElastic(one),
     clusterName: one('cluster-name', parseName, fallback.clusterName),
     key: env['SKEIN_KEY']?.trim() ?? '',

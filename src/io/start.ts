@@ -75,6 +75,8 @@ import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
+import type { Confinement } from '../executor/shared/confinement.ts';
+import { confinementOf } from './isolation/confinement.ts';
 import { libraryApi } from './submissions/library-api.ts';
 
 /**
@@ -148,6 +150,7 @@ interface Basis {
   /** Where to send traces. It is undefined if tracing is off. */
   readonly traces: TraceSettings | undefined;
   readonly elastic: ElasticInit | undefined;
+  readonly confinement: Confinement;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
 }
@@ -320,6 +323,7 @@ async function settle(
 ): Promise<Basis> {
   const { observer } = extras;
   const configured = await elasticInit(options);
+  const confinement = await confinementOf(options);
   const dataDir = await acquireDataDir(
     options.dataDir === '' ? { isFirstNode: extras.isFirstNode } : { dataDir: options.dataDir },
   );
@@ -389,6 +393,7 @@ async function settle(
     capabilities,
     traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
+    confinement,
     opened,
   };
 }
@@ -405,6 +410,7 @@ async function openPorts(
     slots,
     traces,
     isRehearsal,
+    confinement,
     opened,
   }: Basis,
   onClone: (address: string) => void,
@@ -445,6 +451,7 @@ async function openPorts(
     observer,
     clock,
     registered,
+    confinement,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
     traceRatio: traces?.ratio,

@@ -24,6 +24,7 @@ export interface OptionDefinition {
     | 'Network'
     | 'HTTP'
     | 'Cluster'
+    | 'Isolation'
     | 'Elastic capacity'
     | 'Storage'
     | 'Logging';
@@ -363,6 +364,51 @@ const optionDefinitions = [
     fallback: '15s with the default profile',
     meaning:
       'Report the cluster as stalled and apply `--takeover` after this long without a leader.',
+  },
+  {
+    flag: 'enforce-limits',
+    env: 'SKEIN_ENFORCE_LIMITS',
+    group: 'Isolation',
+    fallback: 'off',
+    meaning:
+      "Make `requires.memory` a hard limit and `requires.cpu` a share, and bound each module's number of processes. The node refuses to start without a delegated cgroup v2.",
+  },
+  {
+    flag: 'module-user',
+    env: 'SKEIN_MODULE_USER',
+    value: 'USER',
+    group: 'Isolation',
+    fallback: "the node's user",
+    meaning:
+      'Run modules as this user, who cannot read the cluster key or control the node. It implies `--no-local-trust`. The node refuses to start if it cannot switch users.',
+  },
+  {
+    flag: 'no-local-trust',
+    env: 'SKEIN_NO_LOCAL_TRUST',
+    group: 'Isolation',
+    fallback: "the node's user and root need no token",
+    meaning:
+      "Require a token for all HTTP requests over TCP, even from the node's own user and root. The Unix socket needs no token.",
+  },
+  {
+    flag: 'allow-container-option',
+    env: 'SKEIN_ALLOW_CONTAINER_OPTION',
+    value: 'OPTION',
+    repeatable: true,
+    group: 'Isolation',
+    fallback: 'none',
+    meaning:
+      'Allow a container option that `--module-user` or `--enforce-limits` would refuse, such as `privileged` or `network=host`.',
+  },
+  {
+    flag: 'allow-container-volume',
+    env: 'SKEIN_ALLOW_CONTAINER_VOLUME',
+    value: 'SOURCE',
+    repeatable: true,
+    group: 'Isolation',
+    fallback: 'none',
+    meaning:
+      'Allow containers to mount this host path or named volume, which `--module-user` would refuse.',
   },
   {
     flag: 'hours',

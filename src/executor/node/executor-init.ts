@@ -1,6 +1,7 @@
 import type { Clock } from '../../ports/clock.ts';
 import type { ModuleFunction } from '../../ports/module-function.ts';
 import type { Observer } from '../../ports/observer.ts';
+import type { Confinement } from '../shared/confinement.ts';
 import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
 import type { BlobFileStore } from './files.ts';
 
@@ -15,6 +16,8 @@ export interface ExecutorInit {
   readonly observer: Observer;
   readonly clock: Clock;
   readonly registered?: Readonly<Record<string, ModuleFunction>>;
+  /** The restrictions of modules. By default there are none. */
+  readonly confinement?: Confinement;
   /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */
   readonly evaluate?: EvaluateEnv;
   /** Returns a note for the user about the values that a module reads, or ''. */

@@ -1,0 +1,67 @@
+/** The options that restrict modules and local programs. */
+import type { ReadOption } from './elastic.ts';
+import type { OptionFlag } from './definitions.ts';
+import { invalid, parseSwitch } from './values.ts';
+
+export interface IsolationOptions {
+  /**
+   * Whether `requires.memory` is a hard limit and `requires.cpu` a share. The node then refuses to
+   * start without a delegated cgroup.
+   * @default false
+   */
+  readonly enforceLimits?: boolean;
+  /**
+   * The name or ID of the user who runs the modules. '' runs them as the node's user.
+   * @default ''
+   */
+  readonly moduleUser?: string;
+  /**
+   * Whether programs of the node's user and of root need no token over TCP. With `moduleUser`, they
+   * always need one.
+   * @default true
+   */
+  readonly localTrust?: boolean;
+  /**
+   * The container options that modules may use although they weaken isolation or limits.
+   * @default []
+   */
+  readonly allowContainerOptions?: readonly string[];
+  /**
+   * The host paths and named volumes that containers may mount although modules are isolated.
+   * @default []
+   */
+  readonly allowContainerVolumes?: readonly string[];
+}
+
+type ReadList = (flag: OptionFlag, parse: (text: string, origin: string) => string) => string[];
+
+/** Returns the isolation options that differ from their defaults. */
+export function resolveIsolation(one: ReadOption, many: ReadList): IsolationOptions {
+  const moduleUser = one('module-user', parseUser, '');
+  const allowContainerOptions = many('allow-container-option', parseContainerOption);
+  const allowContainerVolumes = many('allow-container-volume', parseContainerVolume);
+  return {
+    ...(one('enforce-limits', parseSwitch, false) && { enforceLimits: true }),
+    ...(moduleUser !== '' && { moduleUser }),
+    ...(one('no-local-trust', parseSwitch, false) && { localTrust: false }),
+    ...(allowContainerOptions.length > 0 && { allowContainerOptions }),
+    ...(allowContainerVolumes.length > 0 && { allowContainerVolumes }),
+  };
+}
+
+export function parseUser(text: string, origin: string): string {
+  if (/^\w[\w.@-]{0,63}$/.test(text)) return text;
+  throw invalid(origin, text, 'the name or ID of a user, such as skein-module');
+}
+
+/** Parses an option of the container engine. The result has leading dashes, which may be omitted. */
+export function parseContainerOption(text: string, origin: string): string {
+  if (!/^-{0,2}[A-Za-z][A-Za-z0-9-]*(=[^\0\n]*)?$/.test(text))
+    throw invalid(origin, text, 'a container option, such as privileged or network=host');
+  return text.startsWith('-') ? text : `--${text}`;
+}
+
+export function parseContainerVolume(text: string, origin: string): string {
+  if (/^(\/[^\0\n:]*|[A-Za-z0-9][\w.-]*)(:r[ow])?$/.test(text)) return text;
+  throw invalid(origin, text, 'an absolute path or the name of a volume, optionally with :ro');
+}
