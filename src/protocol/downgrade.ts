@@ -143,7 +143,10 @@ function resultWithoutLogDetails(item: ResultItem): ResultItem {
   return { ...item, outcome };
 }
 
-/** Removes the submitter and the digests of packages, which level 6 added to assignments and results. */
+/**
+ * Removes what level 6 added to assignments and results: the submitter, the digests of packages and
+ * the exact usage.
+ */
 export function withoutPackages<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
     return {
@@ -152,8 +155,8 @@ export function withoutPackages<M extends Command | WorkMessage>(message: M): M 
     };
   if (message.type !== 'results') return message;
   const items = changed(message.items, (item: ResultItem) => {
-    const { packages, ...outcome } = item.outcome;
-    return packages === undefined ? item : { ...item, outcome };
+    const { packages, memoryExact, cpuMs, ...outcome } = item.outcome;
+    return (packages ?? memoryExact ?? cpuMs) === undefined ? item : { ...item, outcome };
   });
   return items === message.items ? message : { ...message, items };
 }

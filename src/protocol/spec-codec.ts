@@ -211,7 +211,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     hasValues ? flat(values) : null,
     error === null ? null : errorFields(error),
   ];
-  const { secretsVersion, images, packages } = outcome;
+  const { secretsVersion, images, packages, memoryExact, cpuMs } = outcome;
   const more = [
     files,
     log,
@@ -225,6 +225,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     secretsVersion,
     images,
     packages,
+    memoryExact,
+    cpuMs,
   ];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
@@ -239,7 +241,9 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 9) fields.push(unread ?? 0);
   if (last >= 10) fields.push(secretsVersion ?? '');
   if (last >= 11) fields.push((images ?? []).map(({ name, arch, id }) => [name, arch, id]));
-  if (last >= 12) fields.push(packages);
+  if (last >= 12) fields.push(packages ?? '');
+  if (last >= 13) fields.push(memoryExact === true);
+  if (last >= 14) fields.push(cpuMs);
   return fields;
 }
 
@@ -272,6 +276,8 @@ export function readOutcome(reader: Reader): Outcome {
   const secretsVersion = reader.remaining === 0 ? '' : reader.string();
   const images = reader.remaining === 0 ? undefined : reader.list(readImage, IMAGES_PER_RUN_MAX);
   const packages = reader.remaining === 0 ? undefined : reader.string();
+  const memoryExact = reader.remaining > 0 && reader.boolean();
+  const cpuMs = reader.remaining === 0 ? undefined : reader.int();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -288,7 +294,9 @@ export function readOutcome(reader: Reader): Outcome {
     ...(secretsVersion === '' ? {} : { secretsVersion }),
     // An empty list only fills the place before the packages.
     ...(images && (images.length > 0 || packages === undefined) && { images }),
-    ...(packages === undefined ? {} : { packages }),
+    ...(packages === undefined || packages === '' ? {} : { packages }),
+    ...(memoryExact && { memoryExact }),
+    ...(cpuMs === undefined ? {} : { cpuMs }),
   };
 }
 

@@ -17,6 +17,8 @@ import type { Execution } from '../../ports/executor.ts';
 
 const PACKAGES_BYTES_MAX = 64;
 
+type Usage = Pick<Outcome, 'memoryUsed' | 'memoryExact' | 'cpuMs'>;
+
 export interface Times {
   /** The wall-clock time, in milliseconds, at which the executor received the execution. */
   readonly startedAt: number;
@@ -40,7 +42,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   }
   const tail = typeof head.tail === 'string' ? clipText(head.tail, TAIL_BYTES_MAX) : '';
   const exitCode = Number.isSafeInteger(head.exitCode) ? (head.exitCode as number) : null;
-  const own = { ...executionTimes(head.durationMs, times), ...memoryOf(head.memory) };
+  const own = { ...executionTimes(head.durationMs, times), ...usageOf(head) };
   const checked = checkTypedValues(record(body));
   if (head.code !== '') {
     const code =
@@ -99,10 +101,14 @@ function textOf(reported: unknown, bytesMax: number): string {
   return typeof reported === 'string' ? clipText(reported, bytesMax) : '';
 }
 
-function memoryOf(reported: unknown): Pick<Outcome, 'memoryUsed'> {
-  return Number.isSafeInteger(reported) && (reported as number) > 0
-    ? { memoryUsed: reported as number }
-    : {};
+function usageOf({ memory, memoryExact, cpuMs }: Partial<Record<keyof EndHead, unknown>>): Usage {
+  const hasMemory = Number.isSafeInteger(memory) && (memory as number) > 0;
+  const hasCpu = typeof cpuMs === 'number' && cpuMs >= 0 && cpuMs <= Number.MAX_SAFE_INTEGER;
+  return {
+    ...(hasMemory && { memoryUsed: memory as number }),
+    ...(hasMemory && memoryExact === true && { memoryExact }),
+    ...(hasCpu && { cpuMs: Math.round(cpuMs) }),
+  };
 }
 
 function executionTimes(reported: unknown, times: Times): Times {
@@ -117,7 +123,7 @@ function failed(
   message: string,
   exitCode: number | null,
   tail: string,
-  times: Times & Pick<Outcome, 'memoryUsed'>,
+  times: Times & Usage,
 ): Outcome {
   return {
     ok: false,

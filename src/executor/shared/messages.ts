@@ -213,6 +213,10 @@ export interface EndHead {
   readonly tail?: string;
   /** The peak memory use of the execution's processes in bytes, if known. */
   readonly memory?: number;
+  /** Set if `memory` is the kernel's count for all of the execution's processes, and not a sample. */
+  readonly memoryExact?: true;
+  /** The CPU time of the execution's processes in milliseconds, if known. */
+  readonly cpuMs?: number;
   /** The name of the step that failed, if the module has steps. */
   readonly step?: string;
   /** The path to which the working directory of a failed module was moved. */

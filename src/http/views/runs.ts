@@ -193,6 +193,17 @@ const moduleView = z.strictObject({
   startedAt: time,
   durationMs: z.number(),
   ...memoryShape,
+  memoryExact: z.literal(true).exactOptional().meta({
+    description:
+      'Set if `memoryUsed` is exact and includes the file cache. Otherwise it was sampled, and may be far too low',
+  }),
+  cpuMs: count.exactOptional().meta({
+    description: 'CPU time in milliseconds; absent if it was not measured',
+  }),
+  cpuAsked: z
+    .number()
+    .exactOptional()
+    .meta({ description: 'Reserved slots; present with `cpuMs`' }),
   values,
   exitCode: z.int().nullable(),
   error: moduleError,

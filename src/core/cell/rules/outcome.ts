@@ -217,6 +217,14 @@ export function keptOutcome(
   if (reported.beginning !== undefined) Object.assign(outcome, keptBeginning(reported.beginning));
   if (reported.memoryUsed !== undefined)
     Object.assign(outcome, keptMemory(module, reported.memoryUsed));
+  if (supports(level, 'exactUsage')) {
+    if (reported.memoryExact === true && outcome.memoryUsed !== undefined)
+      outcome.memoryExact = true;
+    if (reported.cpuMs !== undefined) {
+      outcome.cpuMs = Math.floor(within(reported.cpuMs, Number.MAX_SAFE_INTEGER));
+      outcome.milliCpuAsked = module.requirement.milliCpu;
+    }
+  }
   const unread = (reported.unread ?? 0) & STORED_UNREAD;
   if (unread !== 0 && ok && module.item !== -1 && supports(level, 'unreadOfItems'))
     outcome.unread = unread;

@@ -165,7 +165,7 @@ export function reusedOutcome(
   if (needsFiles(module, source) && presentHolders(state, source).length === 0) return undefined;
   // A module that lost its files must not reuse a result whose own files are still unconfirmed.
   if (module.generation > 1 && source.run.unconfirmed.has(source.index)) return undefined;
-  const { beginning: _beginning, memoryUsed: _memory, ...outcome } = source.outcome;
+  const { beginning: _beginning, memoryUsed: _memory, cpuMs: _cpu, ...outcome } = source.outcome;
   const kept = keptOutcome(state, module, { ...outcome, startedAt: state.now, durationMs: 0 });
   // The result may exceed this run's budget for values, or lack the file digests that a `foreach`
   // in this run needs.

@@ -88,6 +88,7 @@
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
  *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
  *      the command `keep`. The command `retire` has `overrides` and `uncached`.
+ *    - Results report `cpuMs` and `memoryExact`.
  */
 export const LEVEL = 6;
 
@@ -202,6 +203,8 @@ export const featureLevels = {
   repeats: 6,
   /** An item keeps `Outcome.unread`, so that `--resume` knows what it read. */
   unreadOfItems: 6,
+  /** Outcomes keep their CPU time, and whether their peak memory is exact. */
+  exactUsage: 6,
   /** The key `failed-values`, its default and its warning. */
   alignedValues: 6,
   /** A finished run keeps the legacy names of its items. */

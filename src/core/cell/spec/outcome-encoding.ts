@@ -56,7 +56,9 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
 function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
   const { packedValues, packedLog, unread } = outcome;
-  const isLevel6 = (packedValues ?? packedLog ?? unread) !== undefined;
+  const { memoryExact, cpuMs, milliCpuAsked = 0 } = outcome;
+  const hasUsage = (memoryExact ?? cpuMs) !== undefined;
+  const isLevel6 = hasUsage || (packedValues ?? packedLog ?? unread) !== undefined;
   if (logIndex !== undefined || isLevel6)
     return [
       encodeBeginning(beginning),
@@ -65,7 +67,9 @@ function lastPlain(outcome: Outcome): EncodedValue[] {
       memoryAsked,
       logIndex ?? '',
       ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
-      ...(unread === undefined ? [] : [unread]),
+      ...(unread !== undefined || hasUsage ? [unread ?? 0] : []),
+      ...(hasUsage ? [memoryExact === true] : []),
+      ...(cpuMs === undefined ? [] : [cpuMs, milliCpuAsked]),
     ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
@@ -129,6 +133,8 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const packedValues = readPackRef(reader);
   const packedLog = readPackRef(reader);
   const unread = reader.remaining === 0 ? 0 : reader.count();
+  const memoryExact = reader.remaining > 0 && reader.flag();
+  const cpu = reader.remaining > 0 && { cpuMs: reader.count(), milliCpuAsked: reader.count() };
   reader.end();
   return {
     ok,
@@ -150,6 +156,8 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(packedValues && { packedValues }),
     ...(packedLog && { packedLog }),
     ...(unread !== 0 && { unread }),
+    ...(memoryExact && { memoryExact }),
+    ...cpu,
   };
 }
 

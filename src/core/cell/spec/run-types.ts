@@ -229,6 +229,19 @@ export interface Outcome {
    */
   readonly memoryAsked?: number;
   /**
+   * Set if `memoryUsed` is the kernel's count for a cgroup, which includes the file cache. It exists
+   * from level 6 on.
+   * @default `memoryUsed` was sampled, and may be far too low
+   */
+  readonly memoryExact?: true;
+  /**
+   * The CPU time of the execution's processes, in whole milliseconds. It exists from level 6 on.
+   * @default unknown
+   */
+  readonly cpuMs?: number;
+  /** The reserved CPU in thousandths of a slot. The reducer sets it when it records `cpuMs`. */
+  readonly milliCpuAsked?: number;
+  /**
    * The members of its context that a cached function or an item never read (`CONTEXT_BITS`).
    * Nodes of level 5 report files in the two lowest bits, which later levels ignore.
    * @default it may have read all of them

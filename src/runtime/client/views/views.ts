@@ -10,6 +10,7 @@ import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
+import { MILLI } from '../../../core/cell/spec/matching.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
   countOf,
@@ -299,6 +300,11 @@ export function moduleView(
     durationMs: outcome?.durationMs ?? 0,
     memoryUsed: outcome?.memoryUsed ?? 0,
     memoryAsked: isFinal(module.phase) ? (outcome?.memoryAsked ?? 0) : module.requirement.memory,
+    ...(outcome?.memoryExact && { memoryExact: true as const }),
+    ...(outcome?.cpuMs !== undefined && {
+      cpuMs: outcome.cpuMs,
+      cpuAsked: (outcome.milliCpuAsked ?? 0) / MILLI,
+    }),
     ...shownValues(outcome?.values),
     exitCode: outcome?.exitCode ?? null,
     error: shownError(outcome?.error),
