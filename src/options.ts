@@ -90,6 +90,11 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
    */
   readonly dataDir: string;
   /**
+   * The directory under which modules get their working directories.
+   * @default in the data directory, or beside it with `moduleUser`
+   */
+  readonly scratchDir?: string;
+  /**
    * The IP addresses on which to listen for other nodes. [] listens on all addresses.
    * @default []
    */
@@ -366,6 +371,7 @@ export function resolveOptions(
   if (hookHost !== undefined && hookPort === undefined)
     throw optionError('hook-host', '--hook-host needs --hook-port');
   const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
+  const scratchDir = one<string | undefined>('scratch-dir', parsePath, undefined);
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
     name: one('name', parseName, fallback.name),
@@ -374,6 +380,7 @@ export function resolveOptions(
     reserve: Object.assign({}, ...many('reserve', parseReserve)) as Reserve,
     gpus: many('gpu', checkGpu),
     dataDir: one('data-dir', parsePath, fallback.dataDir),
+    ...(scratchDir === undefined ? {} : { scratchDir }),
     p2pHost: [...new Set(many('p2p-host', parseIp))],
     p2pPort: port('p2p-port', fallback.p2pPort),
     httpPort: port('http-port', fallback.httpPort),

@@ -70,6 +70,8 @@ import { traceSettings, type TraceSettings } from './tracing/settings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import { Watches } from './watch/watches.ts';
 import { parseHeartbeatUrl } from '../options/heartbeat-url.ts';
+import { trustsLocalUsers } from '../options/isolation.ts';
+import { refuseLocalRepositories } from '../pipeline/git/local-repositories.ts';
 import { parseStallTarget } from '../options/stall-target.ts';
 import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
@@ -77,6 +79,7 @@ import type { ElasticInit } from '../ports/elastic.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
 import type { Confinement } from '../executor/shared/confinement.ts';
 import { confinementOf } from './isolation/confinement.ts';
+import { ownScratchDir } from './isolation/scratch-dir.ts';
 import { libraryApi } from './submissions/library-api.ts';
 
 /**
@@ -188,7 +191,8 @@ async function assemble(
     : new KeyRotator({ key, keyring, self, channel, api, demandCell, connectAll, observer });
   opened.push(() => rotator?.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
-  const watches = new Watches(runtime, api.triggers, blobs, join(dataDir.path, 'watches'));
+  const watchesDir = join(dataDir.path, 'watches');
+  const watches = new Watches(runtime, api.triggers, blobs, watchesDir, basis.confinement.user);
   if (!isRehearsal) runtime.onWatchRevision = (revision) => watches.follow(revision);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],
@@ -324,6 +328,7 @@ async function settle(
   const { observer } = extras;
   const configured = await elasticInit(options);
   const confinement = await confinementOf(options);
+  if (confinement.user !== undefined) refuseLocalRepositories();
   const dataDir = await acquireDataDir(
     options.dataDir === '' ? { isFirstNode: extras.isFirstNode } : { dataDir: options.dataDir },
   );
@@ -375,6 +380,9 @@ async function settle(
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
     ...(options.roaming === true && { roaming: true }),
+    ...(confinement.enforcesLimits && { enforcesLimits: true }),
+    ...(confinement.user && { moduleUser: confinement.user.name }),
+    ...((!trustsLocalUsers(options) || options.httpToken !== '') && { noLocalTrust: true }),
   };
   return {
     options: isRehearsal ? isolated(options) : options,
@@ -445,7 +453,10 @@ async function openPorts(
     });
   opened.push(() => blobStore.close());
   const executor = createExecutor({
-    workDir: join(dataDir.path, 'work'),
+    workDir:
+      options.scratchDir === undefined
+        ? join(dataDir.path, 'work')
+        : ownScratchDir(options.scratchDir, dataDir.path, nodeId),
     nodeName: name,
     nodeId,
     observer,
@@ -556,7 +567,7 @@ async function accessOf(
   });
   for (const message of token.warnings)
     observer.notify({ level: 'warn', event: 'http-token', message });
-  return httpAccess(token, options.httpHost);
+  return httpAccess(token, options.httpHost, trustsLocalUsers(options));
 }
 
 /**

@@ -495,6 +495,15 @@ const optionDefinitions = [
       'Store the Raft log, snapshots and node key in this directory. Each node needs its own.',
   },
   {
+    flag: 'scratch-dir',
+    env: 'SKEIN_SCRATCH_DIR',
+    value: 'DIR',
+    group: 'Storage',
+    fallback: 'in the data directory, or beside it with --module-user',
+    meaning:
+      "Create the modules' working directories under this directory. With `--module-user`, that user must be able to reach it.",
+  },
+  {
     flag: 'blob-retention',
     env: 'SKEIN_BLOB_RETENTION',
     value: 'TIME',

@@ -49,6 +49,17 @@ export function resolveIsolation(one: ReadOption, many: ReadList): IsolationOpti
   };
 }
 
+/**
+ * Whether programs of the node's user and of root need no token over TCP. A pipeline can make the
+ * node or the container engine open a connection, so a node with a module user never trusts them.
+ */
+export function trustsLocalUsers({
+  localTrust = true,
+  moduleUser = '',
+}: IsolationOptions): boolean {
+  return localTrust && moduleUser === '';
+}
+
 export function parseUser(text: string, origin: string): string {
   if (/^\w[\w.@-]{0,63}$/.test(text)) return text;
   throw invalid(origin, text, 'the name or ID of a user, such as skein-module');

@@ -47,6 +47,7 @@ const kinds = {
   ],
   gpus: texts,
   dataDir: text,
+  scratchDir: text,
   p2pHost: texts,
   p2pPort: port,
   httpPort: port,

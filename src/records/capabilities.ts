@@ -57,6 +57,14 @@ export const nodeCapabilities = struct({
   probeFailures: added(6, textMap(text(PROBE_FAILURE_LENGTH_MAX), PROBE_FAILURES_MAX)),
   /** Whether the node often leaves the network (`--roaming`). */
   roaming: added(6, flag),
+  /** Whether each execution has its own cgroup, which measures and ends all its processes. */
+  hasCgroups: added(6, flag),
+  /** Whether `requires` sets limits (`--enforce-limits`). */
+  enforcesLimits: added(6, flag),
+  /** The user who runs the modules (`--module-user`). Absent if it is the node's own user. */
+  moduleUser: added(6, name),
+  /** Whether even the node's own user needs a token over TCP (`--no-local-trust`). */
+  noLocalTrust: added(6, flag),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

@@ -21,7 +21,12 @@ const root =
   process.geteuid?.() === 0 && apart === false ? false : 'only root can become another user';
 const TOKEN = 'a-token-that-was-made';
 
-async function listen(t: TestContext, source: HttpToken['source'] = 'file', host = '127.0.0.1') {
+async function listen(
+  t: TestContext,
+  source: HttpToken['source'] = 'file',
+  host = '127.0.0.1',
+  trustsLocal = true,
+) {
   const token: HttpToken = { text: TOKEN, source, path: '/config/http.token', warnings: [] };
   const listener = await listenHttp({
     api: new FakeNode(),
@@ -31,7 +36,7 @@ async function listen(t: TestContext, source: HttpToken['source'] = 'file', host
     version: '0',
     host,
     port: { port: 0, fixed: false },
-    ...(await httpAccess(token, host)),
+    ...(await httpAccess(token, host, trustsLocal)),
   });
   t.after(() => listener.close());
   return listener;
@@ -70,6 +75,13 @@ test(
     assert.equal(await statusOf(`http://127.0.0.2:${port}`), 200);
   },
 );
+
+test("without local trust, the node's own user needs the token, except for health checks", async (t) => {
+  const { url } = await listen(t, 'file', '127.0.0.1', false);
+  assert.equal(await statusOf(url), 401);
+  assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
+  assert.equal((await fetch(`${url}/livez`, { method: 'HEAD' })).status, 200);
+});
 
 test('every client must authenticate if a token is explicitly configured', async (t) => {
   const { url } = await listen(t, 'environment');

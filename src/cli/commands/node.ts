@@ -8,6 +8,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { buildText, shortCommit } from '../../core/lib/build-text.ts';
 import type { Paint } from '../output/render.ts';
 import { oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
+import { isolationText, limitsText } from '../output/isolation-text.ts';
 import { hasColour, line } from '../io.ts';
 import type { Column } from '../output/table.ts';
 import { duration, readOptions, writeOptions } from '../options.ts';
@@ -278,6 +279,8 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
         : `${sizeText(node.receiveBytesPerSecond)}/s`,
     ],
     ['Memory', sizeText(capabilities.memory)],
+    ['Limits', limitsText(capabilities)],
+    ['Isolation', oneLine(isolationText(capabilities))],
     ['System', oneLine(systemText(capabilities))],
     ['CPU', oneLine(capabilities.cpuModel ?? 'unknown')],
     ['Type', oneLine(capabilities.machineType ?? 'unknown')],

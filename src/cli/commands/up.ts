@@ -124,7 +124,7 @@ async function up(
       data: startData(node, VERSION),
     });
     offs.push(logFaultTolerance(node.api, observer));
-    notifyReady(io.env).catch((error: Error) =>
+    notifyReady(io.env, options.moduleUser !== undefined).catch((error: Error) =>
       observer.notify({
         level: 'error',
         event: 'notify-failed',

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isSkeinError, tryOr } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
-import type { StatusJson } from '../../http/views/cluster.ts';
+import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
@@ -25,6 +25,7 @@ import {
   mdnsCheck,
   versionsCheck,
 } from './host-checks.ts';
+import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
 import { peerChecks } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
@@ -38,6 +39,7 @@ export interface ExamineInit {
 interface LocalNode {
   readonly dataDir: string;
   readonly status: StatusJson;
+  readonly nodes: readonly NodeJson[];
   /** The node's own multiaddrs. */
   readonly addresses: readonly string[];
   /** The multiaddrs of each other node of its cluster, best first. */
@@ -89,6 +91,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     keyCheck,
     ...host.flat(),
     disk,
+    ...isolationChecks(node?.nodes ?? []),
     ...(node === undefined ? [] : automationChecks(node.status)),
     ...links,
   ];
@@ -133,7 +136,8 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
         .filter(({ self }) => !self)
         .map((other) => dialOrder(other.addresses, addresses).slice(0, ADDRESSES_PER_PEER_MAX));
       const probeFailures = nodes.find(({ self }) => self)?.capabilities.probeFailures;
-      const node = { dataDir, status, addresses, others, probeFailures, key: shown?.key ?? '' };
+      const key = shown?.key ?? '';
+      const node = { dataDir, status, nodes, addresses, others, probeFailures, key };
       return [pass('node', `${status.node.name} is running in ${dataDir}`), node];
     } catch (error) {
       if (!isSkeinError(error)) throw error;

@@ -20,8 +20,13 @@ export interface HttpAccess {
 /**
  * Returns the access policy for HTTP over TCP. If the token comes from SKEIN_HTTP_TOKEN, even local
  * clients must send it, because the user may run a proxy that relies on this check.
+ * @param trustsLocal False if local programs need a token too (`--no-local-trust`).
  */
-export async function httpAccess(token: HttpToken, host: string): Promise<HttpAccess> {
+export async function httpAccess(
+  token: HttpToken,
+  host: string,
+  trustsLocal = true,
+): Promise<HttpAccess> {
   const { text, source, path } = token;
   const users = new PeerUsers();
   const userOf = (socket: Socket): Promise<number | undefined> => users.userOf(socket);
@@ -33,6 +38,13 @@ export async function httpAccess(token: HttpToken, host: string): Promise<HttpAc
       shown: 'clients with the token in SKEIN_HTTP_TOKEN',
     };
   }
+  if (!trustsLocal)
+    return {
+      userOf,
+      token: text,
+      isTrusted: async () => false,
+      shown: `clients with the token in ${path}; log in to the web UI with \`skein open\``,
+    };
   const trusted = await trustedUsers();
   const isTrusted = async (socket: Socket): Promise<boolean> => {
     const uid = trusted.size === 0 ? undefined : await userOf(socket);

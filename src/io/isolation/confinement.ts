@@ -7,7 +7,18 @@ import {
   parseUser,
   type IsolationOptions,
 } from '../../options/isolation.ts';
-import { findUser } from './users.ts';
+import { findUser, groupNames } from './users.ts';
+
+/** The groups whose members can become root, or read any file, without a password. */
+const ROOT_GROUPS: ReadonlySet<string> = new Set([
+  'root',
+  'disk',
+  'docker',
+  'podman',
+  'lxd',
+  'incus-admin',
+  'libvirt',
+]);
 
 /** @throws SkeinError OPTION_INVALID */
 export async function confinementOf(options: IsolationOptions): Promise<Confinement> {
@@ -21,7 +32,9 @@ export async function confinementOf(options: IsolationOptions): Promise<Confinem
   // The values of an embedding program have not been parsed yet.
   return {
     enforcesLimits: enforceLimits,
-    ...(moduleUser !== '' && { user: await moduleUserOf(parseUser(moduleUser, 'moduleUser')) }),
+    ...(moduleUser !== '' && {
+      user: await checkModuleUser(parseUser(moduleUser, 'moduleUser'), process.geteuid!()),
+    }),
     allowedOptions: allowContainerOptions.map((one) =>
       parseContainerOption(one, 'allowContainerOptions'),
     ),
@@ -31,17 +44,30 @@ export async function confinementOf(options: IsolationOptions): Promise<Confinem
   };
 }
 
-async function moduleUserOf(name: string): Promise<ModuleUser> {
+/**
+ * Looks up the module user, and refuses one who could act as the node.
+ * @throws SkeinError OPTION_INVALID
+ */
+export async function checkModuleUser(
+  name: string,
+  nodeUid: number | undefined,
+): Promise<ModuleUser> {
   const user = await findUser(name);
   if (user === undefined)
     throw usageError(
       `Cannot run modules as ${name}: there is no such user`,
       `Create it with \`useradd --system ${name}\`, or run \`skein service install --system --isolate\`.`,
     );
-  if (user.uid === 0 || user.uid === process.geteuid!())
+  if (user.uid === 0 || user.uid === nodeUid)
     throw usageError(
       `Cannot isolate modules as ${name}: it is ${user.uid === 0 ? 'root' : "the node's own user"}, who can read the cluster key`,
       'Set --module-user to a user that exists only for modules.',
+    );
+  const privileged = (await groupNames(user.groups)).find((group) => ROOT_GROUPS.has(group));
+  if (privileged !== undefined)
+    throw usageError(
+      `Cannot isolate modules as ${name}: its group ${privileged} would give modules the rights of root`,
+      'Remove the user from that group. Containers still work, because the node starts them.',
     );
   return user;
 }

@@ -30,3 +30,15 @@ export async function findUser(user: string): Promise<ModuleUser | undefined> {
   const groups = [...new Set([gid, ...(listed.stdout.match(/\d+/g) ?? [])].map(Number))];
   return { name, uid: Number(uid), gid: Number(gid), groups, home };
 }
+
+/**
+ * Returns the names of those groups that have one.
+ * @throws SkeinError OPTION_INVALID if the database cannot be read
+ */
+export async function groupNames(gids: readonly number[]): Promise<string[]> {
+  const argv = ['getent', 'group', ...gids.map(String)] as const;
+  const entries = await runProgram({ argv, timeoutMs: LOOKUP_MS });
+  if (!entries.ok && !(entries.end === 'exited' && entries.code === NOT_FOUND))
+    throw usageError(`Cannot look up groups with getent: ${failureText(entries)}`);
+  return entries.stdout.match(/^[^:\n]+/gm) ?? [];
+}

@@ -1,13 +1,25 @@
 /** Writes the text of a systemd unit. */
+import { basename } from 'node:path/posix';
 import {
   GENERATED_MARK,
   RESTART_DELAY_S,
+  SCRATCH_DIR,
   STOP_TIMEOUT_S,
   type ServiceDefinition,
 } from './definition.ts';
 
+const ISOLATION = [
+  '# The node switches to the module user, and manages the processes and files of that user.',
+  '# Modules get none of these capabilities.',
+  'AmbientCapabilities=CAP_SETUID CAP_SETGID CAP_KILL CAP_SYS_PTRACE CAP_CHOWN CAP_FOWNER CAP_DAC_OVERRIDE',
+  '# Modules cannot gain rights through programs such as sudo.',
+  'NoNewPrivileges=yes',
+  `StateDirectory=${basename(SCRATCH_DIR)}`,
+  'StateDirectoryMode=0711',
+];
+
 export function systemdUnit(
-  { command, environment, secrets, user }: ServiceDefinition,
+  { command, environment, secrets, user, isolates }: ServiceDefinition,
   secretsFile: string,
 ): string {
   // systemd expands `$NAME` in the arguments, but not in the path of the program.
@@ -40,6 +52,9 @@ export function systemdUnit(
     `TimeoutStopSec=${STOP_TIMEOUT_S}`,
     '# A module that runs out of memory must not stop the node.',
     'OOMPolicy=continue',
+    '# The node gives each module a cgroup.',
+    'Delegate=yes',
+    ...(isolates === true ? ISOLATION : []),
     '',
     '[Install]',
     `WantedBy=${isSystem ? 'multi-user' : 'default'}.target`,

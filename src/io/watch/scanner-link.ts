@@ -2,6 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { programPath } from '../../programs.ts';
 import { FILE_TRIGGERS_MAX, type FilesTrigger } from '../../records/automation/files.ts';
+import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { supervisorEnvironment } from '../../executor/shared/environment.ts';
 import type { FromScanner, ScannerRequest, ScannerResults, ToScanner } from './messages.ts';
 
@@ -19,7 +20,13 @@ export interface OpenDirectory {
 }
 
 export class ScannerLink {
+  readonly #user: ModuleUser | undefined;
   #process: ScannerProcess | undefined;
+
+  /** @param user The module user. A trigger then reads only the files that a module could read. */
+  constructor(user?: ModuleUser) {
+    this.#user = user;
+  }
 
   /** The ID of the scanner process, if there is one. */
   get pid(): number | undefined {
@@ -28,7 +35,7 @@ export class ScannerLink {
 
   /** @param node The ID of this node. */
   open(settings: FilesTrigger, node: string): OpenDirectory {
-    if (this.#process?.hasEnded !== false) this.#process = new ScannerProcess();
+    if (this.#process?.hasEnded !== false) this.#process = new ScannerProcess(this.#user);
     return this.#process.open(settings, node);
   }
 }
@@ -40,8 +47,9 @@ class ScannerProcess {
   #lastId = 0;
   hasEnded = false;
 
-  constructor() {
-    this.#child = spawn(process.execPath, [programPath('scanner')], {
+  constructor(user: ModuleUser | undefined) {
+    const args = [programPath('scanner'), ...(user === undefined ? [] : [JSON.stringify(user)])];
+    this.#child = spawn(process.execPath, args, {
       env: { ...supervisorEnvironment(process.env), UV_THREADPOOL_SIZE: String(THREADS) },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       serialization: 'advanced',

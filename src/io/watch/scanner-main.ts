@@ -1,9 +1,15 @@
 /**
  * The scanner process. It makes all file system calls for a node's watched directories, so that a
- * hanging mount cannot block the node's thread pool.
+ * hanging mount cannot block the node's thread pool. Its optional argument is the module user, as
+ * JSON.
  */
+import type { ModuleUser } from '../../executor/shared/confinement.ts';
+import { becomeUser } from '../isolation/become-user.ts';
 import type { FromScanner, ScannerResults, ToScanner } from './messages.ts';
 import { Scanner } from './scanner.ts';
+
+const user = process.argv[2];
+if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
 
 const scanners = new Map<number, Scanner>();
 

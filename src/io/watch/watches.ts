@@ -4,6 +4,7 @@
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { selects } from '../../core/cell/triggers/watchers.ts';
+import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { WATCH_PROBLEM_LENGTH_MAX } from '../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../records/automation/trigger-limits.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
@@ -31,14 +32,24 @@ export class Watches {
   readonly #triggers: TriggerApi;
   readonly #blobs: NodeBlobs;
   readonly #directory: string;
-  readonly #link = new ScannerLink();
+  readonly #link: ScannerLink;
   readonly #entries = new Map<string, Entry>();
   /** The revision that the watches correspond to. */
   #revision = '';
   #state: 'idle' | 'updating' | 'stopped' = 'idle';
 
-  /** @param directory Where the node keeps the versions of seen files. */
-  constructor(runtime: NodeRuntime, triggers: TriggerApi, blobs: NodeBlobs, directory: string) {
+  /**
+   * @param directory Where the node keeps the versions of seen files.
+   * @param user The module user, if there is one.
+   */
+  constructor(
+    runtime: NodeRuntime,
+    triggers: TriggerApi,
+    blobs: NodeBlobs,
+    directory: string,
+    user?: ModuleUser,
+  ) {
+    this.#link = new ScannerLink(user);
     this.#directory = directory;
     this.#runtime = runtime;
     this.#client = new ClusterClient(runtime);

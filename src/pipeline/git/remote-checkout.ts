@@ -6,6 +6,7 @@ import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
 import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
+import { allowsLocalRepositories } from './local-repositories.ts';
 import { gitRouteTo } from './proxy-route.ts';
 
 export interface CheckoutRequest {
@@ -43,6 +44,10 @@ export async function withCheckout<T>(
   const { ref, commit, signal } = request;
   if (!isRefName(ref) || (commit !== undefined && !isObjectId(commit)))
     throw new GitFailure('the ref or the commit is not valid');
+  if (!allowsLocalRepositories() && /^(?:\/|file:)/.test(request.url))
+    throw new GitFailure(
+      'a node with --module-user does not read repositories on its own host; use an HTTP or SSH URL',
+    );
   const route = await gitRouteTo(request.url, signal);
   const directory = await realpath(await mkdtemp(path.join(tmpdir(), 'skein-fetch-')));
   const env = { ...environmentOf(request, directory), ...route.env };
@@ -142,7 +147,7 @@ function environmentOf(
   );
   return {
     ...Object.fromEntries(traces.map((name) => [name, undefined])),
-    GIT_ALLOW_PROTOCOL: 'https:http:ssh:git:file',
+    GIT_ALLOW_PROTOCOL: `https:http:ssh:git${allowsLocalRepositories() ? ':file' : ''}`,
     GIT_TERMINAL_PROMPT: '0',
     GIT_CEILING_DIRECTORIES: path.dirname(directory),
     GIT_CONFIG_COUNT: String(first + settings.length),

@@ -29,6 +29,25 @@ function isRunning(pid: number): boolean {
   }
 }
 
+test(
+  'with a module user, the scanner reads only what that user can [full]',
+  {
+    skip: process.platform === 'linux' && process.geteuid!() === 0 ? false : 'needs root on Linux',
+  },
+  async (t) => {
+    const link = new ScannerLink({ name: 'job', uid: 61_001, gid: 61_001, groups: [], home: '/' });
+    const [shared, closed] = [temporaryDirectory(t), temporaryDirectory(t)];
+    fs.chmodSync(shared, 0o755);
+    fs.writeFileSync(join(shared, 'private'), 'key', { mode: 0o600 });
+    fs.writeFileSync(join(closed, 'key'), 'key');
+    const directory = open(t, link, shared);
+    const file = await nextFile(directory);
+    await assert.rejects(directory.request({ type: 'read', file, offset: 0 }), /permission denied/);
+    const { problem } = await open(t, link, closed).request({ type: 'scan' });
+    assert.match(problem, /permission denied/);
+  },
+);
+
 test('the scanner process runs only while a directory is being watched, and is replaced if it dies [full]', async (t) => {
   const link = new ScannerLink();
   const path = temporaryDirectory(t);

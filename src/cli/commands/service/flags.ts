@@ -10,6 +10,10 @@ export const installOptions = {
   '--system': 'Set up a system service, which requires root (the default for root)',
   '--run-as <user>': 'Run the system service as this user (default: the user who ran sudo)',
   '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
+  '--isolate': 'Run modules as another user, enforce their limits, and turn off local trust',
+  '--no-isolate': 'End the isolation of an installed service',
+  '--module-user <user>':
+    'With --isolate, run modules as this user, who is created if missing (default: skein-module)',
   '--replace': 'Stop a node that is running outside the service',
   '--print': 'Print the unit and change nothing',
 };

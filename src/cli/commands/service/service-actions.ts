@@ -1,7 +1,7 @@
 /** The implementation of `skein service install|status|logs|uninstall`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import { GENERATED_MARK } from '../../../io/service/definition.ts';
 import { launchd } from '../../../io/service/launchd.ts';
 import type { ServiceManager, ServiceState } from '../../../io/service/manager.ts';
@@ -11,14 +11,17 @@ import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printOne } from '../../output/output.ts';
 import { isRunning, stopNode } from './local-node.ts';
+import { moduleUserIn, prepareIsolation } from './service-isolation.ts';
 import { planService, type ServicePlan } from './service-plan.ts';
 import { defaultDirs, firstDataDir, otherHostOf } from '../../../io/data-dir/host-dirs.ts';
 import type { InstallFlags, StatusFlags, LogsFlags, ScopeFlags } from './flags.ts';
 
 export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode> {
   const isSystem = flags.system === true || (process.platform === 'linux' && isRoot());
+  if (flags.isolate === true) refuseIsolation(isSystem);
   const manager = managerOf(io, isSystem);
-  const plan = await planService(io, flags, isSystem);
+  const before = definitionOf(manager);
+  const plan = await planService(io, flags, isSystem, before);
   for (const warning of plan.warnings) line(io.stderr, `warning: ${warning}`);
   if (flags.print === true) {
     io.stdout.writeData(manager.render(plan));
@@ -33,6 +36,7 @@ export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode>
   refuseHandwritten(manager.file);
   if (flags.dataDir === undefined) refuseOtherDataDir(manager, plan);
   await manager.prepare();
+  if (plan.isolation !== undefined) await prepareIsolation(io, plan.isolation, plan);
   const isOutside = (await manager.state()).pid === 0 && (await isRunning(plan.dataDir, io.env));
   manager.save({ ...plan, hosts: isSystem ? [] : hostsToAdd(manager, plan) });
   await manager.enable();
@@ -45,6 +49,7 @@ export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode>
       [
         `A node is already running in ${plan.dataDir}, so the service was not started.`,
         startsText(manager, await manager.state()),
+        ...(plan.isolates ? ['Modules are not isolated until the service takes over.'] : []),
         'The service will be the same node, but without the flags that you passed to it. Save those with `skein config set`.',
         'To let the service take over now: skein service install --replace',
       ].join('\n'),
@@ -66,6 +71,8 @@ export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode>
     );
   });
   line(io.stdout, `The node is running in ${plan.dataDir}.`);
+  for (const text of isolationLines(plan, moduleUserIn(before) !== undefined))
+    line(io.stdout, text);
   line(io.stdout, startsText(manager, await manager.state()));
   return exitCodes.ok;
 }
@@ -126,14 +133,48 @@ export async function uninstall(io: CliIo, flags: ScopeFlags): Promise<ExitCode>
   }
   if (found.isSystem) requireRoot('uninstall');
   refuseHandwritten(found.manager.file);
+  const moduleUser = moduleUserIn(definitionOf(found.manager));
   await found.manager.remove();
   const { file } = found.manager;
   const removed = existsSync(file) ? `this host from ${file}, which other hosts still use` : file;
   line(io.stdout, `Removed ${removed}. The node's data and keys were kept.`);
+  if (moduleUser !== undefined)
+    line(io.stdout, `The user ${moduleUser} was kept too. To delete it: userdel -r ${moduleUser}`);
   return exitCodes.ok;
 }
 
 const NOT_INSTALLED = 'The service is not installed. Install it with: skein service install';
+
+/** Returns the text of the installed unit or agent, or '' if there is none. */
+function definitionOf({ file }: ServiceManager): string {
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
+}
+
+function refuseIsolation(isSystem: boolean): void {
+  if (process.platform !== 'linux')
+    throw usageError(
+      '--isolate is supported only on Linux with systemd',
+      'Run the nodes of a shared cluster in Linux virtual machines.',
+    );
+  if (!isSystem)
+    throw usageError(
+      "--isolate requires --system, because a user's service cannot run modules as another user",
+      'Run: sudo env "PATH=$PATH" skein service install --system --isolate',
+    );
+}
+
+function isolationLines({ isolation, user }: ServicePlan, wasIsolated: boolean): string[] {
+  if (isolation === undefined) return wasIsolated ? ['Modules are no longer isolated.'] : [];
+  return [
+    `Modules run as ${isolation.moduleUser}, and their limits are enforced.`,
+    `Use the CLI as ${user}. Every TCP client needs a token; log in to the web UI with \`skein open\`.`,
+    ...(wasIsolated
+      ? []
+      : [
+          'Earlier modules could read the cluster key. Once `skein doctor` finds all nodes isolated, run `skein key rotate`.',
+        ]),
+  ];
+}
 
 function startsText({ bootCommand }: ServiceManager, { starts }: ServiceState): string {
   if (starts === 'boot') return 'The service starts at boot.';

@@ -13,6 +13,7 @@ import { definitions } from '../../../options/definitions.ts';
 import type { CliIo } from '../../io.ts';
 import { stablePath } from '../../../io/service/stable-path.ts';
 import type { InstallFlags } from './flags.ts';
+import { planIsolation, type Isolation } from './service-isolation.ts';
 
 /** The variables through which the service finds the same files as the user's shell. */
 const DIRECTORY_VARIABLES = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_CACHE_HOME'];
@@ -33,14 +34,19 @@ export interface ServicePlan extends ServiceDefinition {
   readonly dataDir: string;
   /** Whether other hosts use the same home directory. */
   readonly isHomeShared: boolean;
+  readonly isolation: Isolation | undefined;
   readonly warnings: readonly string[];
 }
 
-/** @throws SkeinError OPTION_INVALID */
+/**
+ * @param installed The text of the installed unit, or ''.
+ * @throws SkeinError OPTION_INVALID
+ */
 export async function planService(
   { env: given, cwd }: Pick<CliIo, 'env' | 'cwd'>,
   flags: InstallFlags,
   isSystem: boolean,
+  installed = '',
 ): Promise<ServicePlan> {
   if (!isSystem && flags.runAs !== undefined)
     throw new SkeinError('OPTION_INVALID', '--run-as requires --system');
@@ -57,6 +63,7 @@ export async function planService(
   const environment = { ...directories, ...pathOf(given), ...proxies, ...optionsOf(given, cwd) };
   // Reject invalid options now, instead of in a service that fails at every start.
   const options = resolveOptions({}, environment, loadConfig(environment));
+  const isolation = planIsolation(flags, options, environment, isSystem ? installed : '');
   const named = flags.dataDir ?? (options.dataDir || undefined);
   const dataDir = resolve(cwd, named ?? firstDataDir(environment));
   const isHomeShared = isDataRootShared(environment);
@@ -64,13 +71,20 @@ export async function planService(
   const place = isHomeShared && named === undefined ? ['--first-node'] : ['--data-dir', dataDir];
   const program = isSea() ? [process.execPath] : [process.execPath, resolve(process.argv[1] ?? '')];
   return {
-    command: [...program.map(stablePath), 'up', ...place],
+    command: [...program.map(stablePath), 'up', ...(isolation?.flags ?? []), ...place],
     environment,
     ...(secretNames.length > 0 && { secrets: variablesOf(given, secretNames) }),
     ...(user !== undefined && { user }),
+    isolates: isolation !== undefined,
+    isolation,
     dataDir,
     isHomeShared,
     warnings: [
+      ...(isolation === undefined && options.moduleUser !== undefined && user !== 'root'
+        ? [
+            'the option module-user is set, but without --system --isolate the node lacks the capabilities for it, and will refuse to start',
+          ]
+        : []),
       ...droppedWarnings(given, isSystem),
       ...(isHomeShared ? sharedWarnings(options, named === undefined ? '' : dataDir) : []),
     ],

@@ -9,10 +9,12 @@ const install = defineCommand({
   summary: 'Set up and start the service',
   details: [
     'The service runs this program with your cluster key, data directory and configuration file. It records your `PATH`, your proxy variables and your `SKEIN_*` options, but never a secret where other users can read it. Run the command again to update and restart the service.',
+    '`--isolate` sets up a system service whose modules cannot read the cluster key or control the node. A reinstall keeps it.',
     'If a node is already running in a terminal, it is left alone and the service starts at the next boot. With `--replace`, that node is drained and the service takes over.',
   ],
   examples: [
     ['Install the service for this user', 'skein service install'],
+    ['Set up a node that a team shares', 'skein service install --system --isolate'],
     ['Print a system unit without installing it', 'skein service install --system --print'],
   ],
   options: installOptions,
@@ -40,7 +42,9 @@ const logs = defineCommand({
 const uninstall = defineCommand({
   usage: 'uninstall',
   summary: 'Stop and remove the service',
-  details: ['The data directory, the cluster key and the configuration file are kept.'],
+  details: [
+    'The data directory, the cluster key, the configuration file and the module user are kept.',
+  ],
   examples: [['Remove the service', 'skein service uninstall']],
   options: scopeOptions,
   run: async ({ io, flags }) => (await actions()).uninstall(io, flags),

@@ -15,7 +15,7 @@ export const doctorCommand = defineCommand({
   usage: 'doctor',
   summary: 'Check this host and its connections to other nodes',
   details: [
-    'On this host, the command checks versions, configuration, key, ports, firewall, mDNS, tools and disk. For up to eight known nodes and bootstrap addresses, it checks the connection, key, cluster name, version, round trip, bandwidth and clock skew.',
+    'On this host, the command checks versions, configuration, key, ports, firewall, mDNS, tools, disk, limits and isolation. For up to eight known nodes and bootstrap addresses, it checks the connection, key, cluster name, version, round trip, bandwidth and clock skew.',
     'It changes nothing and needs no running node. Each check passes or says what to do. The exit code is 1 if a check fails; warnings do not affect it.',
   ],
   examples: [

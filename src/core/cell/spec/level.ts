@@ -56,6 +56,7 @@
  *      Streaks have a `commit`, and a push has a `repository`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
+ *    - Capabilities have `hasCgroups`, `enforcesLimits`, `moduleUser` and `noLocalTrust`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
  *      Their reports have `ageDoubtMs`, and nodes answer the queries `imageHistory`,
  *      `pinnedImages` and `dryRun`.

@@ -1,13 +1,22 @@
 /** The definitions that `skein service install` writes. test/hosts/systemd.e2e.ts runs them. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { baseEnvironment } from '../../../../src/executor/shared/environment.ts';
 import { launchdAgent } from '../../../../src/io/service/launchd-agent.ts';
 import { TestBed } from '../../harness.ts';
 import { launchd } from '../../../../src/io/service/launchd.ts';
+import { planService } from '../../../../src/cli/commands/service/service-plan.ts';
+import { systemdUnit } from '../../../../src/io/service/systemd-unit.ts';
 import { stablePath } from '../../../../src/io/service/stable-path.ts';
 
 const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
@@ -115,3 +124,75 @@ test(
     assert.equal(stablePath(binOf('24.1.0')), binOf('24.1.0'));
   },
 );
+
+const noAnalyze =
+  skip || (spawnSync('systemd-analyze', ['--version']).status !== 0 && 'needs systemd-analyze');
+
+/** Returns the unit that an install writes over `installed`. */
+async function unitOf(
+  home: string,
+  flags: Parameters<typeof planService>[1],
+  installed = '',
+  isSystem = true,
+): Promise<string> {
+  const plan = await planService({ env: { HOME: home }, cwd: home }, flags, isSystem, installed);
+  return systemdUnit(plan, '');
+}
+
+test(
+  '`service install --isolate` passes the options and grants the capabilities',
+  { skip },
+  async (t) => {
+    const bed = new TestBed(t);
+    const install = ['service', 'install', '--system', '--print'];
+    const { stdout } = await bed.run([...install, '--isolate']);
+    assert.match(
+      stdout,
+      / up --module-user skein-module --enforce-limits --no-local-trust --scratch-dir \/var\/lib\/skein-scratch --data-dir /,
+    );
+    assert.match(
+      stdout,
+      /^Delegate=yes$[^]*^AmbientCapabilities=CAP_SETUID[^]*^StateDirectory=skein-scratch$/m,
+    );
+    const plain = await bed.run([...install, '--no-isolate']);
+    assert.match(plain.stdout, /^Delegate=yes$/m);
+    assert.doesNotMatch(plain.stdout, /Capabilities|module-user/);
+    for (const [flags, error] of [
+      [['--no-isolate', '--module-user', 'job'], /--module-user requires --isolate/],
+      [['--isolate', '--module-user', 'a b'], /must be the name or ID of a user/],
+    ] as const) {
+      const refused = await bed.run([...install, ...flags]);
+      assert.equal(refused.code, 2);
+      assert.match(refused.stderr, error);
+    }
+    assert.deepEqual(readdirSync(bed.home), []);
+  },
+);
+
+test('a reinstall keeps the isolation and its user until `--no-isolate`', { skip }, async (t) => {
+  const { home } = new TestBed(t);
+  const isolated = await unitOf(home, { isolate: true, moduleUser: 'job' });
+  assert.match(isolated, /--module-user job /);
+  assert.equal(await unitOf(home, {}, isolated), isolated);
+  assert.equal(await unitOf(home, { isolate: true }, isolated), isolated);
+  assert.match(await unitOf(home, { moduleUser: 'other' }, isolated), /--module-user other /);
+  assert.equal(await unitOf(home, { isolate: false }, isolated), await unitOf(home, {}));
+});
+
+test('systemd-analyze accepts the units [full]', { skip: noAnalyze }, async (t) => {
+  const { home } = new TestBed(t);
+  const units = {
+    'user.service': await unitOf(home, {}, '', false),
+    'system.service': await unitOf(home, {}),
+    'isolated.service': await unitOf(home, { isolate: true }),
+  };
+  const files = Object.entries(units).map(([name, text]) => {
+    writeFileSync(join(home, name), text);
+    return join(home, name);
+  });
+  const { status, stderr } = spawnSync('systemd-analyze', ['verify', ...files], {
+    encoding: 'utf8',
+  });
+  // It only warns about an invalid setting, and may warn about other units of the host.
+  assert.deepEqual([status, stderr.split('\n').filter((text) => text.includes(home))], [0, []]);
+});
