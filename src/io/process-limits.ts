@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../errors.ts';
+import { NODE_CGROUP } from '../options/cgroup.ts';
 
 export interface Limit {
   /** The effective limit, which the process may raise up to `hard`. Infinity means unlimited. */
@@ -39,7 +40,7 @@ export function processesLeft(): number {
 /** Returns how many more processes the cgroup of the service or container allows. */
 function leftInGroup(): number {
   const group = /^0::(.*)$/m.exec(textOf('/proc/self/cgroup'))?.[1] ?? '/';
-  const folder = join('/sys/fs/cgroup', group);
+  const folder = join('/sys/fs/cgroup', group, group.endsWith(`/${NODE_CGROUP}`) ? '..' : '');
   const max = Number.parseInt(textOf(join(folder, 'pids.max')), 10);
   const current = Number.parseInt(textOf(join(folder, 'pids.current')), 10);
   return Number.isNaN(max) || Number.isNaN(current) ? Infinity : max - current;

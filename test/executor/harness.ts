@@ -15,7 +15,7 @@ import {
   launcherProgram,
 } from '../../src/executor/drivers/command/launcher-program.ts';
 import { readProcesses } from '../../src/executor/process/process-table.ts';
-import { findPerl } from '../../src/executor/drivers/command/shell.ts';
+import { findPerl } from '../../src/executor/process/start-program.ts';
 import { textOf } from '../../src/io/process-limits.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import type { Execution } from '../../src/ports/executor.ts';

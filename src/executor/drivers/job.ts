@@ -2,7 +2,10 @@
 import { sizeText } from '../../core/text/size.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { Progress } from '../../ports/executor.ts';
+import type { Cgroup } from '../process/cgroups/cgroup.ts';
+import type { Cgroups } from '../process/cgroups/cgroups.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
+import type { ModuleSpawner } from '../process/module-spawner.ts';
 import type {
   CancelMode,
   InitHead,
@@ -92,6 +95,9 @@ export interface JobTools extends HookTools {
   readonly signals: StopSignals;
   readonly pipes: PipePool;
   readonly killer: ProcessKiller;
+  readonly spawner: ModuleSpawner;
+  /** It is set if the node has a delegated cgroup. */
+  readonly cgroups?: Cgroups | undefined;
   readonly memory: MemoryWatch;
   /** `JobHead.gpus`, in the copy of the tools that a command job passes to its shells. */
   readonly gpus?: JobHead['gpus'];
@@ -183,7 +189,9 @@ export const stoppedFromOutsideMessage = 'the module was stopped together with i
  * Returns the error message for a module hit by the OOM killer.
  * @param peak Its peak memory use in bytes, or 0 if unknown.
  */
-export function outOfMemoryMessage(peak: number): string {
+export function outOfMemoryMessage(peak: number, cgroup?: Cgroup): string {
+  const exceeded = cgroup?.memoryLimitMessage();
+  if (exceeded !== undefined) return exceeded;
   const used = peak === 0 ? '' : ` (peak usage: ${sizeText(peak)})`;
   return `the system ran out of memory and killed one of the module's processes${used}`;
 }

@@ -3,6 +3,7 @@ import type { ModuleFunction } from '../../ports/module-function.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { Confinement } from '../shared/confinement.ts';
 import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
+import type { CgroupTree } from '../shared/messages.ts';
 import type { BlobFileStore } from './files.ts';
 
 export interface ExecutorInit {
@@ -18,6 +19,8 @@ export interface ExecutorInit {
   readonly registered?: Readonly<Record<string, ModuleFunction>>;
   /** The restrictions of modules. By default there are none. */
   readonly confinement?: Confinement;
+  /** The result of `claimCgroups`. With it, each execution gets a cgroup. Limits need it. */
+  readonly cgroups?: CgroupTree | undefined;
   /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */
   readonly evaluate?: EvaluateEnv;
   /** Returns a note for the user about the values that a module reads, or ''. */

@@ -80,6 +80,9 @@ export class SupervisedExecutions {
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
       launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),
       graceMs: init.graceMs ?? GRACE_MS,
+      cgroups: init.cgroups,
+      enforcesLimits: init.confinement?.enforcesLimits,
+      user: init.confinement?.user,
       idleMs: init.supervisorIdleMs ?? SUPERVISOR_IDLE_MS,
       now: () => init.clock.now(),
       onLine: (line) => this.#onLine(line),
@@ -164,6 +167,10 @@ export class SupervisedExecutions {
         ...(execution.secrets !== undefined && { secrets: execution.secrets }),
         ...(readsPaths(execution) && { readsPaths: true }),
         ...(execution.gpus !== undefined && { gpus: execution.gpus }),
+        ...(this.#init.confinement?.enforcesLimits === true && {
+          cpu: execution.spec.requires.cpu,
+          memory: execution.memory ?? execution.spec.requires.memory,
+        }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };

@@ -21,6 +21,7 @@ import type { InitHead, NoteHead } from '../shared/messages.ts';
 import { confineGit } from './git-boundary.ts';
 import { baseEnvironment, supervisorEnvironment } from '../shared/environment.ts';
 import { clearTaken } from './files.ts';
+import { sweepCgroups } from '../process/cgroups/cgroups.ts';
 import { openFilesAtStart } from '../process/open-files.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
@@ -43,7 +44,7 @@ const STDERR_BYTES_MAX = 2_000;
 /** The time that the supervisor gets to exit after `stop` before it is killed. */
 const STOP_MS = 5_000;
 
-export interface SupervisorLinkInit {
+export interface SupervisorLinkInit extends Pick<InitHead, 'cgroups' | 'enforcesLimits' | 'user'> {
   /** The path of the supervisor's script. */
   readonly program: string;
   readonly workDir: string;
@@ -137,7 +138,8 @@ export class SupervisorLink {
       known: new Map<number, string>(),
     };
     const killed = await this.#killer.kill(query);
-    const clean = (await sweepDrivers(`${scope}/`, workDir)) && killed;
+    const removed = await sweepCgroups(this.#init.cgroups, `${scope}/`);
+    const clean = (await sweepDrivers(`${scope}/`, workDir)) && killed && removed;
     if (query.known.size > 0)
       notify({
         level: 'warn',
@@ -292,6 +294,9 @@ export class SupervisorLink {
       launchersMax: this.#init.launchersMax,
       graceMs: this.#init.graceMs,
       openFiles,
+      cgroups: this.#init.cgroups,
+      enforcesLimits: this.#init.enforcesLimits,
+      user: this.#init.user,
     };
     this.#writer.send('init', 0, JSON.stringify(head));
   }
@@ -339,6 +344,7 @@ export class SupervisorLink {
   async #sweep(markPrefix: string): Promise<void> {
     const owns = (mark: string): boolean => mark.startsWith(markPrefix);
     await this.#killer.kill({ groups: new Set(), owns, known: new Map() });
+    await sweepCgroups(this.#init.cgroups, markPrefix);
     await sweepDrivers(markPrefix, this.#init.workDir);
   }
 

@@ -1,12 +1,14 @@
 /**
  * Measures the memory use of executions, and attributes OOM kills to them. The system keeps neither
  * fact about a process that has exited, so processes are sampled while they run. Recently started
- * executions are sampled more often, and sampling takes at most 2 % of the time.
+ * executions are sampled more often, and sampling takes at most 2 % of the time. A cgroup keeps both
+ * facts, and then the samples only separate the processes' memory from the page cache.
  */
 import { writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { tryOr } from '../../errors.ts';
 import { textOf } from '../../io/process-limits.ts';
+import type { Cgroup } from './cgroups/cgroup.ts';
 import { oomKillCounter } from './oom-kills.ts';
 import { ProcessTable, type ProcessRow, type TreeQuery } from './process-table.ts';
 
@@ -32,15 +34,17 @@ export class MemoryUse {
   readonly since = performance.now();
   /** The highest combined memory use of the execution's processes in bytes, or 0 if unknown. */
   peak = 0;
-  /** Whether the OOM killer has killed one of the execution's processes. */
+  /** Whether the samples show that the OOM killer has killed one of the execution's processes. */
   oomKilled = false;
   /**
    * Whether the kernel's peak counter (VmHWM) covers only this execution, and not an earlier one in
    * the same process.
    */
   isFresh: boolean;
+  readonly cgroup: Cgroup | undefined;
 
-  constructor(group: number, isFresh: boolean) {
+  constructor(group: number, isFresh: boolean, cgroup?: Cgroup) {
+    this.cgroup = cgroup;
     this.tree = { groups: new Set([group]), known: new Map() };
     this.isFresh = isFresh;
   }
@@ -69,8 +73,8 @@ export class MemoryWatch {
    * Starts watching a process group.
    * @param isFresh Whether no earlier execution ran in the group.
    */
-  begin(group: number, isFresh = true): MemoryUse {
-    const use = new MemoryUse(group, isFresh);
+  begin(group: number, isFresh = true, cgroup?: Cgroup): MemoryUse {
+    const use = new MemoryUse(group, isFresh, cgroup);
     this.#uses.add(use);
     this.#plan(FIRST_LOOK_MS);
     return use;
@@ -192,6 +196,7 @@ function measure(use: MemoryUse, rows: readonly ProcessRow[]): void {
   // Forget processes that have exited, because a build may start very many.
   const living = new Set(rows.map(({ pid }) => pid));
   for (const pid of use.tree.known.keys()) if (!living.has(pid)) use.tree.known.delete(pid);
+  use.cgroup?.sample();
   use.isFresh = true;
   use.peak = Math.max(use.peak, own + shared);
 }

@@ -13,6 +13,7 @@ import type { SecretValue } from '../../ports/executor.ts';
 import type { GpuDevice } from '../../records/gpus.ts';
 import type { InvocationSpec } from '../../records/invocation.ts';
 import type { KeyedCache } from '../../records/module.ts';
+import type { ModuleUser } from './confinement.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
 import type { NodeAction } from '../../records/actions.ts';
 
@@ -35,6 +36,21 @@ export interface InitHead {
   readonly graceMs: number;
   /** The soft limit on open files for commands, or 0 to leave it unchanged. */
   readonly openFiles: number;
+  readonly cgroups?: CgroupTree | undefined;
+  /** See `Confinement`. */
+  readonly enforcesLimits?: boolean | undefined;
+  readonly user?: ModuleUser | undefined;
+}
+
+/** The cgroup that holds the groups of a node's executions. */
+export interface CgroupTree {
+  readonly directory: string;
+  /** Those of `memory`, `cpu` and `pids` that were delegated. */
+  readonly controllers: readonly string[];
+  /** Whether the kernel counts peak memory. */
+  readonly hasPeak: boolean;
+  /** The bytes and the processes that all modules may use together, if limits are enforced. */
+  readonly total: { readonly memory: number; readonly processes: number };
 }
 
 /** The environment variable that holds the path of a `foreach` item that is a file. */
@@ -56,6 +72,10 @@ export interface JobHead {
   readonly graceMs?: number;
   readonly exclusive: boolean;
   readonly effectful: boolean;
+  /** The reserved CPU slots. It is set only if limits are enforced. */
+  readonly cpu?: number;
+  /** The reserved bytes, or 0 for none. It is set only if limits are enforced. */
+  readonly memory?: number;
   readonly inputs: readonly PlacedInput[];
   readonly outputs: readonly ResolvedOutput[];
   /** Whether outputs are also collected when the module fails. */

@@ -30,7 +30,9 @@ import {
 } from '../shared/limits.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
 import type { Line } from '../shared/lines.ts';
+import { Cgroups, sweepCgroups } from '../process/cgroups/cgroups.ts';
 import { MemoryWatch } from '../process/memory-watch.ts';
+import { ModuleSpawner } from '../process/module-spawner.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
 import type {
   CancelHead,
@@ -97,6 +99,10 @@ class Supervisor {
       signals,
       pipes: new PipePool(folder),
       killer: this.#killer,
+      spawner: new ModuleSpawner(this.#killer, init.env['PATH'] ?? '', init.user),
+      cgroups:
+        init.cgroups &&
+        new Cgroups(init.cgroups, `${init.scope}/${init.boot}-`, init.enforcesLimits === true),
       memory: new MemoryWatch(),
       jobs: this.#jobs,
       notify: (note) => this.#note(note),
@@ -183,7 +189,12 @@ class Supervisor {
     for (const factory of Object.values(this.#factories)) factory?.stop?.();
     const own = `${this.#init.scope}/${this.#init.boot}-`;
     const groups = processGroupsOf(this.#jobs);
-    await this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() });
+    await Promise.all([
+      sweepCgroups(this.#init.cgroups, own),
+      this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() }),
+    ]);
+    // A launcher may have created another cgroup before it was killed.
+    await sweepCgroups(this.#init.cgroups, own);
     await sweepDrivers(own, this.#init.workDir);
     try {
       if (deletes === 'all') await this.#tools.stablePaths?.clear();

@@ -26,6 +26,7 @@ import { freeGpus } from './free-gpus.ts';
 import { Services } from './services/services.ts';
 import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
+import type { Usage } from '../../process/cgroups/cgroup.ts';
 import { memoryOf } from '../../process/memory-watch.ts';
 import { JobFiles } from '../job-files.ts';
 import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
@@ -185,10 +186,11 @@ export class CommandJob implements Job {
     return this.#services !== undefined || this.#enclosure !== undefined;
   }
 
-  /** Ends the enclosure and then the services. It may be called repeatedly. */
+  /** Ends the enclosure, the services, and what is left in the cgroup. It may be called repeatedly. */
   async #stopCompanions(): Promise<void> {
     if (this.#enclosure !== undefined) await this.#enclosure.close();
     await this.#services?.stop();
+    await this.#tools.cgroup?.kill();
   }
 
   async #place(folder: ExecutionDirectory): Promise<void> {
@@ -307,7 +309,9 @@ export class CommandJob implements Job {
    */
   async #kill(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'killing', process, code }, 'running', 'stopping');
-    await Promise.all([process.killTree(), this.#enclosure?.close()]);
+    // Services share the cgroup, and have a grace period of their own.
+    const cgroup = this.#services === undefined ? this.#tools.cgroup : undefined;
+    await Promise.all([cgroup?.kill(), process.killTree(), this.#enclosure?.close()]);
     if (!process.running) return this.#linger(process, code);
     this.#become({ name: 'killed', process, code }, 'killing');
     const { message } = this.#stopped(code);
@@ -388,7 +392,8 @@ export class CommandJob implements Job {
     this.#become({ name: 'settling', process }, 'lingering');
     // A module ends with its command, so kill any background processes that it left.
     process.killGroup();
-    if (this.#hasCompanions) await this.#stopCompanions();
+    const mayHaveDaemons = this.#tools.cgroup !== undefined && !process.exit.isAlone;
+    if (this.#hasCompanions || mayHaveDaemons) await this.#stopCompanions();
     const verdict = await verdictOn({
       exit: process.exit,
       memory: process.memory,
@@ -437,9 +442,10 @@ export class CommandJob implements Job {
       exitCode: process?.exit.code ?? null,
       durationMs: performance.now() - this.#startedAt,
       tail: isBlameless ? '' : tailAtEnd(this.#tailOf(process), code, message, began),
-      ...memoryOf({ peak: (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0) }),
+      ...this.#usage(process),
       ...this.#files.keepIfFailed(code),
     };
+    this.#tools.cgroup?.remove();
     if (process?.failedStep !== undefined && head.tail !== this.#log.tail.text())
       this.#log.requireFile();
     // Dependents that run after a failure get the values that the command had set by then.
@@ -450,13 +456,23 @@ export class CommandJob implements Job {
     this.#files.end(isClean && process?.exit.isAlone === true && process.outputEnded);
   }
 
+  #usage(process: CommandProcess | undefined): Usage {
+    const peak = (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0);
+    // The processes of a container are not in the job's cgroup.
+    const hasContainers = (this.#head.container ?? this.#head.serviceContainers) !== undefined;
+    return (hasContainers ? undefined : this.#tools.cgroup?.usage(peak)) ?? memoryOf({ peak });
+  }
+
   /** Returns the last lines of the step that failed, or else of the whole log. */
   #tailOf(process: CommandProcess | undefined): string {
     return process?.failedStep?.tail ?? this.#log.tail.text();
   }
 
   #stopped(code: ErrorCode): Verdict {
-    return { code, message: stopMessage(code, this.#head) };
+    const message = stopMessage(code, this.#head);
+    // A shell retries a refused fork, so a module at its process limit may hang.
+    const cgroup = code === 'MODULE_TIMEOUT' ? this.#tools.cgroup : undefined;
+    return { code, message: cgroup?.withProcessLimit(message) ?? message };
   }
 
   /** Performs a state transition, asserting that the current state is one of `from`. */

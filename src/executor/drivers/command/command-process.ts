@@ -11,6 +11,7 @@ import type { LaunchRequest } from './launcher-program.ts';
 import type { CommandEnd } from './launcher.ts';
 import type { Launchers } from './launchers.ts';
 import { spillLongValues } from './long-values.ts';
+import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
 import { withGpus } from '../../shared/gpus.ts';
@@ -37,6 +38,8 @@ export interface CommandTools extends JobTools {
   /** The shell for commands, or undefined if the node has neither bash nor sh. */
   readonly shell: Shell | undefined;
   readonly launchers: Launchers;
+  /** The cgroup of the job that has these tools. */
+  readonly cgroup?: Cgroup;
   /** Whether the job that has these tools runs its shells in a sandbox. */
   readonly isSandboxed?: boolean;
   /** Whether those shells get a throwaway home directory. A sandbox always has one. */
@@ -68,7 +71,16 @@ export interface CommandInit {
   readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
   readonly tools: Pick<
     CommandTools,
-    'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus' | 'isSandboxed' | 'hasTemporaryHome'
+    | 'init'
+    | 'shell'
+    | 'pipes'
+    | 'killer'
+    | 'spawner'
+    | 'cgroup'
+    | 'memory'
+    | 'gpus'
+    | 'isSandboxed'
+    | 'hasTemporaryHome'
   > & {
     readonly launchers: Pick<Launchers, 'launch'>;
   };
@@ -102,14 +114,21 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
     process?.ended(end);
     init.onExit();
   };
-  const pid =
-    launched(start, pipe, tools.launchers, onEnd) ??
-    spawned(() => (direct === undefined ? start : startOnNode(init)), pipe, init, onEnd);
+  let pid: number | undefined;
+  try {
+    pid =
+      launched(start, pipe, tools, onEnd) ??
+      spawned(direct === undefined ? start : startOnNode(init), pipe, init, onEnd);
+  } catch (error) {
+    pipe.attach(undefined);
+    pipe.close();
+    throw error;
+  }
   const process = pid === undefined ? undefined : new ShellProcess(pid, pipe, init);
   return process;
 }
 
-type Start = Omit<LaunchRequest, 'output'>;
+type Start = Pick<LaunchRequest, 'argv' | 'env' | 'cwd' | 'relay'>;
 
 /** Returns the request with which a launcher starts a program without a shell, if that is possible. */
 function directStartOf(init: CommandInit): Start | undefined {
@@ -173,11 +192,11 @@ export function startOf(init: CommandInit): Start {
 function launched(
   start: Start,
   pipe: OutputPipe,
-  launchers: Pick<Launchers, 'launch'>,
+  { launchers, spawner, cgroup }: CommandInit['tools'],
   onEnd: (end: CommandEnd) => void,
 ): number | undefined {
   if (pipe.path === undefined) return undefined;
-  const pid = launchers.launch({ ...start, output: pipe.path }, (end) => {
+  const pid = launchers.launch(spawner.confine({ ...start, cgroup, output: pipe.path }), (end) => {
     pipe.release();
     onEnd(end);
   });
@@ -187,26 +206,17 @@ function launched(
 
 /** Spawns the shell directly. Returns its process ID, or undefined if spawning failed. */
 function spawned(
-  start: () => Start,
+  start: Start,
   pipe: OutputPipe,
   { onStartFailed, tools }: CommandInit,
   onEnd: (end: CommandEnd) => void,
 ): number | undefined {
-  let child: ChildProcess;
-  try {
-    const { argv, env, cwd } = start();
-    const [program = '', ...args] = argv;
-    child = tools.killer.spawnRoot(
-      program,
-      args,
-      { cwd, env, stdio: ['ignore', pipe.target, pipe.target] },
-      tools.shell?.ps,
-    );
-  } catch (error) {
-    pipe.attach(undefined);
-    pipe.close();
-    throw error;
-  }
+  const child = tools.spawner.spawn({
+    ...start,
+    cgroup: tools.cgroup,
+    stdio: ['ignore', pipe.target, pipe.target],
+    ps: tools.shell?.ps,
+  });
   pipe.attach(child);
   if (child.pid === undefined)
     child.once('error', (error) => {
@@ -273,7 +283,7 @@ export class ShellProcess {
     this.#tree = init.sharesMark === true ? { ...tree, owns: () => false } : tree;
     this.#killer = init.tools.killer;
     this.#watch = init.tools.memory;
-    this.#memory = this.#watch.begin(pid);
+    this.#memory = this.#watch.begin(pid, true, init.tools.cgroup);
   }
 
   /** Whether the shell is still running. */

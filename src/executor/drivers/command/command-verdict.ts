@@ -14,6 +14,7 @@ import {
 } from '../job.ts';
 import type { JobFiles } from '../job-files.ts';
 import type { CommandExit } from './launcher.ts';
+import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
@@ -51,7 +52,7 @@ export interface EndedCommand {
   readonly madeAt: number;
   /** The start time, from `performance.now`. */
   readonly startedAt: number;
-  readonly tools: Pick<JobTools, 'root' | 'signals'>;
+  readonly tools: Pick<JobTools, 'root' | 'signals'> & { readonly cgroup?: Cgroup };
 }
 
 /** The facts that decide whether a failure is the node's fault. */
@@ -63,7 +64,13 @@ export async function verdictOn(command: EndedCommand): Promise<Verdict> {
 
 /** Returns the result of a command that did not start, because one of its services failed. */
 export function verdictOnService(command: Circumstances, message: string): Promise<Verdict> {
-  return withFiles(command, failure(command, 'MODULE_SERVICE', message));
+  const { cgroup } = command.tools;
+  return withFiles(
+    command,
+    cgroup?.limits !== undefined && (cgroup.oomKills() ?? 0) > 0
+      ? failure(command, 'MODULE_MEMORY', `${message}: ${outOfMemoryMessage(0, cgroup)}`)
+      : failure(command, 'MODULE_SERVICE', message),
+  );
 }
 
 async function withFiles(command: Circumstances, verdict: Verdict): Promise<Verdict> {
@@ -82,14 +89,23 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
   if (code === 0) return success(command);
   if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
     await setTimeout(SIGNAL_SPREAD_MS);
-  const { peak, oomKilled } = command.memory;
-  if (oomKilled) {
+  if (isOomKilled(command)) {
+    const { cgroup } = command.tools;
+    const { peak } = command.memory;
+    const why = outOfMemoryMessage(cgroup?.usage(peak).memory ?? peak, cgroup);
     const end = signal === null ? `exit code ${code}` : `ended by ${signal}`;
-    return failure(command, 'MODULE_MEMORY', `${end}: ${outOfMemoryMessage(peak)}`);
+    return failure(command, 'MODULE_MEMORY', `${end}: ${why}`);
   }
   return signal === null
     ? failure(command, 'MODULE_EXIT', command.cause ?? exitMessage(code ?? -1, command))
     : failure(command, 'MODULE_SIGNAL', `ended by ${signal}`);
+}
+
+/** Where a cgroup counts OOM kills, it overrules the samples. A container is outside the cgroup. */
+function isOomKilled({ memory, image, tools }: EndedCommand): boolean {
+  const kills = tools.cgroup?.oomKills();
+  if (kills === undefined) return memory.oomKilled;
+  return kills > 0 || (image !== undefined && memory.oomKilled);
 }
 
 async function success(command: EndedCommand): Promise<Verdict> {
@@ -116,7 +132,8 @@ async function success(command: EndedCommand): Promise<Verdict> {
  * error gets a NODE_* code, so that the module is requeued. An effectful module is not requeued for
  * a lack of resources; its `retry` setting decides whether it runs again.
  */
-function failure(command: Circumstances, code: ErrorCode, message: string): Verdict {
+function failure(command: Circumstances, code: ErrorCode, cause: string): Verdict {
+  const message = command.tools.cgroup?.withProcessLimit(cause) ?? cause;
   const lack = lackOf(command);
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
   if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };

@@ -12,7 +12,8 @@ import type { CommandTools } from './command-process.ts';
 import { DaemonSweeper } from './daemon-sweeper.ts';
 import { Launchers } from './launchers.ts';
 import { programOf, withoutScriptVariables } from './program.ts';
-import { findPerl, findShell } from './shell.ts';
+import { findShell } from './shell.ts';
+import { findPerl } from '../../process/start-program.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
@@ -57,7 +58,9 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   sweep: sweepContainers,
 };
 
-export function toolsOfJob({ sandbox, temporaryHome }: RunHead, tools: CommandTools): CommandTools {
+export function toolsOfJob(head: RunHead, common: CommandTools): CommandTools {
+  const { sandbox, temporaryHome } = head;
+  const tools = common.cgroups ? { ...common, cgroup: common.cgroups.create(head) } : common;
   if (sandbox === true) return { ...tools, isSandboxed: true };
   return temporaryHome === true ? { ...tools, hasTemporaryHome: true } : tools;
 }
@@ -74,6 +77,7 @@ export function commandToolsOf(shared: JobTools): CommandTools {
     perl: findPerl(path),
     countMax: init.launchersMax,
     mark: `${init.scope}/${init.boot}-launcher`,
+    cgroups: shared.cgroups,
     signals,
     // A launcher is the parent of its command. If it is killed, the command's exit is never
     // reported, so treat that like the death of the supervisor.

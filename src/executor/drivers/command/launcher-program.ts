@@ -5,24 +5,26 @@
  * no Perl modules, so it makes system calls by number.
  *
  *     launcher                                    supervisor (descriptor 3)
- *     forks; the child creates a session    ──▶   ready PID
+ *     forks; the child creates a session    ──▶   ready PID CGROUP
  *     the child execs the shell             ◀──   a request
- *       or the exec fails                   ──▶   failed ERRNO
+ *       or the exec fails                   ──▶   failed ERRNO STEP
  *     the child has exited                  ──▶   ended STATUS ALONE
  *     waits for all leftover processes, then starts over
  *
  * For a request with `relay`, the child starts the program in a process of its own, copies that
  * process's standard output to a file, and exits with its code as a shell would.
+ *
+ * On a node with cgroups, each child is created in a new group, whose number is CGROUP. The number
+ * is 0 if the child has no group of its own.
  */
-
-/**
- * System call numbers by architecture. `machine` is the ELF header's code for that architecture.
- */
-const systems: Partial<Record<NodeJS.Architecture, Readonly<Record<Call | 'machine', number>>>> = {
-  x64: { machine: 62, prctl: 157, setsid: 112, openat: 257, dup3: 292, execve: 59, prlimit: 302 },
-  arm64: { machine: 183, prctl: 167, setsid: 157, openat: 56, dup3: 24, execve: 221, prlimit: 261 },
-};
-type Call = 'prctl' | 'setsid' | 'openat' | 'dup3' | 'execve' | 'prlimit';
+import type { ModuleProgram } from '../../process/module-spawner.ts';
+import {
+  commonProgram,
+  READ_BYTES,
+  requestTexts,
+  systemCalls,
+  type StartRequest,
+} from '../../process/start-program.ts';
 
 /**
  * The launcher's name in process lists. It is not `perl`, so that a user who kills all Perl
@@ -30,17 +32,11 @@ type Call = 'prctl' | 'setsid' | 'openat' | 'dup3' | 'execve' | 'prlimit';
  */
 export const LAUNCHER_NAME = 'skein-launcher';
 
-/** A request is read in pieces of this size. Only `execve` limits its length. */
-const READ_BYTES = 64 * 1024;
+/** The launcher's environment variable that holds the start of the paths of its cgroups. */
+export const CGROUP_PREFIX_VARIABLE = 'SKEIN_CGROUP_PREFIX';
 
-/** The exit code if a program's streams cannot be redirected. `skein exec` uses it for its own failures. */
-export const REDIRECT_FAILED = 125;
-
-export interface LaunchRequest {
-  /** The path of the program, followed by its arguments. With `relay`, a name is found on PATH. */
-  readonly argv: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  readonly cwd: string;
+/** With `relay`, the name of the program is found on PATH. */
+export interface LaunchRequest extends ModuleProgram, StartRequest {
   /** Path of the named pipe for stdout and stderr. It must already be open for reading. */
   readonly output: string;
   readonly relay?: {
@@ -55,51 +51,32 @@ export interface LaunchRequest {
   };
 }
 
-/**
- * Encodes a request as its length followed by NUL-terminated strings. Returns undefined if a
- * string contains a NUL byte.
- */
-export function encodeRequest({
-  argv,
-  env,
-  cwd,
-  output,
-  relay,
-}: LaunchRequest): Buffer | undefined {
+/** Returns the strings of a request, or undefined if one contains a NUL byte. */
+export function launchTexts(request: LaunchRequest): string[] | undefined {
+  const { output, relay } = request;
   const relayed = relay ? [relay.shell, relay.stdin, relay.stdout, String(relay.openFiles)] : [];
-  const texts = [cwd, output, String(relayed.length), String(argv.length), ...relayed, ...argv];
-  for (const name in env) texts.push(`${name}=${env[name]}`);
-  if (texts.some((text) => text.includes('\0'))) return undefined;
-  const bytes = Buffer.from(`0000${texts.join('\0')}\0`);
-  bytes.writeUInt32BE(bytes.byteLength);
-  return bytes;
+  return requestTexts(request, [output, ...relayed]);
 }
 
-/**
- * Returns the launcher's Perl source, or undefined on a platform that has no entry in `systems`.
- */
+/** Returns the launcher's Perl source, or undefined on a platform that it does not support. */
 export function launcherProgram(): string | undefined {
-  const system = process.platform === 'linux' ? systems[process.arch] : undefined;
+  const system = systemCalls();
   if (system === undefined) return undefined;
-  return String.raw`
-# Exit if this Perl was built for another architecture, whose system call numbers differ.
-open(my $self, '<', '/proc/self/exe') or exit 1;
-sysread($self, my $header, 20);
-unpack('x4 C', $header) == 2 && unpack('x18 v', $header) == ${system.machine} or exit 1;
-close $self;
+  return String.raw`${commonProgram(system)}
 open(STDIN, '<', '/dev/null') or exit 1;
 # Perl opens the socket with close-on-exec, so commands do not inherit it.
 open(my $supervisor, '+<&=', 3) or exit 1;
 # PR_SET_NAME. PR_SET_CHILD_SUBREAPER: orphaned descendants become children of this process.
 syscall(${system.prctl}, 15, my $name = '${LAUNCHER_NAME}', 0, 0, 0);
 syscall(${system.prctl}, 36, 1, 0, 0, 0) == 0 or exit 1;
-# Perl ignores SIGFPE, which commands would inherit. Stop signals are ignored, as in the supervisor.
-$SIG{FPE} = 'DEFAULT';
+# Stop signals are ignored, as in the supervisor.
 $SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'IGNORE';
 
-while (1) {
-  my $pid = fork // exit 1;
-  launch() if $pid == 0;
+for (my $count = 1; ; $count++) {
+  my $pid = fork_into_cgroup($count);
+  my $cgroup = $pid < 0 ? 0 : $count;
+  $pid = fork // exit 1 if $pid < 0;
+  launch($cgroup) if $pid == 0;
   my $gone;
   do { $gone = wait } until $gone == $pid || $gone < 0;
   my $status = $?;
@@ -113,31 +90,33 @@ while (1) {
 # Let the supervisor close the socket first, or a failed write would look like a killed launcher.
 1 while sysread($supervisor, my $unread, 4096);
 
+# Returns -1 if that is not possible.
+sub fork_into_cgroup {
+  my $path = ($ENV{${CGROUP_PREFIX_VARIABLE}} // return -1) . $_[0];
+  my $group;
+  mkdir($path) && sysopen($group, $path, 0) or return -1;
+  # CLONE_INTO_CGROUP; SIGCHLD.
+  my $arguments = pack('Q11', 1 << 33, 0, 0, 0, 17, 0, 0, 0, 0, 0, fileno $group);
+  my $pid = syscall(${system.clone3}, $arguments, length $arguments);
+  rmdir $path if $pid < 0;
+  return $pid;
+}
+
 sub launch {
   syscall(${system.setsid}) > 0 or kill('KILL', $$);
   $SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'DEFAULT';
-  syswrite($supervisor, "ready $$\n");
-  my $request = '';
-  until (length $request >= 4 && length $request == unpack('N', $request)) {
-    sysread($supervisor, $request, ${READ_BYTES}, length $request) or kill('KILL', $$);
-  }
-  my ($cwd, $output, $relayed, $count, @env) = unpack('x4 (Z*)*', $request);
-  my @relay = splice(@env, 0, $relayed);
-  my @argv = splice(@env, 0, $count);
-  my $pipe;
+  syswrite($supervisor, "ready $$ $_[0]\n");
+  my ($confinement, $cwd, $argv, $env, $output, @relay) = read_request($supervisor);
+  my ($pipe, $failed);
   # AT_FDCWD; O_WRONLY | O_CLOEXEC.
-  chdir($cwd)
-    && ($pipe = syscall(${system.openat}, -100, $output, 0x80001, 0)) >= 0
+  ($pipe = syscall(${system.openat}, -100, $output, 0x80001, 0)) >= 0
     && syscall(${system.dup3}, $pipe, 1, 0) >= 0
     && syscall(${system.dup3}, $pipe, 2, 0) >= 0
-    && (@relay ? relay(\@argv, \@env, @relay) : execute($argv[0], \@argv, \@env));
-  syswrite($supervisor, 'failed ' . ($! + 0) . "\n");
+    && !($failed = confine(@$confinement))
+    && chdir($cwd)
+    && (@relay ? relay($argv, $env, @relay) : execute($argv->[0], $argv, $env));
+  syswrite($supervisor, 'failed ' . ($! + 0) . " $failed\n");
   exit 1;
-}
-
-sub execute {
-  my ($file, $argv, $env) = @_;
-  syscall(${system.execve}, $file, pack('p*', @$argv, undef), pack('p*', @$env, undef));
 }
 
 # Returns only if the program's process cannot be created.
@@ -180,11 +159,6 @@ sub relay {
   }
   waitpid($pid, 0) == $pid or give_up('wait for the program');
   exit($? & 127 ? 128 + ($? & 127) : $? >> 8);
-}
-
-sub give_up {
-  syswrite(STDERR, "skein: cannot $_[0]: $!\n");
-  exit ${REDIRECT_FAILED};
 }
 `;
 }

@@ -12,7 +12,14 @@ import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../../core/lib/assert.ts';
-import { LAUNCHER_NAME } from './launcher-program.ts';
+import type { Cgroups } from '../../process/cgroups/cgroups.ts';
+import { encodeRequest } from '../../process/start-program.ts';
+import {
+  CGROUP_PREFIX_VARIABLE,
+  LAUNCHER_NAME,
+  launchTexts,
+  type LaunchRequest,
+} from './launcher-program.ts';
 import { LAUNCHER_IDLE_MS } from '../../shared/limits.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 
@@ -39,6 +46,8 @@ export interface LauncherInit {
    * the supervisor's other processes.
    */
   readonly mark: string;
+  /** If it is set, the launcher creates a cgroup for each command in advance. */
+  readonly cgroups?: Cgroups | undefined;
   readonly onReady: (launcher: Launcher) => void;
   /**
    * Called once, when the launcher can no longer be used.
@@ -50,7 +59,7 @@ export interface LauncherInit {
 
 type State =
   | { readonly name: 'forking' | 'gone' }
-  | { readonly name: 'ready'; readonly pid: number }
+  | { readonly name: 'ready'; readonly pid: number; readonly cgroup: string | undefined }
   | {
       readonly name: 'running';
       readonly pid: number;
@@ -67,17 +76,20 @@ export class Launcher {
   readonly #init: LauncherInit;
   readonly #channel: Socket;
   readonly #idle: NodeJS.Timeout;
+  readonly #cgroupPrefix: string | undefined;
   #state: State = { name: 'forking' };
   #unread = '';
 
   /** Throws if the process cannot be started. */
   constructor(init: LauncherInit) {
     this.#init = init;
+    const reserved = init.cgroups?.reserve();
+    this.#cgroupPrefix = reserved?.prefix;
     const child = spawn(init.perl, [], {
       argv0: LAUNCHER_NAME,
       cwd: '/',
       // Perl gets none of the user's environment, which could set options, libraries or a locale.
-      env: { [MARKER_VARIABLE]: init.mark },
+      env: { [MARKER_VARIABLE]: init.mark, [CGROUP_PREFIX_VARIABLE]: reserved?.prefix },
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
       detached: true,
     });
@@ -95,6 +107,7 @@ export class Launcher {
     // too. The exit is ignored while a command is running, because the command's status may still
     // be unread in the socket.
     child.on('exit', () => this.#state.name !== 'running' && this.dismiss());
+    child.on('exit', () => reserved?.release());
     // This also bounds a command's wait for a launcher that hangs.
     this.#idle = setTimeout(
       () => (this.#state.name === 'ready' || this.isForking) && this.dismiss(),
@@ -117,13 +130,21 @@ export class Launcher {
 
   /**
    * Moves from ready to running. Returns the command's process ID, which is also its session and
-   * group ID.
+   * group ID, or undefined if the request contains a NUL byte. Throws like `Cgroup.enter`.
    */
-  launch(request: Uint8Array, onEnd: (end: CommandEnd) => void): number {
+  launch(request: LaunchRequest, onEnd: (end: CommandEnd) => void): number | undefined {
     const state = this.#state;
     assert(state.name === 'ready', `a launcher in state ${state.name} cannot start a command`);
+    const texts = launchTexts(request);
+    if (texts === undefined) return undefined;
+    try {
+      this.#channel.write(encodeRequest(texts, request.cgroup?.enter(state.cgroup) ?? ''));
+    } catch (error) {
+      // The child is in a cgroup that now belongs to the failed execution.
+      this.dismiss();
+      throw error;
+    }
     this.#state = { name: 'running', pid: state.pid, onEnd };
-    this.#channel.write(request);
     return state.pid;
   }
 
@@ -144,25 +165,29 @@ export class Launcher {
     const lines = (this.#unread + text).split('\n');
     this.#unread = lines.pop() ?? '';
     for (const line of lines) {
-      const [word, number, alone] = line.split(' ');
-      if (word === 'ready') this.#onReady(Number(number));
-      else if (word === 'failed') this.#onFailed(Number(number));
-      else this.#onEnded(Number(number), alone === '1');
+      const [word, number, ...words] = line.split(' ');
+      const rest = words.join(' ');
+      if (word === 'ready') this.#onReady(Number(number), rest);
+      else if (word === 'failed') this.#onFailed(Number(number), rest);
+      else this.#onEnded(Number(number), rest === '1');
     }
   }
 
   /** Handles the launcher's report that it has forked the process for the next command. */
-  #onReady(pid: number): void {
+  #onReady(pid: number, cgroupNumber: string): void {
     if (this.#state.name === 'gone') return;
-    this.#state = { name: 'ready', pid };
+    const cgroup = cgroupNumber === '0' ? undefined : `${this.#cgroupPrefix}${cgroupNumber}`;
+    this.#state = { name: 'ready', pid, cgroup };
     this.#idle.refresh();
     this.#init.onReady(this);
   }
 
-  #onFailed(errno: number): void {
+  /** @param step What the child could not do, or '' if it could not execute the shell. */
+  #onFailed(errno: number, step: string): void {
     if (this.#state.name !== 'running') return;
     const code = getSystemErrorName(-errno);
-    const error = Object.assign(new Error(`the shell could not be started (${code})`), { code });
+    const what = step === '' ? 'the shell could not be started' : `could not ${step}`;
+    const error = Object.assign(new Error(`${what} (${code})`), { code });
     this.#state = { ...this.#state, error };
   }
 

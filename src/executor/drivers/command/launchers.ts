@@ -4,9 +4,10 @@
  * code 0. It never waits for another command to end. Launchers exit when idle.
  */
 import { performance } from 'node:perf_hooks';
-import { encodeRequest, launcherProgram, type LaunchRequest } from './launcher-program.ts';
+import { launcherProgram, type LaunchRequest } from './launcher-program.ts';
 import { Launcher, type CommandEnd } from './launcher.ts';
 import { LAUNCHER_RETRY_MS } from '../../shared/limits.ts';
+import type { Cgroups } from '../../process/cgroups/cgroups.ts';
 import type { StopSignals } from '../../process/stop-signals.ts';
 
 export interface LaunchersInit {
@@ -14,6 +15,7 @@ export interface LaunchersInit {
   readonly perl: string | undefined;
   readonly countMax: number;
   readonly mark: string;
+  readonly cgroups?: Cgroups | undefined;
   readonly signals: Pick<StopSignals, 'receivedSince'>;
   /** Called if a launcher is killed while its command is running. */
   readonly onLost: () => void;
@@ -57,9 +59,9 @@ export class Launchers {
 
   /** Starts a command and returns its process ID, or undefined if no launcher can take it now. */
   launch(request: LaunchRequest, onEnd: (end: CommandEnd) => void): number | undefined {
-    if (this.#ready.length === 0) return undefined;
-    const bytes = encodeRequest(request);
-    return bytes === undefined ? undefined : this.#ready.pop()?.launch(bytes, onEnd);
+    const pid = this.#ready.at(-1)?.launch(request, onEnd);
+    if (pid !== undefined) this.#ready.pop();
+    return pid;
   }
 
   /** Exempts the leftover processes of a command, such as a step, from `dismissHolding`. */
@@ -87,7 +89,7 @@ export class Launchers {
 
   /** Starts a launcher, and returns whether that was possible. */
   #add(): boolean {
-    const { perl, countMax, mark } = this.#init;
+    const { perl, countMax, mark, cgroups } = this.#init;
     const program = this.#program;
     if (perl === undefined || program === undefined || this.#all.size >= countMax) return false;
     if (performance.now() - this.#failedAt < LAUNCHER_RETRY_MS) return false;
@@ -96,6 +98,7 @@ export class Launchers {
         perl,
         program,
         mark,
+        cgroups,
         onReady: (launcher) => this.#onReady(launcher),
         onGone: (launcher, hadCommand) => this.#onGone(launcher, hadCommand),
       });

@@ -4,9 +4,10 @@
  */
 import { join } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
+import { START_FAILED } from '../../process/start-program.ts';
 import type { ProgramHead } from '../../shared/messages.ts';
 import { executionPaths, type ExecutionDirectory } from '../../workdir/working-directory.ts';
-import { REDIRECT_FAILED, type LaunchRequest } from './launcher-program.ts';
+import type { LaunchRequest } from './launcher-program.ts';
 import type { Shell } from './shell.ts';
 
 function argvOf({ argv, isShell }: ProgramHead, shell: Shell): readonly string[] {
@@ -22,7 +23,7 @@ export function directStart(
   { work }: ExecutionDirectory,
   env: Readonly<Record<string, string>>,
   { shell, openFiles }: { readonly shell: Shell; readonly openFiles: number },
-): Omit<LaunchRequest, 'output'> {
+): Pick<LaunchRequest, 'argv' | 'env' | 'cwd' | 'relay'> {
   const cwd = join(work, program.directory);
   const { stdin, stdout } = program;
   return {
@@ -53,9 +54,9 @@ export function shellCommand(
   // `exec` runs the program itself, even if the shell has a builtin of that name.
   const words = argvOf(program, shell).map(singleQuote);
   const run = `(${exports.join('')}exec ${words.join(' ')})${stdin && ` < ${quoted(stdin)}`}`;
-  const start = `set +e; cd ${quoted(directory)} || exit ${REDIRECT_FAILED}`;
+  const start = `set +e; cd ${quoted(directory)} || exit ${START_FAILED}`;
   if (stdout === '') return `${start}; ${run}; exit $?`;
   // The output passes through a pipe, because opening /dev/stdout would truncate a file.
   const piped = `{ { ${run} 3>&-; echo $? >&3; } | cat > ${quoted(stdout)}; } 3>&1`;
-  return `${start}; skein_code=$(${piped}) || exit ${REDIRECT_FAILED}; exit "$skein_code"`;
+  return `${start}; skein_code=$(${piped}) || exit ${START_FAILED}; exit "$skein_code"`;
 }

@@ -4,7 +4,7 @@
  * ends the module. Without bash it is `sh -e`, with pipefail if that `sh` has it.
  */
 import { accessSync, constants, writeFileSync } from 'node:fs';
-import { delimiter, isAbsolute, join, posix, win32 } from 'node:path';
+import { join, posix, win32 } from 'node:path';
 import { runProgramSync } from '../../../process/run-program.ts';
 import { searchDirectories } from '../../shared/search-path.ts';
 
@@ -120,16 +120,6 @@ export function shellPaths(
   return Object.fromEntries(
     Object.entries(variables).map(([name, path]) => [name, path.replaceAll('\\', '/')]),
   );
-}
-
-/**
- * Finds Perl for launchers. The system's copy is preferred, because one on PATH may be a wrapper
- * that needs the user's environment.
- */
-export function findPerl(path: string): string | undefined {
-  return ['/usr/bin', ...path.split(delimiter).filter((folder) => isAbsolute(folder))]
-    .map((folder) => join(folder, 'perl'))
-    .find(isExecutable);
 }
 
 /**

@@ -15,18 +15,11 @@ import { performance } from 'node:perf_hooks';
 import { join } from 'node:path';
 import { assert, unreachable } from '../../../core/lib/assert.ts';
 import { type ErrorCode, tryOr } from '../../../errors.ts';
-import {
-  endWithLog,
-  afterExitFailure,
-  outOfMemoryMessage,
-  stopMessage,
-  stoppedFromOutsideMessage,
-} from '../job.ts';
+import { endWithLog, afterExitFailure, stopMessage, stoppedFromOutsideMessage } from '../job.ts';
 import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
-import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
 import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { logSizes, OutputLog } from '../../process/output-log.ts';
@@ -34,6 +27,7 @@ import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
+import type { CallUse } from './call-meter.ts';
 import type { CallHead, WrittenHead } from './messages.ts';
 import { adoptWrittenFiles } from './written-files.ts';
 
@@ -108,7 +102,7 @@ export class CallJob implements Job {
    * disk problems.
    */
   #made = 0;
-  #memory: Readonly<MemoryUse> | undefined;
+  #use: CallUse | undefined;
   /** Whether the function has succeeded, and has left neither a file nor a process behind. */
   #isUntouched = false;
   #state: State = { name: 'waiting' };
@@ -143,7 +137,7 @@ export class CallJob implements Job {
     // nor the modules that it imported from there.
     this.isPooled = !mustFreeGpus && head.caches === undefined;
     const gpus = head.gpus === undefined ? '' : JSON.stringify(head.gpus);
-    this.poolKey = `${head.bundle} ${secrets} ${gpus} ${variant}`;
+    this.poolKey = `${head.bundle} ${secrets} ${gpus} ${head.cpu} ${head.memory} ${variant}`;
     this.#queue = queue;
     this.#tools = tools;
     const files = new JobFiles(id, head, tools);
@@ -190,8 +184,8 @@ export class CallJob implements Job {
   }
 
   /** Records that a pooled process has taken the job, and starts the timeout. */
-  startOn(host: JobHost, memory: Readonly<MemoryUse> | undefined): void {
-    this.#memory = memory;
+  startOn(host: JobHost, use: CallUse | undefined): void {
+    this.#use = use;
     this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting');
     if (this.head.timeoutMs > 0)
       this.#after(this.head.timeoutMs, () => this.cancel('grace', 'MODULE_TIMEOUT'));
@@ -275,12 +269,16 @@ export class CallJob implements Job {
 
   /**
    * If the function threw and the OOM killer had killed one of its child processes, adds that
-   * likely cause to the error.
+   * likely cause to the error. The same goes for the process limit.
    */
   #withStarved(head: string): string {
     const starved = this.#starved;
     const { code, message } = endOf(head);
-    if (starved === undefined || code !== 'MODULE_THREW') return head;
+    if (code !== 'MODULE_THREW') return head;
+    if (starved === undefined) {
+      const explained = this.#use?.withProcessLimit(String(message)) ?? message;
+      return explained === message ? head : withChange(head, { message: String(explained) });
+    }
     return withChange(head, {
       code: this.head.tellsMemory === true ? starved.code : code,
       message: `${String(message)} (${starved.message})`,
@@ -342,7 +340,8 @@ export class CallJob implements Job {
   died(code: ErrorCode, message: string, exitCode: number | null): void {
     const excuse = this.#excuse;
     const why = excuse ?? this.#starved;
-    if (why === undefined) this.lost(code, message, exitCode);
+    if (why === undefined)
+      this.lost(code, this.#use?.withProcessLimit(message) ?? message, exitCode);
     else this.lost(why.code, `${why.message}: ${message}`, excuse === undefined ? exitCode : null);
   }
 
@@ -361,9 +360,8 @@ export class CallJob implements Job {
   }
 
   get #starved(): { readonly code: ErrorCode; readonly message: string } | undefined {
-    return this.#memory?.oomKilled === true
-      ? { code: 'MODULE_MEMORY', message: outOfMemoryMessage(this.#memory.peak) }
-      : undefined;
+    const message = this.#use?.outOfMemoryMessage();
+    return message === undefined ? undefined : { code: 'MODULE_MEMORY', message };
   }
 
   /** @param isOrderly Whether the function has returned within its grace period. */
@@ -384,7 +382,7 @@ export class CallJob implements Job {
   #end(head: string, values: string, taken?: readonly StagedFile[]): void {
     this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
     const more = {
-      ...memoryOf(this.#memory),
+      ...this.#use?.usage,
       ...this.#files?.keepIfFailed(String(endOf(head).code)),
     };
     const told = Object.keys(more).length === 0 ? head : withChange(head, more);

@@ -7,9 +7,15 @@ export const functionDriver = pooledDriver<'bundle'>({
   extension: '.mjs',
   idleMs: HOST_IDLE_MS,
   warmCount: 0,
-  programOf: (_head, bundleFile, { env }) => ({
+  programOf: ({ memory = 0 }, bundleFile, { env }) => ({
     file: process.execPath,
-    args: ['--enable-source-maps', programPath('host'), bundleFile],
+    args: [
+      '--enable-source-maps',
+      // By default, the heap may fill only part of the memory limit, and Node.js aborts beyond that.
+      ...(memory > 0 ? [`--max-old-space-size=${Math.ceil(memory / 2 ** 20)}`] : []),
+      programPath('host'),
+      bundleFile,
+    ],
     env,
     channel: 'overlapped',
   }),

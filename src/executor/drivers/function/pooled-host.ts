@@ -18,7 +18,8 @@ import { treeOf, type JobTools } from '../job.ts';
 import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
 import { LineReader, LineWriter } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
-import type { MemoryUse } from '../../process/memory-watch.ts';
+import type { Cgroup } from '../../process/cgroups/cgroup.ts';
+import { CallMeter } from './call-meter.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
@@ -63,8 +64,8 @@ export class PooledHost implements JobHost {
   readonly #made: number;
   #pid: number | undefined;
   #tree: TreeQuery;
-  /** The memory measurements of the current job. */
-  #memory: MemoryUse | undefined;
+  #cgroup: Cgroup | undefined;
+  #meter: CallMeter | undefined;
   #job: CallJob | undefined;
   /** Whether the process has reported that it must not run another function. */
   #spent = false;
@@ -152,7 +153,10 @@ export class PooledHost implements JobHost {
     );
     let child: ChildProcess | undefined;
     try {
-      child = this.#tools.killer.spawnRoot(program.file, program.args, {
+      this.#cgroup = this.#tools.cgroups?.create(head);
+      child = this.#tools.spawner.spawn({
+        argv: [program.file, ...program.args],
+        cgroup: this.#cgroup,
         cwd: this.#folder,
         env: {
           ...withGpus(program.env, head.gpus),
@@ -163,6 +167,7 @@ export class PooledHost implements JobHost {
       });
     } finally {
       this.#pipe.attach(child);
+      if (child === undefined) this.#cgroup?.remove();
     }
     child.once('error', (error) =>
       this.#onGone(
@@ -173,7 +178,10 @@ export class PooledHost implements JobHost {
     );
     child.once('exit', (code, signal) => this.#onExit(code, signal));
     this.#pid = child.pid;
-    if (child.pid !== undefined) this.#tree = treeOf(child.pid, this.#mark);
+    if (child.pid !== undefined) {
+      this.#tree = treeOf(child.pid, this.#mark);
+      this.#meter = new CallMeter(this.#tools.memory, child.pid, this.#cgroup);
+    }
     // If file descriptors have run out, `spawn` creates neither a process nor a socket. The child
     // emits `error` shortly afterwards.
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
@@ -195,14 +203,10 @@ export class PooledHost implements JobHost {
     this.executions++;
     this.busySince = performance.now();
     this.#isTouched = false;
-    this.#memory =
-      this.#pid === undefined
-        ? undefined
-        : this.#tools.memory.begin(this.#pid, this.executions === 1);
     this.#childWaits.watch((message) =>
       this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
     );
-    job.startOn(this, this.#memory);
+    job.startOn(this, this.#meter?.begin());
     this.#writer?.send('call', job.id, job.headText, this.#contextOf(job));
   }
 
@@ -245,10 +249,14 @@ export class PooledHost implements JobHost {
     await this.#killed;
   }
 
-  #killTree(): Promise<boolean> {
-    return this.gpus.length > 0
-      ? killGpuUsers(this.#tree, this.#tools)
-      : this.#tools.killer.kill(this.#tree);
+  async #killTree(): Promise<boolean> {
+    const results = await Promise.all([
+      this.#cgroup?.kill(),
+      this.gpus.length > 0
+        ? killGpuUsers(this.#tree, this.#tools)
+        : this.#tools.killer.kill(this.#tree),
+    ]);
+    return !results.includes(false);
   }
 
   #onLine(line: Line): void {
@@ -332,7 +340,7 @@ export class PooledHost implements JobHost {
     if (this.#job !== job) return;
     this.#job = undefined;
     this.#childWaits.stop();
-    this.#endMemory(false);
+    this.#meter?.end(false);
     if (this.#spent || !job.isPooled) {
       // The job ends only when its processes are gone, because they may hold a GPU.
       this.kill();
@@ -343,18 +351,13 @@ export class PooledHost implements JobHost {
     if (this.usable) this.#events.free(this);
   }
 
-  #endMemory(isKilled: boolean): void {
-    if (this.#memory !== undefined) this.#tools.memory.end(this.#memory, isKilled);
-    this.#memory = undefined;
-  }
-
   #misbehaved(why: string): void {
     this.#whyKilled = why;
     this.kill();
   }
 
   #onExit(code: number | null, signal: NodeJS.Signals | null): void {
-    this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
+    this.#meter?.end(signal === 'SIGKILL' && this.#killed === undefined);
     this.#killed ??= this.#killTree();
     this.#dying = true;
     // Wait until the function's child processes are gone before ending the job, because the module
@@ -384,6 +387,7 @@ export class PooledHost implements JobHost {
     setImmediate(() => {
       job?.died(code, message, exitCode);
       this.#pipe?.close();
+      this.#cgroup?.remove();
       // The directory may hold a copy of the source files, so it is deleted in the background.
       removeTree(this.#folder).catch(() => {});
     });

@@ -6,6 +6,7 @@ import test, { type TestContext } from 'node:test';
 import { CommandJob, type RunHead } from '../../../../src/executor/drivers/command/command-job.ts';
 import { Launchers } from '../../../../src/executor/drivers/command/launchers.ts';
 import { MemoryWatch } from '../../../../src/executor/process/memory-watch.ts';
+import { ModuleSpawner } from '../../../../src/executor/process/module-spawner.ts';
 import type { EndHead } from '../../../../src/executor/shared/messages.ts';
 import { PipePool } from '../../../../src/executor/process/output-pipe.ts';
 import { ProcessKiller } from '../../../../src/executor/process/process-killer.ts';
@@ -65,6 +66,7 @@ function lab(
       onLost: () => {},
     }),
     killer: new ProcessKiller(),
+    spawner: new ModuleSpawner(new ProcessKiller(), ''),
     memory,
     jobs: new Map(),
     notify: () => {},

@@ -13,7 +13,7 @@ import {
 } from '../../../../src/executor/drivers/command/launcher-program.ts';
 import { Launchers } from '../../../../src/executor/drivers/command/launchers.ts';
 import { readProcesses } from '../../../../src/executor/process/process-table.ts';
-import { findPerl } from '../../../../src/executor/drivers/command/shell.ts';
+import { findPerl } from '../../../../src/executor/process/start-program.ts';
 import {
   bench,
   command,
@@ -382,7 +382,14 @@ test(
       signals,
       onLost: () => assert.fail(),
     });
-    const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
+    const request = {
+      argv: ['/bin/true'],
+      env: {},
+      cwd: '/',
+      output: '/dev/null',
+      oomScore: 0,
+      user: undefined,
+    };
     await launchers.prepare();
     assert.equal(launchers.prepare(), undefined);
     assert.equal(

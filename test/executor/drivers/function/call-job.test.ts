@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { CallJob, type JobHost } from '../../../../src/executor/drivers/function/call-job.ts';
+import { CallUse } from '../../../../src/executor/drivers/function/call-meter.ts';
 import type { JobTools } from '../../../../src/executor/drivers/job.ts';
 import { MemoryUse } from '../../../../src/executor/process/memory-watch.ts';
 import type { CallHead } from '../../../../src/executor/drivers/function/messages.ts';
@@ -42,7 +43,7 @@ function starved(
     call(job) {
       const memory = new MemoryUse(1, true);
       memory.oomKilled = true;
-      job.startOn(host, memory);
+      job.startOn(host, new CallUse(memory));
       end(job);
     },
     forget: () => {},

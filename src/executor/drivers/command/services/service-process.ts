@@ -8,12 +8,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
 import { killQuietly } from '../../../process/process-killer.ts';
 import { ProcessTable, type TreeQuery } from '../../../process/process-table.ts';
+import { findPerl } from '../../../process/start-program.ts';
 import { LINGER_MS } from '../../../shared/limits.ts';
 import { treeOf } from '../../job.ts';
 import { startCommand, type CommandInit, type ShellProcess } from '../command-process.ts';
-import { encodeRequest, launcherProgram } from '../launcher-program.ts';
+import { launcherProgram } from '../launcher-program.ts';
 import { Launcher, type CommandEnd } from '../launcher.ts';
-import { findPerl } from '../shell.ts';
 
 /** After SIGTERM, the processes are polled at this interval, which doubles up to the maximum. */
 const POLL_MS = 10;
@@ -65,10 +65,9 @@ export class ServiceProcess {
     const failed = Promise.withResolvers<Error>();
     const launchers: CommandInit['tools']['launchers'] = {
       launch(request, onEnd) {
-        const bytes = encodeRequest(request);
-        if (bytes !== undefined) return launcher?.launch(bytes, onEnd);
-        launcher?.dismiss();
-        return undefined;
+        const pid = launcher?.launch(request, onEnd);
+        if (pid === undefined) launcher?.dismiss();
+        return pid;
       },
     };
     this.#process = startCommand({

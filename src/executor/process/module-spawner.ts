@@ -1,0 +1,166 @@
+/**
+ * Creates the processes of modules. Before any user code runs, a process joins its cgroup, becomes
+ * a preferred victim of the OOM killer, and switches to the module user (`start-program.ts`).
+ */
+import { spawnSync, type ChildProcess, type IOType } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { tryOr } from '../../errors.ts';
+import { textOf } from '../../io/process-limits.ts';
+import type { ModuleUser } from '../shared/confinement.ts';
+import { MARKER_VARIABLE } from '../shared/messages.ts';
+import type { Cgroup } from './cgroups/cgroup.ts';
+import { oomScoreOf } from './cgroups/limits.ts';
+import type { ProcessKiller } from './process-killer.ts';
+import {
+  commonProgram,
+  encodeRequest,
+  findPerl,
+  idsOf,
+  REQUEST_FD,
+  requestTexts,
+  starterProgram,
+  systemCalls,
+  type StartRequest,
+} from './start-program.ts';
+
+const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
+const STARTER_NAME = 'skein-starter';
+const PROBE_MS = 30_000;
+
+export interface ModuleProgram extends Pick<StartRequest, 'argv' | 'env' | 'cwd'> {
+  readonly cgroup?: Cgroup | undefined;
+}
+
+export interface SpawnRequest extends ModuleProgram {
+  /** The descriptors from 0 up to at most 3. */
+  readonly stdio: readonly (IOType | number)[];
+  /** See `ProcessKiller.spawnRoot`. */
+  readonly ps?: string | undefined;
+}
+
+export class ModuleSpawner {
+  readonly #killer: ProcessKiller;
+  readonly #path: string;
+  readonly #user: ModuleUser | undefined;
+  readonly #ownScore = Number(textOf(OOM_SCORE_FILE));
+
+  /** @param path The node's PATH. */
+  constructor(killer: ProcessKiller, path: string, user?: ModuleUser) {
+    this.#killer = killer;
+    this.#path = path;
+    this.#user = user;
+  }
+
+  /** Adds what every process of a module must do before it executes its program. */
+  confine<Program extends ModuleProgram>(program: Program): Program & StartRequest {
+    const oomScore = oomScoreOf(program.cgroup?.limits, this.#ownScore);
+    return { ...program, oomScore, user: this.#user };
+  }
+
+  /** Starts a program without a launcher, as the root of a process tree. Throws like `spawn`. */
+  spawn(program: SpawnRequest): ChildProcess {
+    const request = this.confine(program);
+    if (request.cgroup !== undefined || request.user !== undefined) return this.#start(request);
+    const { argv, env, cwd, stdio, ps, oomScore } = request;
+    const [file = '', ...args] = argv;
+    // The child inherits the score. Setting it afterwards would miss the child's first children.
+    setOomScore(oomScore);
+    try {
+      return this.#killer.spawnRoot(file, args, { cwd, env, stdio: [...stdio] }, ps);
+    } finally {
+      setOomScore(this.#ownScore);
+    }
+  }
+
+  #start(request: SpawnRequest & StartRequest): ChildProcess {
+    const starter = findStarter(this.#path);
+    if (typeof starter === 'string') throw new Error(starter);
+    const texts = requestTexts(request);
+    if (texts === undefined)
+      throw new Error('an argument or an environment variable contains a NUL byte');
+    const bytes = encodeRequest(texts, request.cgroup?.enter() ?? '');
+    const inherited = Array.from({ length: REQUEST_FD }, (_, fd) => request.stdio[fd] ?? 'ignore');
+    const child = this.#killer.spawnRoot(starter.perl, ['-e', starter.program], {
+      argv0: STARTER_NAME,
+      cwd: '/',
+      env: { [MARKER_VARIABLE]: request.env[MARKER_VARIABLE] },
+      stdio: [...inherited, 'pipe'],
+    });
+    const channel = (child.stdio as readonly unknown[] | undefined)?.[REQUEST_FD];
+    if (channel instanceof Socket)
+      channel
+        .on('error', () => channel.destroy())
+        .resume()
+        .end(bytes);
+    return child;
+  }
+}
+
+function setOomScore(score: number): void {
+  if (process.platform === 'linux') tryOr(() => writeFileSync(OOM_SCORE_FILE, `${score}`), null);
+}
+
+/** Returns the starter, or the reason why this system cannot run it. */
+export function findStarter(
+  path: string,
+): { readonly perl: string; readonly program: string } | string {
+  const system = systemCalls();
+  if (system === undefined) return 'this system is not Linux on x64 or arm64';
+  const perl = findPerl(path);
+  return perl === undefined ? 'Perl is not installed' : { perl, program: starterProgram(system) };
+}
+
+/**
+ * Returns a command line that runs a helper program, found on PATH, as the module user. Its first
+ * program has the node's rights, so no module may control its environment or working directory.
+ */
+export function asUser(
+  user: ModuleUser | undefined,
+  argv: readonly [string, ...string[]],
+): readonly [string, ...string[]] {
+  if (user === undefined) return argv;
+  const starter = findStarter(process.env['PATH'] ?? '');
+  if (typeof starter === 'string') throw new Error(starter);
+  const program = `${commonProgram(systemCalls()!)}
+my $failed = confine('', ${oomScoreOf(undefined, 0)}, '${idsOf(user)}');
+give_up($failed) if $failed;
+exec { $ARGV[0] } @ARGV or give_up("execute $ARGV[0]");`;
+  return [starter.perl, '-e', program, '--', ...argv];
+}
+
+/** The capabilities with which the node starts, signals and inspects another user's processes, by bit. */
+const CAPABILITIES = {
+  CAP_SETUID: 7,
+  CAP_SETGID: 6,
+  CAP_KILL: 5,
+  CAP_SYS_PTRACE: 19,
+  CAP_DAC_OVERRIDE: 1,
+};
+
+/** Tries the switch to the module user in a new process. Returns why it cannot work, or ''. */
+export function moduleUserProblem(user: ModuleUser): string {
+  if (user.uid === 0) return 'the module user is root';
+  const starter = findStarter(process.env['PATH'] ?? '');
+  if (typeof starter === 'string') return starter;
+  // A child reports its own capabilities, because the supervisor gets only inherited ones too.
+  const program = `${commonProgram(systemCalls()!)}
+open(my $status, '<', '/proc/self/status') or give_up('read /proc');
+syswrite(STDOUT, join('', <$status>));
+my $failed = confine('', 0, '${idsOf(user)}');
+give_up($failed) if $failed;`;
+  const { status, stdout, stderr, error } = spawnSync(starter.perl, ['-e', program], {
+    cwd: '/',
+    env: {},
+    encoding: 'utf8',
+    timeout: PROBE_MS,
+  });
+  if (error !== undefined) return `Perl could not be run: ${error.message}`;
+  const effective = /^CapEff:\s*(\w+)$/m.exec(stdout)?.[1];
+  if (effective === undefined) return `${starter.perl} does not work on this system`;
+  const missing = Object.entries(CAPABILITIES)
+    .filter(([, bit]) => ((BigInt(`0x${effective}`) >> BigInt(bit)) & 1n) === 0n)
+    .map(([name]) => name);
+  if (missing.length > 0) return `the node lacks the capabilities ${missing.join(', ')}`;
+  return status === 0 ? '' : `the node ${stderr.trim().replace(/^skein: /, '')}`;
+}
