@@ -146,6 +146,7 @@ import { workerFailure } from './scheduling/worker-failure.ts';
 import { longApproval } from './automation/long-approval.ts';
 import { nobodyLooks } from './automation/nobody-looks.ts';
 import { rejectedApart } from './automation/rejected-apart.ts';
+import { tokensApart } from './automation/tokens-apart.ts';
 import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
 import { largeResultsApart } from './merged-runs/large-results-apart.ts';
@@ -233,6 +234,7 @@ export const scenarios: readonly Scenario[] = [
   groupMidMerge,
   duplicateEnds,
   rejectedApart,
+  tokensApart,
   skippedApart,
   longApproval,
   nobodyLooks,

@@ -134,6 +134,12 @@ export function pointInTime(value: string): (now: number) => number {
   return () => at;
 }
 
+/** Parses a point in time like `pointInTime`, except that a duration counts forward from now. */
+export function futureTime(value: string): (now: number) => number {
+  const aheadMs = parseDuration(value.trim());
+  return aheadMs === undefined ? pointInTime(value) : (now) => now + aheadMs;
+}
+
 /** Parses the end of a period like `pointInTime`, except that a date includes its whole day. */
 export function endOfPeriod(value: string): (now: number) => number {
   const dayEnd = /^\d{4}-\d\d-\d\d$/.test(value) ? Date.parse(`${value}T23:59:59.999`) : NaN;

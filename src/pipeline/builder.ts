@@ -454,12 +454,18 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly call?: string;
   /**
-   * Waits for an approval, an event or a duration instead of running anything. With only a
-   * `message`, the module waits for approval.
+   * Waits for an approval, an event or a duration instead of running anything. Without `event`
+   * and `duration`, the module waits for approval.
    */
   readonly wait?:
     | 'approval'
-    | { readonly event?: string; readonly duration?: Duration; readonly message?: string };
+    | {
+        readonly event?: string;
+        readonly duration?: Duration;
+        readonly message?: string;
+        /** The only tokens, or `USER@NODE` for owners of nodes, that may approve or reject. */
+        readonly approvers?: string | readonly string[];
+      };
   readonly needs?: string | readonly string[];
   /** An alias of `needs`. */
   readonly dependsOn?: string | readonly string[];

@@ -24,7 +24,7 @@ const tokenScope = struct({
   start: names,
   /** The triggers whose runs it may approve or reject. */
   approve: names,
-  /** The parameters to which it may give arbitrary text when it starts a trigger. */
+  /** The parameters that it may set when it starts a trigger. */
   params: names,
 });
 export type TokenScope = Infer<typeof tokenScope>;

@@ -48,8 +48,13 @@ export function serve(cluster: Cluster, node: SimNode, init: Partial<HttpInit> =
   };
 }
 
-export async function createToken(call: Call, name: string, role: string): Promise<string> {
-  const response = await call(OWNER, 'POST /api/v1/tokens', { payload: { name, role } });
+export async function createToken(
+  call: Call,
+  name: string,
+  role: string,
+  limits?: object,
+): Promise<string> {
+  const response = await call(OWNER, 'POST /api/v1/tokens', { payload: { name, role, limits } });
   assert.equal(response.statusCode, 201, response.body);
   return response.json<{ token: string }>().token;
 }

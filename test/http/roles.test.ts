@@ -54,6 +54,12 @@ const granted = {
     GET ~/uploads/{upload} ~/secrets`,
 };
 
+/** The routes that each right of a scope adds to those of a viewer. */
+const scoped = {
+  start: 'POST ~/triggers/{trigger}:run',
+  approve: 'POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject',
+};
+
 function routesOf(...lists: readonly string[]): string[] {
   return lists
     .flatMap((list) => list.trim().split('\n'))
@@ -64,7 +70,7 @@ function routesOf(...lists: readonly string[]): string[] {
     .sort();
 }
 
-test('each role can call exactly the routes it is authorised for', async () => {
+test('each role and each limited token can call exactly the routes it is authorised for', async () => {
   const { servers } = accessCluster('roles', 1);
   const call = servers[0]!;
   const document = await call(OWNER, 'GET /api/v1/openapi.json');
@@ -80,8 +86,17 @@ test('each role can call exactly the routes it is authorised for', async () => {
     runner: routesOf(granted.anyone, granted.viewer, granted.runner),
     admin: all,
   };
-  for (const [role, routes] of Object.entries(expected)) {
-    const token = role === 'nobody' ? '' : await createToken(call, role, role);
+  const reading = [granted.anyone, granted.viewer];
+  const expiresAt = new Date(Date.now() + 3_600_000).toISOString();
+  const limited: [role: string, limits: object, routes: string[]][] = [
+    ['runner', { start: ['x'], params: ['x'] }, routesOf(...reading, scoped.start)],
+    ['runner', { approve: ['x'] }, routesOf(...reading, scoped.approve)],
+    ['runner', { start: ['x'], approve: ['x'] }, routesOf(...reading, ...Object.values(scoped))],
+    ['runner', { expiresAt, requestsPerMinute: 1000 }, expected.runner],
+  ];
+  const unlimited = Object.entries(expected).map(([role, routes]) => [role, {}, routes] as const);
+  for (const [at, [role, limits, routes]] of [...unlimited, ...limited].entries()) {
+    const token = role === 'nobody' ? '' : await createToken(call, `t${at}`, role, limits);
     const allowed: string[] = [];
     for (const route of all) {
       // The invalid query and body stop most requests right after the guard.
@@ -92,7 +107,7 @@ test('each role can call exactly the routes it is authorised for', async () => {
       });
       if (statusCode !== (role === 'nobody' ? 401 : 403)) allowed.push(route);
     }
-    assert.deepEqual(allowed, routes, role);
+    assert.deepEqual(allowed, routes, `${role} ${JSON.stringify(limits)}`);
   }
 });
 

@@ -513,6 +513,17 @@ export const commands: Command[] = [
     by: 'ada',
     write: 'w',
   },
+  {
+    type: 'answer',
+    now: 3,
+    run: 5,
+    verb: 'approve',
+    name: 'gate',
+    values: {},
+    by: 'ada',
+    write: 'w',
+    token: { id: '0123456789abcdef', hasScope: true },
+  },
   { type: 'notified', now: 3, key: 'receiver id', result: 'retrying', error: 'HTTP 503' },
   {
     type: 'alert',

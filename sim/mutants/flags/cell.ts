@@ -40,6 +40,16 @@ export const cellMutants = [
     breaks: 'Both sides of a partition take answers and let waits time out.',
   },
   {
+    name: 'ambiguous-approver-accepted',
+    rule: 'claims: waits',
+    breaks: 'A token counts as an approver although another one has the same name.',
+  },
+  {
+    name: 'token-limits-not-merged',
+    rule: 'merges: tables',
+    breaks: 'A merge keeps one copy of a token, whatever the limits of the other.',
+  },
+  {
     name: 'early-approval-taken',
     rule: 'claims: waits',
     breaks: 'An approval that comes before its wait is taken.',

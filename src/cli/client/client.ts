@@ -23,6 +23,7 @@ import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
 import { routedSocket } from './routed-socket.ts';
 import type { Answer, Input, OperationName, WriteName } from '../../http/operations.ts';
+import { RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
 import { targetOf, type PathParams } from '../../api/target.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
@@ -91,7 +92,7 @@ type Sendable<T> = {
 
 /** A replicated write must carry a request key, because it is retried. */
 export type CallInput<N extends OperationName> = OperationInput<N> &
-  Pick<Call, 'signal' | 'oneNode' | 'isRepeatable'> &
+  Pick<Call, 'signal' | 'oneNode' | 'isRepeatable' | 'isOptional'> &
   (N extends WriteName ? { readonly requestKey: string } : unknown);
 
 interface Call {
@@ -110,6 +111,8 @@ interface Call {
   readonly oneNode?: true;
   /** Set if sending the request twice does no harm, so that it may use an idle connection. */
   readonly isRepeatable?: boolean;
+  /** Set for a poll that fails at once if the node is busy or the token's rate is exceeded. */
+  readonly isOptional?: true;
 }
 
 const REQUEST_MS = 15_000;
@@ -395,7 +398,7 @@ export class Client {
   /** Sends a request with retries, and returns its JSON. Commands use `call`, which is typed. */
   async request(method: string, path: string, call: Call = {}): Promise<unknown> {
     const end = Date.now() + (this.#init.retryForMs ?? PATIENCE_MS);
-    const busyEnd = Date.now() + BUSY_PATIENCE_MS;
+    const busyEnd = call.isOptional ? 0 : Date.now() + BUSY_PATIENCE_MS;
     let mayBeDelivered = false;
     const unanswered = (): void => void (mayBeDelivered = true);
     for (;;) {
@@ -441,7 +444,7 @@ export class Client {
         continue;
       }
       try {
-        const response = await this.#once(endpoint, method, path, call);
+        const response = await this.#withinRate(endpoint, method, path, call);
         this.#last = endpoint;
         this.#fallback.responded(endpoint, failures);
         const staleMs = Number(response.headers[STALENESS_HEADER] ?? 0);
@@ -489,6 +492,24 @@ export class Client {
     if (url === undefined) return undefined;
     if (url.protocol === 'http:' && fingerprints.length === 0) return routedSocket(url, signal);
     return connectTls(url, fingerprints, requestMs, signal);
+  }
+
+  /** Sends a request, and sends it again after `Retry-After` if it exceeds the token's rate. */
+  async #withinRate(
+    endpoint: Endpoint,
+    method: string,
+    path: string,
+    call: Call,
+  ): Promise<IncomingMessage> {
+    const isReadOnce = call.bytes !== undefined && call.isRepeatable !== true;
+    const end = call.isOptional || isReadOnce ? 0 : Date.now() + RATE_PATIENCE_MS;
+    for (;;) {
+      const response = await this.#once(endpoint, method, path, call);
+      const delayMs = rateDelayMs((name) => response.headers[name]);
+      if (delayMs === 0 || Date.now() + delayMs > end) return response;
+      response.destroy();
+      await pause(delayMs, undefined, call.signal === undefined ? {} : { signal: call.signal });
+    }
   }
 
   async #once(

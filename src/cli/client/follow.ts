@@ -302,6 +302,7 @@ class Follower {
         await this.#client.call('GET /api/v1/runs/{run}/progress', {
           run: this.#view.runId,
           signal: this.#over.signal,
+          isOptional: true,
         }),
       );
     } catch {

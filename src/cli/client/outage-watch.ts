@@ -61,7 +61,7 @@ export class OutageWatch {
     const timeout = AbortSignal.timeout(ANSWER_MS);
     const signal = AbortSignal.any([this.#stopped.signal, timeout]);
     try {
-      return noticeOf(await this.#client.call('GET /api/v1/status', { signal }));
+      return noticeOf(await this.#client.call('GET /api/v1/status', { signal, isOptional: true }));
     } catch (error) {
       return timeout.aborted || isSkeinError(error, 'API_UNREACHABLE') ? DISCONNECTED : '';
     }

@@ -12,7 +12,7 @@ import { digestOf, isClusterToken } from '../../io/key/cluster-token.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { Caller, Identity } from './roles.ts';
 import type { Sessions } from './sessions.ts';
-import type { TokenChecker } from './token-checker.ts';
+import { hasExpired, type TokenChecker } from './token-checker.ts';
 
 export interface AuthenticatorInit {
   /** The name of this node. */
@@ -86,19 +86,28 @@ export class Authenticator {
     return token === '' || (!isForwarded(request.headers) && isTrusted(request.raw.socket));
   }
 
-  /** Returns the identity that a token grants, or undefined if the token is not valid. */
+  /**
+   * Returns the identity that a token grants, or undefined if the token is not valid.
+   * @throws SkeinError UNAUTHORISED if it has expired.
+   */
   async ofToken(token: string, request: FastifyRequest): Promise<Identity | undefined> {
     const sha256 = digestOf(token);
-    if (isClusterToken(token))
-      return this.#ofDigest(sha256, this.#failures.limitedMs(this.#addressOf(request)) === 0);
+    if (isClusterToken(token)) {
+      const asksLeader = this.#failures.limitedMs(this.#addressOf(request)) === 0;
+      const identity = await this.#ofDigest(sha256, asksLeader);
+      if (identity !== undefined && hasExpired(identity)) throw expired(identity);
+      return identity;
+    }
     const { token: own } = this.#init;
     const isOwn = own === '' || timingSafeEqual(Buffer.from(sha256), Buffer.from(digestOf(own)));
     return isOwn ? this.#owner('http.token') : undefined;
   }
 
-  /** Returns the identity behind a session or a login link, unless its token has been revoked. */
+  /** Returns the identity behind a session or a login link, unless its token has ended. */
   async confirm(identity: Identity | undefined): Promise<Identity | undefined> {
-    return identity?.sha256 === undefined ? identity : this.#ofDigest(identity.sha256, false);
+    if (identity?.sha256 === undefined) return identity;
+    const current = await this.#ofDigest(identity.sha256, false);
+    return current === undefined || hasExpired(current) ? undefined : current;
   }
 
   /**
@@ -124,7 +133,9 @@ export class Authenticator {
 
   async #ofDigest(sha256: string, asksLeader: boolean): Promise<Identity | undefined> {
     const token = await this.#init.tokens?.find(sha256, asksLeader);
-    return token && { name: token.name, role: token.role, sha256 };
+    if (token === undefined) return undefined;
+    const { name, role, id: tokenId, limits } = token;
+    return { name, role, sha256, tokenId, ...(limits && { limits }) };
   }
 
   /** The name contains `@`, which the name of a token cannot. */
@@ -147,6 +158,14 @@ function isForwarded(headers: FastifyRequest['headers']): boolean {
   return Object.keys(headers).some((name) =>
     /^(?:forwarded|via|x-real-ip|x-forwarded-.*)$/.test(name),
   );
+}
+
+function expired({ name, limits }: Identity): SkeinError {
+  const at = new Date(limits!.expiresAt).toISOString();
+  return new SkeinError('UNAUTHORISED', `The token ${name} expired at ${at}`, {
+    status: 401,
+    hint: 'Ask an administrator for a new token.',
+  });
 }
 
 function userName(): string {

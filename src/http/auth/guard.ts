@@ -2,17 +2,20 @@
  * Authorises API requests. Any client that can open the Unix socket is allowed. Over TCP, Host must
  * be one of the node's names or an IP address, and Origin, if sent, must match Host; this blocks
  * DNS rebinding and cross-site requests. The caller (`authenticator.ts`) must then have the role
- * that the route declares.
+ * that the route declares, and stay within the limits of its token.
  */
 import { isIP } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
 import { assert } from '../../core/lib/assert.ts';
+import type { RequestRates } from './request-rates.ts';
 import { mayCall, type Caller } from './roles.ts';
+import { checkScope } from './token-scope.ts';
 
 export interface GuardInit {
   /** Returns who sent a request, or undefined if it has no credentials. */
   readonly authenticate: (request: FastifyRequest) => Promise<Caller | undefined>;
+  readonly rates: RequestRates;
   /** Additional host names to accept. IP addresses and localhost are always accepted. */
   readonly allowedHosts: readonly string[];
   /** Returns whether the request came over the Unix socket. */
@@ -31,11 +34,12 @@ export function callerOf(request: FastifyRequest): Caller {
 /**
  * Checks a request before its body is read.
  * @returns The caller, or undefined if the route is open to anyone.
- * @throws SkeinError UNAUTHORISED, or LIMIT_EXCEEDED after many failed logins
+ * @throws SkeinError UNAUTHORISED, or LIMIT_EXCEEDED after many failed logins or requests
  */
 export async function guard(request: FastifyRequest, init: GuardInit): Promise<Caller | undefined> {
   const { isOpen, operationOf } = request.routeOptions.config;
-  const { role, isSigned } = operationOf?.(request)?.operation ?? {};
+  const operation = operationOf?.(request)?.operation;
+  const { role, isSigned } = operation ?? {};
   if (!init.isLocalSocket(request) && isSigned !== true) checkHostAndOrigin(request, init);
   if (isOpen === true || role === 'anyone') return undefined;
   const caller = await init.authenticate(request);
@@ -45,7 +49,9 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<C
       status: 401,
       hint: 'Ask the owner of the node for a token from `skein token create`, or for the one in the file http.token beside the cluster key. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
     });
+  init.rates.count(caller);
   // A request without a role matches no operation, and is answered with 404 or 405.
+  if (operation !== undefined) checkScope(caller, operation);
   if (role !== undefined && !mayCall(caller.role, role))
     throw new SkeinError(
       'UNAUTHORISED',

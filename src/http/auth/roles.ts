@@ -1,5 +1,5 @@
 /** The roles that a route can require, and the callers that have them. */
-import type { Actor, Role } from '../../records/access.ts';
+import type { Actor, Role, TokenLimits } from '../../records/access.ts';
 
 /**
  * The least role that may call a route.
@@ -18,6 +18,9 @@ export interface Identity {
   readonly role: Role;
   /** The digest of the client's cluster token. It is absent for the owner of the node. */
   readonly sha256?: string;
+  /** The ID of that token. */
+  readonly tokenId?: string;
+  readonly limits?: TokenLimits;
 }
 
 /** The identity and origin of one request. */

@@ -56,7 +56,9 @@ export class Sessions {
   }
 
   /** Starts a session and returns its `Set-Cookie` header. */
-  begin(identity: Identity, user: number | undefined): string {
+  begin({ name, role, sha256 }: Identity, user: number | undefined): string {
+    // The limits are looked up for each request, and might not fit into a cookie.
+    const identity = { name, role, ...(sha256 !== undefined && { sha256 }) };
     const grant: Grant = { until: this.#now() + SESSION_S * 1000, identity };
     const value = this.#signed(Buffer.from(JSON.stringify(grant)).toString('base64url'), user);
     return `${this.#cookie}=${value}; Path=/; Max-Age=${SESSION_S}; HttpOnly; SameSite=Strict`;

@@ -1,6 +1,6 @@
 /**
- * Checks cluster tokens against the replicated table, and closes the open responses of revoked
- * ones. A node without a log sends each lookup to the leader.
+ * Checks cluster tokens against the replicated table, and closes the open responses of revoked and
+ * expired ones. A node without a log sends each lookup to the leader.
  */
 import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { isSkeinError } from '../../errors.ts';
 import type { Token } from '../../runtime/client/access-queries.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 
-/** How often the tokens in use are checked for revocation. */
+/** How often the tokens in use are checked for revocation and expiry. */
 const SWEEP_MS = 1000;
 /** A token counts as in use for this long after its last request. */
 const IN_USE_MS = 600_000;
@@ -16,12 +16,17 @@ const IN_USE_MS = 600_000;
 const LOOKUP_MS = 1000;
 
 interface Use {
-  readonly token: Token;
+  token: Token;
   readonly responses: Set<ServerResponse>;
   lastAt: number;
 }
 
 export type TokenSource = Pick<ClusterAccess, 'tokens' | 'hasQuorum'>;
+
+/** Whether a token has expired, by this node's clock. */
+export function hasExpired({ limits }: Pick<Token, 'limits'>): boolean {
+  return limits !== undefined && limits.expiresAt > 0 && limits.expiresAt <= Date.now();
+}
 
 export class TokenChecker {
   readonly #source: TokenSource;
@@ -37,7 +42,7 @@ export class TokenChecker {
   }
 
   /**
-   * Returns the token with this digest, or undefined if there is none.
+   * Returns the token with this digest, even if it has expired, or undefined if there is none.
    * @param asksLeader Whether to confirm a miss with the leader, because the token may be so new
    * that this node has not applied it yet.
    * @throws SkeinError NO_LEADER or NO_QUORUM if this node has no way to tell.
@@ -56,8 +61,10 @@ export class TokenChecker {
     let [token] = await this.#read('local', sha256);
     if (token === undefined && asksLeader && this.#source.hasQuorum)
       [token] = await this.#read('strong', sha256);
+    const use = this.#uses.get(sha256);
     if (token === undefined) this.#drop(sha256);
-    else if (!this.#uses.has(sha256)) {
+    else if (use !== undefined) use.token = token;
+    else {
       this.#uses.set(sha256, { token, responses: new Set(), lastAt: performance.now() });
       if (!this.#isClosed) this.#timer ??= setInterval(() => void this.#sweep(), SWEEP_MS).unref();
     }
@@ -72,7 +79,7 @@ export class TokenChecker {
     });
   }
 
-  /** Closes `response` if the token is revoked before the response ends. */
+  /** Closes `response` if the token is revoked or expires before the response ends. */
   watch(sha256: string, response: ServerResponse): void {
     const use = this.#uses.get(sha256);
     if (use === undefined) return void response.destroy();
@@ -83,12 +90,18 @@ export class TokenChecker {
   }
 
   async #sweep(): Promise<void> {
+    // Expiry needs no answer from the cluster, for which an earlier sweep may still be waiting.
+    for (const { token, responses } of this.#uses.values())
+      if (hasExpired(token)) for (const response of responses) response.destroy();
     if (this.#isSweeping) return;
     this.#isSweeping = true;
     try {
-      const valid = new Set((await this.#source.tokens('local')).map(({ sha256 }) => sha256));
-      for (const [sha256, { responses, lastAt }] of this.#uses) {
-        if (!valid.has(sha256)) await this.#lookUp(sha256, true);
+      const valid = new Map((await this.#source.tokens('local')).map((one) => [one.sha256, one]));
+      for (const [sha256, { token, responses, lastAt }] of this.#uses) {
+        const listed = valid.get(sha256);
+        // A merge can bring an earlier expiry.
+        if (listed === undefined || listed.limits?.expiresAt !== token.limits?.expiresAt)
+          await this.#lookUp(sha256, true);
         else if (responses.size === 0 && performance.now() - lastAt > IN_USE_MS) this.#drop(sha256);
       }
     } catch (error) {

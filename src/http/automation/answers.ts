@@ -51,6 +51,7 @@ export const answerOperations = [
   operation('POST /api/v1/runs/{run}/modules/{module}:approve', {
     ...common,
     summary: 'Approve a waiting module',
+    scoped: 'approve',
     action: 'runs.approve',
     body: commentBodySchema,
     handle: ({ api }, call) =>
@@ -59,6 +60,7 @@ export const answerOperations = [
   operation('POST /api/v1/runs/{run}/modules/{module}:reject', {
     ...common,
     summary: 'Reject a waiting module',
+    scoped: 'approve',
     action: 'runs.reject',
     body: commentBodySchema,
     handle: ({ api }, call) =>
@@ -82,5 +84,7 @@ function send(
   values: Readonly<Record<string, string>>,
 ): Promise<View<typeof answerSchema>> {
   if (api.answer === undefined) throw notImplemented('This node does not take answers');
-  return api.answer(params.run, { verb, name, values, by: callerOf(request).actor.name }, write);
+  const { actor, tokenId: id, limits } = callerOf(request);
+  const token = id !== undefined && { token: { id, hasScope: limits?.scope !== undefined } };
+  return api.answer(params.run, { verb, name, values, by: actor.name, ...token }, write);
 }

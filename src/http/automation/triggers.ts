@@ -14,6 +14,7 @@ import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
 import type { Changes } from '../../io/automation/recompile.ts';
 import { callerOf } from '../auth/guard.ts';
+import { checkStart } from '../auth/token-scope.ts';
 import { authoredView, textOfRun } from '../routes/run-origin.ts';
 import { accepted } from '../routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
@@ -186,6 +187,7 @@ export const triggerOperations = [
   }),
   operation('POST /api/v1/triggers/{trigger}:run', {
     ...writing,
+    scoped: 'start',
     summary: 'Start a run of a trigger now',
     description:
       'It is 409 if the trigger starts no run, for example because of `overlap: skip`. If `expectedVersion` does not match, the code is `TRIGGER_CHANGED`.',
@@ -197,6 +199,7 @@ export const triggerOperations = [
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
       const triggers = triggersOf(api);
       const trigger = await triggers.get(params.trigger);
+      checkStart(callerOf(request), trigger, body?.params);
       const { requestKey = randomUUID(), isAbandoned } = write;
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;

@@ -10,6 +10,12 @@ import { callerOf } from '../auth/guard.ts';
 import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
 import { checked, required } from '../server/problem.ts';
 import { count, nameSchema, time, warningShape } from '../views/common.ts';
+import {
+  givenLimitsSchema,
+  limitsField,
+  limitsShape,
+  storedLimits,
+} from '../views/token-limits.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
 import { operation } from '../server/operation.ts';
 import { type View, declaredFields } from '../../api/view.ts';
@@ -20,6 +26,7 @@ const tokenShape = {
   role: z.enum(roles),
   createdAt: time,
   createdBy: z.string(),
+  ...limitsShape,
 };
 
 const tokenSchema = z.strictObject(tokenShape);
@@ -40,6 +47,7 @@ const createBodySchema = z
         description:
           'The digest of a token that the client generated: `skein_` and 32 random bytes in base64url',
       }),
+    limits: givenLimitsSchema.exactOptional(),
   })
   .meta({ examples: [{ name: 'ci', role: 'runner' }] });
 
@@ -113,7 +121,8 @@ export const accessOperations = [
     handle: async ({ clusterAccess }, { body, request, write }) => {
       const token = newClusterToken();
       const { name, role, sha256 = digestOf(token) } = body;
-      const value = { role, sha256, by: callerOf(request).name };
+      const limits = storedLimits(role, body.limits);
+      const value = { role, sha256, by: callerOf(request).name, ...(limits && { limits }) };
       const made = await accessOf(clusterAccess).createToken(name, value, write.isAbandoned);
       return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
     },
@@ -150,8 +159,8 @@ export const accessOperations = [
   }),
 ];
 
-function presentToken({ name, id, role, createdAt, by }: Token): View<typeof tokenSchema> {
-  return { name, id, role, createdAt, createdBy: by };
+function presentToken({ name, id, role, createdAt, by, limits }: Token): View<typeof tokenSchema> {
+  return { name, id, role, createdAt, createdBy: by, ...limitsField(limits) };
 }
 
 function describeUnrevoked(nodes: string): string {

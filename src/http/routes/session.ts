@@ -7,6 +7,7 @@ import { LINK_MS } from '../auth/sessions.ts';
 import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
 import { cookieFor } from '../tls/secure-cookie.ts';
 import { operation } from '../server/operation.ts';
+import { limitsField, limitsShape } from '../views/token-limits.ts';
 
 const loginLinkSchema = z
   .strictObject({
@@ -25,6 +26,7 @@ const viewerSchema = z
       .string()
       .meta({ description: 'The name of the token, or `USER@NODE` for the owner of the node' }),
     role: z.enum(['viewer', 'runner', 'worker', 'admin']),
+    ...limitsShape,
   })
   .meta({ id: 'Viewer' });
 
@@ -53,18 +55,19 @@ export const sessionOperations = [
     },
   }),
   operation('GET /api/v1/session', {
-    summary: 'Get the name and role of the caller',
+    summary: 'Get the name, role and limits of the caller',
     role: 'viewer',
     answer: viewerSchema,
     handle: (_services, { request }) => {
-      const { name, role } = callerOf(request);
-      return { name, role };
+      const { name, role, limits } = callerOf(request);
+      return { name, role, ...limitsField(limits) };
     },
   }),
   operation('POST /api/v1/session:link', {
     summary: 'Create a login link for the web UI',
     role: 'viewer',
-    description: 'The link can be used once, within one minute. It grants the role of the caller.',
+    description:
+      'The link can be used once, within one minute. It grants the role and limits of the caller.',
     answer: loginLinkSchema,
     handle: ({ sessions, pageUrls }, { request }) => ({
       login: sessions.newLink(callerOf(request)),

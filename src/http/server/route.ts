@@ -13,6 +13,11 @@ export interface Operation {
   /** The least role that may call the route (`auth/roles.ts`). */
   readonly role: RequiredRole;
   /**
+   * Opens the operation to tokens whose scope has this right (`auth/token-scope.ts`). The handler or
+   * the reducer must then check the trigger.
+   */
+  readonly scoped?: 'start' | 'approve';
+  /**
    * Set for a replicated write. It accepts an `Idempotency-Key`, and its response gets the partition
    * warning if `answer` has the field `warning`.
    */

@@ -12,6 +12,7 @@ import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import { guard, hostName, isAdmitted, isLanName, type GuardInit } from '../auth/guard.ts';
+import { RequestRates } from '../auth/request-rates.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
@@ -138,6 +139,7 @@ function protect(app: FastifyInstance, init: HttpInit): AuthServices {
   });
   const guardInit: GuardInit = {
     authenticate: (request) => authenticator.callerOf(request),
+    rates: new RequestRates(() => performance.now()),
     allowedHosts,
     isLocalSocket,
   };

@@ -17,6 +17,11 @@ import { presenter, declaredFields } from '../../api/view.ts';
 import { runPhases } from '../../core/cell/spec/events.ts';
 import { executionEnds } from '../../core/cell/state/state.ts';
 
+const approvers = z
+  .array(z.string())
+  .exactOptional()
+  .meta({ description: 'The only names that may answer. Absent if the approval names none' });
+
 export const status = z.enum(['pending', 'running', 'completed', 'failed']);
 export const runPhase = z.enum(runPhases);
 export const modulePhase = z.enum([
@@ -74,7 +79,13 @@ export const runSummaryShape = {
     }),
   approvals: z
     .array(
-      z.strictObject({ module: z.string(), message: z.string(), since: time, expiresAt: time }),
+      z.strictObject({
+        module: z.string(),
+        message: z.string(),
+        since: time,
+        expiresAt: time,
+        approvers,
+      }),
     )
     .exactOptional()
     .meta({ description: 'The first 10 modules that wait for approval. Absent if there are none' }),
@@ -354,6 +365,7 @@ export const runTableSchema = z
             description:
               'Time from the submission until the wait elapses or times out; -1 if never',
           }),
+          approvers,
         }),
       )
       .exactOptional()

@@ -69,6 +69,7 @@ export function compareModules(
   // An answer was given for the run as a whole.
   if (module.wait !== undefined && changed.size > 0)
     change = 'the parameters or source files have changed';
+  else if (module.wait?.approvers !== undefined) change = 'its approvers must answer every run';
   return {
     change: isRedefined ? 'its definition has changed' : change,
     hasNewSource: inputs.some(isSourceParam) && ofKind('source', 'pipeline-file').length > 0,

@@ -1,15 +1,19 @@
 /** Declares what a `wait` module waits for, and the answers that end such a wait. */
 import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
-import { choice, struct, text, textMap, whole, type Infer } from '../shape.ts';
+import { added, choice, flag, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
+  APPROVERS_MAX,
   WAIT_MESSAGE_LENGTH_MAX,
 } from './wait-limits.ts';
 
 /** Matches the name of an event. It is safe in URLs and shell commands. */
 export const EVENT_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}$/;
+
+/** Matches the name of a token, or `USER@NODE` for the owner of a node. */
+export const APPROVER_NAME = /^(?:[A-Za-z0-9][\w.-]{0,62}|[\w.-]{1,64}@[\w.-]{1,128})$/;
 
 export const waitKinds = ['approval', 'event', 'duration'] as const;
 export type WaitKind = (typeof waitKinds)[number];
@@ -22,6 +26,8 @@ export const wait = struct({
   durationMs: whole(0, DURATION_MS_MAX),
   /** The text that is shown while the module waits, or ''. */
   message: text(WAIT_MESSAGE_LENGTH_MAX),
+  /** The only actors who may approve or reject. */
+  approvers: added(6, values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX)),
 });
 export type Wait = Infer<typeof wait>;
 
@@ -34,5 +40,7 @@ export const answerFields = {
   values: textMap(text(ANSWER_VALUE_LENGTH_MAX), ANSWER_VALUES_MAX),
   /** The name of the actor who answered. */
   by: text(AUDIT_TEXT_LENGTH_MAX),
+  /** The token that `by` names. A log that cannot check its scope must not get the answer. */
+  token: added(6, struct({ id: text(NAME_LENGTH_MAX), hasScope: flag })),
 };
 export type Answer = Infer<ReturnType<typeof struct<typeof answerFields>>>;

@@ -68,6 +68,8 @@ export interface RunSummary {
     readonly message: string;
     readonly since: number;
     readonly expiresAt: number;
+    /** The only names that may answer. Absent if any runner may. */
+    readonly approvers?: readonly string[];
   }[];
   /**
    * Set only for runs with `concurrency`. `waitsFor` is the run that must finish first, or '' if
@@ -433,6 +435,7 @@ export interface RunTable {
     readonly message: string;
     /** The time from the run's submission until the wait elapses or times out; -1 if never. */
     readonly endsAfterMs: number;
+    readonly approvers?: readonly string[];
   }[];
   /**
    * The requirements of modules that need several slots or particular nodes, or are effectful.

@@ -1,9 +1,10 @@
 /** Answers the queries for tokens and for the audit log. */
 import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { decodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
+import { tokenValueOf } from '../../core/cell/tokens/rows.ts';
+import type { TokenValue } from '../../records/access.ts';
 
-export interface Token extends ValueOf<'tokens'> {
+export interface Token extends TokenValue {
   readonly name: string;
   /** Distinguishes tokens that share a name because each side of a partition created one. */
   readonly id: string;
@@ -22,20 +23,32 @@ export interface AuditFilter {
 }
 
 /**
- * Answers the query `tokens`, sorted by name.
+ * Answers the query `tokensWithLimits`, sorted by name. If several names have the digest, the
+ * limited tokens among them hide the others.
  * @param sha256 The digest of the token to find, or null for all tokens.
  */
 export function listTokens(state: CellState, sha256: string | null): Token[] {
   const tokens: Token[] = [];
   for (const [name, rows] of state.tables.tokens.rows)
-    for (const { id, at, versions } of rows) {
-      // This runs for every request with a token, so avoid decoding rows that cannot match.
-      if (typeof sha256 === 'string' && !versions[0].value.includes(sha256)) continue;
-      const value = decodeValue('tokens', versions[0].value)!;
+    for (const row of rows) {
+      const value = tokenValueOf(row);
       if (sha256 === null || value.sha256 === sha256)
-        tokens.push({ ...value, name, id, createdAt: at });
+        tokens.push({ ...value, name, id: row.id, createdAt: row.at });
     }
-  return tokens.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  tokens.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  const limited = sha256 === null ? [] : tokens.filter(({ limits }) => limits !== undefined);
+  return limited.length > 0 ? limited : tokens;
+}
+
+/**
+ * Answers the query `tokens`, which nodes of level 5 send. They would ignore limits, so they cannot
+ * find a limited token by its digest. The list has it without the digest, so that they can revoke it.
+ */
+export function listTokensForOlderNode(state: CellState, sha256: string | null): Token[] {
+  return listTokens(state, sha256).flatMap(({ limits, ...token }) => {
+    if (limits === undefined) return token;
+    return sha256 === null ? { ...token, sha256: '' } : [];
+  });
 }
 
 /** Answers the query `audit`, newest first. */

@@ -34,8 +34,14 @@ export class ClusterAccess {
   }
 
   /** Lists all tokens, or only the one with the digest `sha256`. */
-  tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
-    return this.#client.read('tokens', sha256 ?? null, { consistency });
+  async tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
+    try {
+      return await this.#client.read('tokensWithLimits', sha256 ?? null, { consistency });
+    } catch (error) {
+      if (!isSkeinError(error, 'VERSION_MISMATCH')) throw error;
+      // A leader of level 5 knows only this query, and has no limited tokens.
+      return this.#client.read('tokens', sha256 ?? null, { consistency });
+    }
   }
 
   /**
@@ -62,13 +68,14 @@ export class ClusterAccess {
           write: writeId(value.sha256, ['createToken']),
         },
         { isAbandoned },
-        'access',
+        value.limits === undefined ? 'access' : 'tokenLimits',
       )
       .catch((error: unknown) => {
         throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
       });
     const [token] = await this.tokens('strong', value.sha256);
-    if (token?.name === name && token.role === value.role) return token;
+    const rights = (one: ValueOf<'tokens'>): string => encodeValue('tokens', { ...one, by: '' });
+    if (token?.name === name && rights(token) === rights(value)) return token;
     throw new SkeinError('REQUEST_INVALID', 'this token was revoked or is already in use', {
       status: 409,
       hint: 'Generate a new token.',

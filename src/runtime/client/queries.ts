@@ -29,7 +29,12 @@ import { listBackfills, statusesOfTimes } from '../triggers/backfill-views.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
 import { fileAdmission, watchedTriggers } from '../triggers/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
-import { type AuditFilter, listAudit, listTokens } from './access-queries.ts';
+import {
+  type AuditFilter,
+  listAudit,
+  listTokens,
+  listTokensForOlderNode,
+} from './access-queries.ts';
 import { type SeenRun, answerRemovedRuns } from './events/removed-runs.ts';
 import {
   type Query,
@@ -95,7 +100,8 @@ const queries = {
   acceptedWrites: query(text, acceptedWrites),
   rows: query(fields<RowFilter>({ table: text }), listRows, { since: 'tables' }),
   receivers: query(nothing, listReceivers, { since: 'notifications' }),
-  tokens: query(textOrNull, listTokens, { since: 'access' }),
+  tokens: query(textOrNull, listTokensForOlderNode, { since: 'access' }),
+  tokensWithLimits: query(textOrNull, listTokens, { since: 'access' }),
   audit: query(fields<Partial<AuditFilter>>({}), listAudit, { since: 'access' }),
   secrets: query(textOrNull, listSecrets, { since: 'secrets' }),
   secret: query(text, sealedSecret),

@@ -46,8 +46,12 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
   }
 }
 
-/** Removes the actor from a request for a new run if `level` cannot record it. */
+/** Removes the actor of a new run, or the token of an answer, if `level` cannot record it. */
 export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
+  if (request.type === 'answer' && !supports(level, 'tokenLimits')) {
+    const { token: _token, ...known } = request;
+    return known;
+  }
   if (supports(level, 'access') || (request.type !== 'submit' && request.type !== 'rerun'))
     return request;
   const { by: _by, ...rest } = request;

@@ -270,6 +270,10 @@ function levelOf(request: ClientRequest): number {
     if (request.keepFailed === true) return featureLevels.keepFailed;
     if (request.modules.length > 0) return featureLevels.moduleReruns;
   }
+  if (request.type === 'answer' && request.token?.hasScope === true)
+    return featureLevels.tokenLimits;
+  if (request.type === 'put' && request.table === 'tokens')
+    if (decodeValue('tokens', request.value)?.limits) return featureLevels.tokenLimits;
   const { since } = requestRow(request);
   return 'table' in request ? Math.max(since, tableLevel(request.table)) : since;
 }

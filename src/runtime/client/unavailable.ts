@@ -5,6 +5,7 @@ import { SkeinError } from '../../errors.ts';
 const subjects = {
   tables: 'replicated tables',
   access: 'tokens and the audit log',
+  tokenLimits: 'tokens with limits',
   secrets: 'secrets',
   notifications: 'notifications',
   triggers: 'triggers',

@@ -10,7 +10,7 @@ import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { AnswerRequest } from './api.ts';
 
 /** @throws SkeinError REQUEST_INVALID if the answer cannot be encoded as it is. */
-export function checkedAnswer({ verb, name, values = {}, by }: AnswerRequest): Answer {
+export function checkedAnswer({ verb, name, values = {}, by, token }: AnswerRequest): Answer {
   const entries = Object.entries(values);
   if (entries.length > ANSWER_VALUES_MAX)
     throw invalid(`the event has ${entries.length} values; the limit is ${ANSWER_VALUES_MAX}`);
@@ -24,7 +24,8 @@ export function checkedAnswer({ verb, name, values = {}, by }: AnswerRequest): A
       );
     if (!value.isWellFormed()) throw invalid(`${key} contains an unpaired surrogate`);
   }
-  return { verb, name, values, by: by.slice(0, AUDIT_TEXT_LENGTH_MAX).toWellFormed() };
+  const actor = by.slice(0, AUDIT_TEXT_LENGTH_MAX).toWellFormed();
+  return { verb, name, values, by: actor, ...(token && { token }) };
 }
 
 function invalid(message: string): SkeinError {

@@ -9,6 +9,8 @@ export interface AnswerRequest {
   readonly values?: Readonly<Record<string, string>>;
   /** Who answers. It becomes the module's output `by`. */
   readonly by: string;
+  /** The token that `by` names. Without it, `by` cannot stand for a token among `approvers`. */
+  readonly token?: { readonly id: string; readonly hasScope: boolean };
 }
 
 /** The answer that counts, which is the first one. */

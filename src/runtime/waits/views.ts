@@ -9,7 +9,7 @@ import {
   timesOutAt,
   waitOf,
 } from '../../core/cell/waits/status.ts';
-import type { Answer, WaitKind } from '../../records/automation/wait.ts';
+import type { Answer, Wait, WaitKind } from '../../records/automation/wait.ts';
 import type { RunSummary } from '../api/runs.ts';
 import type { RecordedAnswer } from './api.ts';
 
@@ -25,8 +25,15 @@ export function approvalsField(run: RunRecord): Pick<RunSummary, 'approvals'> {
       message: waitOf(module)!.message,
       since: module.startedAt,
       expiresAt: Number.isFinite(timesOutAt(module)) ? timesOutAt(module) : 0,
+      ...approversField(module),
     }));
   return approvals.length === 0 ? {} : { approvals };
+}
+
+/** Returns the field `approvers`, which only an approval that names them has. */
+export function approversField(module: ModuleRecord): Pick<Wait, 'approvers'> {
+  const { approvers } = waitOf(module)!;
+  return approvers === undefined ? {} : { approvers };
 }
 
 /** Returns the field `waitsFor`, which a module has only while its wait is open. */

@@ -2,6 +2,7 @@
  * The web UI's HTTP client for the node that serves it. Its paths, fields and responses are typed by
  * the server's table of operations.
  */
+import { RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
 import { targetOf, type Method } from '../../api/target.ts';
 import type { Input, OperationName, Operations } from '../../http/operations.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
@@ -81,13 +82,22 @@ export function nodeNow(): number {
  * @throws ApiError on an error response, or TypeError if the node does not respond.
  */
 export async function apiFetch(url: string, init: RequestInit = {}): Promise<Response> {
-  const response = await fetch(url, init);
+  let response = await fetch(url, init);
+  for (const end = Date.now() + RATE_PATIENCE_MS; await waitForRate(response, end);)
+    response = await fetch(url, init);
   const date = Date.parse(response.headers.get('date') ?? '');
   // The Date header has a resolution of one second, so small differences are ignored.
   if (Math.abs(date - Date.now() - ahead) > 1500) ahead = date + 500 - Date.now();
   if (response.ok) return response;
   const problem = (await response.json().catch(() => undefined)) as ProblemJson | undefined;
   throw apiErrorOf(response.status, problem, response.statusText);
+}
+
+/** Waits for `Retry-After` if a response reports the token's rate, and returns whether it did. */
+async function waitForRate({ headers }: Response, end: number): Promise<boolean> {
+  const delayMs = rateDelayMs((name) => headers.get(name));
+  if (delayMs === 0 || Date.now() > end) return false;
+  return new Promise((resolve) => setTimeout(resolve, delayMs, true));
 }
 
 /** Returns the URL of a GET operation, for a link, a stream or a download. */

@@ -1,4 +1,5 @@
 /** Uploads files to the node. An interrupted upload resumes when the node responds again. */
+import { rateDelayMs } from '../../api/rate-limit.ts';
 import { ApiError, apiErrorOf, get, urlOf, type AnswerOf, type Fields } from './api.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
 
@@ -71,17 +72,19 @@ function send(
   sent: (bytes: number) => void,
 ): Promise<Stored> {
   return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
     const request = new XMLHttpRequest();
     const abort = (): void => request.abort();
     request.open('POST', urlOf('blobs', query));
     request.setRequestHeader('content-type', 'application/octet-stream');
     request.responseType = 'json';
     request.upload.addEventListener('progress', ({ loaded }) => sent(loaded));
-    request.addEventListener('load', () =>
-      request.status < 300
-        ? resolve(request.response as Stored)
-        : reject(apiErrorOf(request.status, request.response as ProblemJson | null)),
-    );
+    request.addEventListener('load', () => {
+      const delayMs = rateDelayMs((name) => request.getResponseHeader(name));
+      if (delayMs > 0) setTimeout(() => resolve(send(query, body, signal, sent)), delayMs);
+      else if (request.status < 300) resolve(request.response as Stored);
+      else reject(apiErrorOf(request.status, request.response as ProblemJson | null));
+    });
     request.addEventListener('error', () => reject(new TypeError('The connection was lost')));
     request.addEventListener('abort', () =>
       reject(new DOMException('The upload was cancelled', 'AbortError')),

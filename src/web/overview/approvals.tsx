@@ -33,7 +33,8 @@ export function Approvals({ runs }: { runs: readonly RunSummaryJson[] }) {
 }
 
 function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approval }) {
-  const { module, message, expiresAt } = approval;
+  const { module, message, expiresAt, approvers } = approval;
+  const right = { to: 'approve', trigger: run.trigger?.name, approvers } as const;
   const comment = useSignal('');
   const encoded = encodeURIComponent(module);
   const target = { run: run.runId, module };
@@ -67,6 +68,7 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
           <Button
             class="primary small"
             role="runner"
+            right={right}
             done={`Approved ${subject}`}
             onClick={() => write('runs/{run}/modules/{module}:approve', { ...target, body: {} })}
           >
@@ -75,6 +77,7 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
           <Button
             class="small danger"
             role="runner"
+            right={right}
             done={`Rejected ${subject}`}
             confirm={{
               title: `Reject ${subject}?`,

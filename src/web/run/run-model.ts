@@ -112,6 +112,8 @@ function timesSince(
 export class RunModel {
   readonly runId: string;
   readonly submittedAt: number;
+  /** The name of the trigger that the run belongs to. */
+  readonly trigger: string | undefined;
   /** Module names as used in URLs and in the API. */
   readonly names: readonly string[];
   /** Display names, such as `test (linux, 3.10)` for the item `test[1]`. */
@@ -186,6 +188,7 @@ export class RunModel {
     this.#hidden =
       same === undefined ? new Set(modules.itemOf.filter((of) => of !== -1)) : same.#hidden;
     this.#terms = new Map(table.terms?.map((terms) => [terms.module, terms]));
+    this.trigger = table.run.trigger?.name;
     this.#waits = new Map(table.waits?.map((wait) => [wait.module, wait]));
     this.#hasAllFailures = table.failures.length >= FAILURES_REPORTED_MAX;
     this.failures = new Map(

@@ -256,6 +256,7 @@ function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFil
       <Button
         class="small"
         role="runner"
+        right={{ to: 'start', trigger: name }}
         label={`Run now: ${name}`}
         disabled={lacksFile}
         {...(lacksFile && { title: 'To start a run, put a file in the folder.' })}

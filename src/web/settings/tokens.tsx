@@ -1,6 +1,7 @@
 /** The cluster's API tokens. A new token is shown once. */
 import { signal, useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
+import { limitsText } from '../../api/token-limits.ts';
 import type { TokenCreatedJson, TokenListJson } from '../../http/routes/access.ts';
 import { nodeNow } from '../api/api.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -78,7 +79,7 @@ export function Tokens() {
   );
 }
 
-function Row({ token: { name, id, role, createdAt, createdBy } }: { token: Token }) {
+function Row({ token: { name, id, role, createdAt, createdBy, limits } }: { token: Token }) {
   const revoke = async (): Promise<void> => {
     const answer = await change('DELETE', 'tokens/{token}', { token: name, id });
     if (answer.warning)
@@ -94,7 +95,10 @@ function Row({ token: { name, id, role, createdAt, createdBy } }: { token: Token
           <b>{name}</b>
         </span>
       </td>
-      <td>{access[role]}</td>
+      <td>
+        {limits?.start ? 'Named triggers only' : access[role]}
+        {limits && <span class="sub">{limitsText(limits, nodeNow())}</span>}
+      </td>
       <td class="muted">
         {dayAndTime(createdAt, nodeNow())} by {createdBy}
       </td>

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { errorText } from '../api/api.ts';
-import { whyNot, type Role } from '../api/viewer.ts';
+import { whyNot, type Right, type Role } from '../api/viewer.ts';
 import { follow } from '../route.ts';
 import { Dialog } from './dialog.tsx';
 import { Icon, type IconName } from './icon.tsx';
@@ -16,6 +16,8 @@ interface ButtonProps {
   readonly label?: string;
   /** The least role that may use the button. For other users it is disabled, with the reason. */
   readonly role?: Role;
+  /** What the button does, if the scope of a token can allow it. */
+  readonly right?: Right;
   readonly disabled?: boolean;
   readonly title?: string;
   readonly type?: 'button' | 'submit';
@@ -47,7 +49,7 @@ export function Button(props: ButtonProps) {
   } = props;
   const isBusy = useSignal(false);
   const isAsking = useSignal(false);
-  const refusal = whyNot(role);
+  const refusal = whyNot(role, props.right);
   const isDisabled = refusal !== '' || props.disabled === true;
   const close = (): void => void (isAsking.value = false);
   const perform = async (): Promise<void> => {

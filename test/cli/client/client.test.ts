@@ -49,6 +49,24 @@ test('the client fails over to the next endpoint, and prefers it from then on', 
   assert.equal(asked, 1);
 });
 
+test("the client waits for Retry-After if its token's rate is exceeded [full]", async (t) => {
+  let asked = 0;
+  const node = await serve(t, (request, response) => {
+    if (asked++ % 2 === 1) return ok(request, response);
+    response.setHeader('x-skein-rate-limit', 60).setHeader('retry-after', 1);
+    problem('LIMIT_EXCEEDED', 429)(request, response);
+  });
+  const client = new Client({ endpoints: () => [node], retryForMs: 0 });
+  assert.deepEqual(await client.uploadBytes('/api/v1/blobs', new Uint8Array(9)), { fine: true });
+  assert.equal(asked, 2);
+  await assert.rejects(client.request('GET', '/x', { isOptional: true }), {
+    code: 'LIMIT_EXCEEDED',
+  });
+  asked = 0;
+  const stream = Readable.from(['once']);
+  await assert.rejects(client.upload('/api/v1/blobs', stream), { code: 'LIMIT_EXCEEDED' });
+});
+
 test('the client retries when a node drops the connection during startup', async (t) => {
   let left = 2;
   const starting = await serve(t, (request, response) =>

@@ -44,6 +44,10 @@ test('rejects invalid `wait` settings', async () => {
     'wait: {}': /does not say what to wait for/,
     'wait: { event: a, duration: 1s }': /has both `event` and `duration`/,
     'wait: { event: a b }': /not a valid event name/,
+    'wait: { approvers: [] }': /names nobody/,
+    'wait: { approvers: null }': /must be a string/,
+    'wait: { approvers: "${{ params.who }}" }': /not a valid name/,
+    'wait: { approvers: ada, event: a }': /is no approval/,
     'wait: { evnt: a }': /unknown key `evnt`/,
     'wait: { message: "${{ needs.x.outputs.y }}" }': /`needs` is not known/,
     'wait: { message: "${{ params.nope }}" }': /nope/,
@@ -64,6 +68,28 @@ test("a `wait` in a reusable pipeline can use that pipeline's parameters", async
   const spec = await compileRun(await loadPipeline(file));
   assert.equal(spec.modules.find(({ name }) => name === 'p/b')?.wait?.message, 'Ship two?');
   assert.equal(specProblem(spec), undefined);
+});
+
+test('`approvers` survive a reusable pipeline and serialisation, and are asked again by --resume', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'skein-wait-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'part.yaml'), 'modules: { a: { wait: { approvers: ada } } }');
+  const file = join(directory, 'main.yaml');
+  writeFileSync(
+    file,
+    'modules: { p: { uses: ./part.yaml }, b: { wait: { approvers: [ada, root@n] } } }',
+  );
+  const pipeline = await loadPipeline(file);
+  const printed = await loadPipeline({ text: JSON.stringify(pipelineToJson(pipeline)) });
+  const spec = await compileRun(pipeline);
+  for (const { modules } of [spec, await compileRun(printed)]) {
+    const approversOf = (name: string) => modules.find((one) => one.name === name)!.wait!.approvers;
+    assert.deepEqual([approversOf('p/a'), approversOf('b')], [['ada'], ['ada', 'root@n']]);
+  }
+  const files = new Map();
+  const then = { spec, files, successes: new Map([['b', new Set([0])]]), finished: new Set(['b']) };
+  const [verdict] = planResume({ spec, files }, then, { rerun: new Set(), reuse: new Set(['b']) });
+  assert.match(verdict!.change, /approvers must answer/);
 });
 
 test('a resumed run needs a new approval if any parameter has changed, even with --reuse', async () => {

@@ -66,6 +66,8 @@ class ApiError(SkeinError):
         self.code = str(problem.get("code", ""))
         self.detail = str(problem.get("detail", f"The request failed with HTTP status {status}"))
         self.hint = str(problem.get("hint", ""))
+        #: The seconds to wait if the token has exceeded its request rate, and otherwise 0.
+        self.retry_after = 0
 
     def __str__(self) -> str:
         text = f"{self.detail} ({self.code})" if self.code else self.detail

@@ -27,6 +27,8 @@ _READ_SECONDS = 15.0
 #: This exceeds the 30 s that a node waits for a leader, because its error says more than a timeout.
 _WRITE_SECONDS = 35.0
 RETRY_SECONDS = 0.25
+#: How long a request is repeated while it exceeds the request rate of its token.
+_RATE_PATIENCE_SECONDS = 300.0
 _IDLE_CONNECTIONS_MAX = 16
 _ENDPOINTS_MAX = 64
 #: The list of nodes is requested at most this often, and only along with other requests.
@@ -250,14 +252,14 @@ class Transport:
             failures: dict[Endpoint, Exception] = {}
             for endpoint in self._endpoints():
                 try:
-                    response = self._send(endpoint, request)
+                    response = self._send_within_rate(endpoint, request)
                     self._learn_from(endpoint)
                     return read(response)
                 except ApiError as error:
                     # A node's own token, unlike one of the cluster, is unknown to other hosts.
                     if endpoint.node_id and error.status == 401:
                         self.learned = [each for each in self.learned if each != endpoint]
-                    elif not _is_transient(error):
+                    elif error.retry_after or not _is_transient(error):
                         raise
                     failures[endpoint], was_sent = error, True
                 except _NotConnected as error:
@@ -273,6 +275,17 @@ class Transport:
                 key = request.headers.get("Idempotency-Key") if was_sent else None
                 raise _unreachable(failures, key)
             time.sleep(RETRY_SECONDS)
+
+    def _send_within_rate(self, endpoint: Endpoint, request: Request) -> Response:
+        """Sends a request, and sends it again after Retry-After if it exceeds the token's rate."""
+        deadline = min(request.deadline, time.monotonic() + _RATE_PATIENCE_SECONDS)
+        while True:
+            try:
+                return self._send(endpoint, request)
+            except ApiError as error:
+                if not error.retry_after or time.monotonic() + error.retry_after > deadline:
+                    raise
+                time.sleep(error.retry_after)
 
     def _learn_from(self, endpoint: Endpoint) -> None:
         if time.monotonic() < self._learn_at:
@@ -325,7 +338,11 @@ class Transport:
             raise
         if response.status >= 300:
             with response:
-                raise error_of_problem(response.status, _problem_in(response.read()))
+                refusal = error_of_problem(response.status, _problem_in(response.read()))
+            if "x-skein-rate-limit" in response.headers:
+                seconds = response.headers.get("Retry-After", "")
+                refusal.retry_after = int(seconds) if seconds.isdecimal() else 1
+            raise refusal
         self.current = connection.endpoint
         self._failed_at.pop(connection.endpoint, None)
         return response

@@ -1,10 +1,25 @@
 /** `skein token create|list|revoke`: manages the tokens of the cluster. */
-import { digestOf, newClusterToken, roles } from '../../../io/key/cluster-token.ts';
+import { limitsText } from '../../../api/token-limits.ts';
+import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
+import {
+  digestOf,
+  newClusterToken,
+  roles,
+  TOKEN_COUNT_MAX,
+  TOKEN_EXPIRY_MAX,
+} from '../../../io/key/cluster-token.ts';
 import { line } from '../../io.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions, requestKey, writeOptions } from '../../options.ts';
+import {
+  futureTime,
+  readOptions,
+  repeatable,
+  requestKey,
+  wholeNumber,
+  writeOptions,
+} from '../../options.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
@@ -13,11 +28,39 @@ const create = defineCommand({
   summary: 'Create a token and print it once',
   details: [
     'A `viewer` reads runs, logs and artifacts. A `runner` also submits and controls runs, and so can run any command on the nodes. An `admin` can do everything. A `worker` can only register HTTP workers and work on their claims.',
+    'With `--start` or `--approve`, the token reads what a viewer reads, and can change nothing else.',
   ],
   arguments: { name: 'Who will use the token, as shown in runs and in the audit log' },
-  examples: [['Let a CI server submit runs', 'skein token create ci --role runner']],
+  examples: [
+    ['Let a CI server submit runs', 'skein token create ci --role runner'],
+    [
+      'Let it only start one trigger, for 90 days',
+      'skein token create ci --start deploy --param version --expires 90d',
+    ],
+    ['Let Ada only approve its runs', 'skein token create ada --approve deploy'],
+  ],
   options: {
-    '--role <role>': { help: 'Set what the token may do', choices: roles, required: true },
+    '--role <role>': {
+      help: 'Set what the token may do; required without `--start` and `--approve`',
+      choices: roles,
+    },
+    '--start <trigger>': repeatable('Limit the token to starting this trigger (repeatable)'),
+    '--param <name>': repeatable('Let it set this parameter with `--start` (repeatable)'),
+    '--approve <trigger>': repeatable(
+      'Limit the token to approving and rejecting the runs of this trigger (repeatable)',
+    ),
+    '--expires <when>': {
+      help: 'Refuse the token after a duration such as 30d, or from a date',
+      parse: futureTime,
+    },
+    '--rate <requests>': {
+      help: 'Accept at most this many requests a minute on each node',
+      parse: wholeNumber(1, TOKEN_COUNT_MAX),
+    },
+    '--slots <count>': {
+      help: 'Let its runs use at most this many slots together',
+      parse: wholeNumber(1, TOKEN_COUNT_MAX),
+    },
     ...writeOptions,
     '--request-key <key>': {
       help: 'Send this key; unlike other writes, a repeat fails if the name exists',
@@ -25,25 +68,59 @@ const create = defineCommand({
     },
   },
   async run({ io, write, flags, print }, name) {
+    const { start, approve, param: params, expires, rate, slots } = flags;
+    const role = flags.role ?? ((start ?? approve) && 'runner');
+    if (role === undefined)
+      throw usageError(
+        'The token needs --role, --start or --approve',
+        `For example: skein token create ${name} --role viewer`,
+      );
+    const limits = {
+      ...(start && { start }),
+      ...(approve && { approve }),
+      ...(params && { params }),
+      ...(expires && {
+        expiresAt: new Date(Math.min(expires(io.now()), TOKEN_EXPIRY_MAX)).toISOString(),
+      }),
+      ...(rate && { requestsPerMinute: rate }),
+      ...(slots && { slots }),
+    };
+    const isLimited = Object.keys(limits).length > 0;
     const token = newClusterToken();
     const made = await write('POST /api/v1/tokens', {
-      body: { name, role: flags.role, sha256: digestOf(token) },
+      body: { name, role, sha256: digestOf(token), ...(isLimited && { limits }) },
       // Running the command again generates another token, whatever its request key.
       advice: `If \`skein token list\` shows ${name}, revoke it before you repeat the command.`,
+    }).catch((error: unknown) => {
+      throw isLimited && refusesLimits(error) ? tooOld('Upgrade Skein on all nodes.') : error;
     });
+    // Only this process knows the token, so one that was stored without its limits is never used.
+    if (isLimited && made.limits === undefined)
+      throw tooOld(`Run \`skein token revoke ${name}\`, and upgrade Skein on all nodes.`);
     print({ ...made, token }, token, token);
     if (isHumanReadable(flags.output))
       line(
         io.stderr,
-        `Created the ${made.role} token ${name}. Save it now, because it cannot be shown again.`,
+        `Created the ${made.role} token ${name}${isLimited ? ` (${limitsText(made.limits, io.now())})` : ''}. Save it now, because it cannot be shown again.`,
       );
   },
 });
 
+/** Whether a node has refused a request because it does not know the field `limits`. */
+function refusesLimits(error: unknown): boolean {
+  if (!isSkeinError(error, 'REQUEST_INVALID')) return false;
+  const { problems = [] } = error.data as { problems?: readonly { path: string }[] };
+  return problems.some(({ path }) => path === '$' || path === '$.limits');
+}
+
+function tooOld(hint: string): SkeinError {
+  return new SkeinError('VERSION_MISMATCH', 'The node is too old for tokens with limits', { hint });
+}
+
 const list = defineCommand({
   usage: 'list',
   alias: 'ls',
-  summary: 'List the tokens and their roles',
+  summary: 'List the tokens with their roles and limits',
   examples: [['List the tokens', 'skein token list']],
   options: readOptions,
   async run({ io, client, printList }) {
@@ -54,6 +131,7 @@ const list = defineCommand({
       columns: [
         { head: 'NAME', cell: ({ name }) => name },
         { head: 'ROLE', cell: ({ role }) => role },
+        { head: 'LIMITS', cell: ({ limits }) => limitsText(limits, io.now()) || '-' },
         { head: 'AGE', cell: ({ createdAt }) => ageCell(createdAt, io.now()) },
         { head: 'CREATED BY', cell: ({ createdBy }) => createdBy },
         { head: 'ID', cell: ({ id }) => id },

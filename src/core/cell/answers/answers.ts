@@ -12,6 +12,7 @@ import { valuesBytes } from '../rules/summary.ts';
 import { isRejected, moduleName } from '../state/accessors.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { endWait, endWithEvent, openWait, setWaitOutcome, success } from './advance.ts';
+import { whyUnauthorised } from './approvers.ts';
 import { isoTime } from '../waits/iso-time.ts';
 import {
   isApproval,
@@ -40,6 +41,8 @@ function take(state: CellState, given: CommandOf<'answer'>, events: CellEvent[])
   if (problem !== '') return refuse('REQUEST_INVALID', problem);
   const modules = addressedBy(run, given);
   if (modules.length === 0) return unknownTarget(run, given);
+  const unauthorised = whyUnauthorised(state, modules[0]!, given);
+  if (unauthorised !== '') return refuse('UNAUTHORISED', unauthorised);
   const first = modules.find(isAnswered);
   if (first !== undefined) return repeated(state, first, given);
   const live = modules.filter(({ phase }) => !isFinal(phase));

@@ -39,6 +39,7 @@ import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
 import { withOccasion } from '../occasions/results.ts';
 import { isSkippedOffline } from '../state/lists/node-lists.ts';
+import { ancestorsOfAll } from '../waits/status.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -188,6 +189,10 @@ function* takeOver(
 ): Generator<undefined, void> {
   const { before, again, mixed } = earlier;
   const taken = new Uint8Array(run.modules.length);
+  // Named approvers have agreed to one execution of the modules behind them, not to a repetition.
+  const ahead = run.spec.modules.some(({ wait }) => wait?.approvers)
+    ? ancestorsOfAll([...again].map((position) => before.modules[position]!))
+    : undefined;
   const order = yield* orderInSlices(run.spec.modules, slice, run);
   for (const index of order) {
     const source = before.modules[index]!;
@@ -195,6 +200,7 @@ function* takeOver(
     const { needs } = own;
     const standing =
       !again.has(index) &&
+      !(own.wait?.approvers !== undefined && ahead?.has(index) === true) &&
       (own.effectful || !mixed.has(index)) &&
       needs.every((need) => taken[need] === 1) &&
       holdsAgain(own, before);

@@ -62,6 +62,8 @@ export function earlierResult(
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
   if (entry === undefined || module.generation > 1) return undefined;
+  // The submitter chooses the earlier run, whose approvers may have agreed to other work.
+  if (specOf(module).wait?.approvers !== undefined) return undefined;
   if (module.item !== -1 && entry.items !== undefined && (entry.items[module.item] ?? 0) === 0)
     return undefined;
   const before = findRun(state, module.run.spec.resumes!.run);

@@ -1,4 +1,5 @@
 /** The log commands `put` and `delete`, and the import of another cell's tables. */
+import { atLevel } from '../../../records/level.ts';
 import { PLACEMENT_KEY } from '../../../records/placement.ts';
 import { RETENTION_KEY } from '../../../records/retention.ts';
 import {
@@ -25,6 +26,7 @@ import { mergeTable } from '../tables/merge.ts';
 import type { Tables } from '../tables/snapshot.ts';
 import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
+import { mergeTokens } from '../tokens/merge.ts';
 
 export const rowRules = { put, delete: remove };
 
@@ -41,7 +43,10 @@ export function put(state: CellState, command: Put): Applied {
     return invalid(
       `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,
     );
-  if (decodeValue(name, value) === undefined) return invalid(`the value is not valid in ${name}`);
+  const decoded = decodeValue(name, value);
+  // A member of an older version cannot decode newer fields, and all members must agree.
+  if (decoded === undefined || atLevel(tables[name].value, state.level)(decoded) !== decoded)
+    return invalid(`the value is not valid in ${name}`);
   if (command.reseals !== undefined && !mutant(state.hooks, 'reseal-counts-as-write')) {
     const isChanged = resealRow(state.tables[name], key, command.reseals, value);
     return { reply: ok, events: isChanged ? changed(state, name, [key]) : [] };
@@ -106,7 +111,9 @@ export function mergeTables(state: CellState, other: Tables): CellEvent[] {
     const table = state.tables[name];
     const keys = new Set([...table.rows.keys(), ...other[name].rows.keys()]);
     const ignoresRemovals = name === 'secrets' && mutant(state.hooks, 'removed-secret-returns');
-    mergeTable(table, ignoresRemovals ? { ...other[name], tombstones: new Set() } : other[name]);
+    const narrows = name === 'tokens' && !mutant(state.hooks, 'token-limits-not-merged');
+    const merge = narrows ? mergeTokens : mergeTable;
+    merge(table, ignoresRemovals ? { ...other[name], tombstones: new Set() } : other[name]);
     return changed(state, name, keys);
   });
 }

@@ -90,6 +90,8 @@
  *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
  *      the command `keep`. The command `retire` has `overrides` and `uncached`.
  *    - Results report `cpuMs` and `memoryExact`.
+ *    - Tokens have `limits`, which only the query `tokensWithLimits` returns. An approval has
+ *      `approvers`, and the command `answer` names its `token`.
  */
 export const LEVEL = 6;
 
@@ -212,6 +214,8 @@ export const featureLevels = {
   keptLegacyNames: 6,
   /** Runs record the token that submitted them. */
   tokenIds: 6,
+  /** Tokens may have limits, and answers name their token. */
+  tokenLimits: 6,
   /** A leader answers the query `dryRun`. */
   dryRun: 6,
   /** Nodes queue claims that are granted ahead of a free slot. */

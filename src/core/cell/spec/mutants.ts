@@ -6,6 +6,8 @@ export type CellMutant =
   | 'queue-not-taken-over'
   | 'queued-loss-counted'
   | 'long-module-queued'
+  | 'ambiguous-approver-accepted'
+  | 'token-limits-not-merged'
   | 'answer-taken-apart'
   | 'early-approval-taken'
   | 'early-event-dropped'

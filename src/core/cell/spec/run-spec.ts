@@ -217,6 +217,8 @@ function contradictionInWait({ wait, foreach, files, cache, effectful }: ModuleS
   if (foreach !== undefined) return 'has `wait`, so it cannot have `foreach` or a matrix';
   if (files !== undefined || cache === true || effectful)
     return 'has `wait`, so it cannot have files, be cached or be effectful';
+  if (wait?.approvers !== undefined && (wait.kind !== 'approval' || wait.approvers.length === 0))
+    return 'has `approvers`, so it must be an approval and name at least one';
   return wait?.kind === 'event' && !EVENT_NAME.test(wait.event) ? 'has an invalid event name' : '';
 }
 

@@ -199,6 +199,7 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 6, name: EVERY_NODE_FEATURE, usage: ofModules(offlinePolicyOf) },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
+  { since: 6, name: '`approvers`', usage: ofModules(({ wait }) => wait?.approvers) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
 ];

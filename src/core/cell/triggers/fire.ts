@@ -16,6 +16,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { fitWords } from '../../text/phrase.ts';
+import { dropsApprovers } from '../answers/approvers.ts';
 import { notifySkipped } from '../notifications/unstarted.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { runPause } from '../rules/pause.ts';
@@ -240,11 +241,16 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     });
   if (given === undefined)
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
+  const registered = command.spec ? decodeStoredRun(stored) : given;
+  if (command.spec && registered !== undefined && dropsApprovers(registered, given))
+    return skip(state, command, 'refused', {
+      detail: 'it names approvers, and the node that prepared the run is too old for them',
+    });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
   const { occasion: _ignored, ...own } = given;
-  const work = workOfOccasion(command, given, command.spec ? decodeStoredRun(stored) : given);
+  const work = workOfOccasion(command, given, registered);
   const spec = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {

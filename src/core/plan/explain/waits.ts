@@ -7,14 +7,15 @@ import { shellQuote } from '../../text/shell-quote.ts';
 
 /** Describes an open wait. The text does not change while the wait is open. */
 export function waitText(module: ModuleRecord): string {
-  const { kind, event, message } = waitOf(module)!;
+  const { kind, event, message, approvers } = waitOf(module)!;
   const { shortId } = module.run;
   const about = message === '' ? '' : ` (${message})`;
+  const from = approvers === undefined ? '' : ` by ${approvers.join(' or ')}`;
   const limit = timesOutAt(module) < elapsesAt(module) ? timesOutAt(module) : undefined;
   const until = limit === undefined ? '' : `; times out at ${isoTime(limit)}`;
   switch (kind) {
     case 'approval':
-      return `waiting for approval${about}${until}; approve or reject it: skein runs approve ${shortId} ${shellQuote(moduleName(module))}`;
+      return `waiting for approval${from}${about}${until}; approve or reject it: skein runs approve ${shortId} ${shellQuote(moduleName(module))}`;
     case 'event':
       return `waiting for event ${event}${about}${until}; send it: skein runs signal ${shortId} ${event}`;
     case 'duration':

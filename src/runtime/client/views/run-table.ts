@@ -21,6 +21,7 @@ import { copyOfRun, nodeName, runSummary, shownNode, shownPhase } from './views.
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
+import { approversField } from '../../waits/views.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -148,7 +149,7 @@ function waitRow(module: ModuleRecord): NonNullable<RunTable['waits']>[number] {
   const { kind, event, message } = waitOf(module)!;
   const endsAt = Math.min(elapsesAt(module), timesOutAt(module));
   const endsAfterMs = endsAt === Infinity ? -1 : Math.max(0, endsAt - module.run.submittedAt);
-  return { module: module.index, kind, event, message, endsAfterMs };
+  return { module: module.index, kind, event, message, endsAfterMs, ...approversField(module) };
 }
 
 /**

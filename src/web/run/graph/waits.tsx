@@ -4,7 +4,7 @@ import { groupedCount } from '../../../core/text/count.ts';
 import { roughDuration } from '../../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
-import { can } from '../../api/viewer.ts';
+import { whyNot } from '../../api/viewer.ts';
 import { write } from '../../api/writes.tsx';
 import { Button } from '../../ui/button.tsx';
 import { when } from '../../ui/format.ts';
@@ -58,6 +58,8 @@ function expiryOf({ submittedAt }: RunModel, { endsAfterMs }: Wait): string {
 
 export function Approval({ model, wait }: { model: RunModel; wait: Wait }) {
   const [runId, name] = [model.runId, model.names[wait.module]!];
+  const { approvers } = wait;
+  const right = { to: 'approve', trigger: model.trigger, approvers } as const;
   const comment = useSignal('');
   const target = { run: runId, module: name };
   const answer = (verb: 'approve' | 'reject') => () =>
@@ -73,23 +75,31 @@ export function Approval({ model, wait }: { model: RunModel; wait: Wait }) {
         <p>
           <b dir="auto">{wait.message || `Approve ${name}?`}</b>
           <span class="sub">
-            The module <code>{name}</code> is waiting for an answer.
+            The module <code>{name}</code> is waiting for an answer
+            {approvers && ` from ${approvers.join(' or ')}`}.
           </span>
         </p>
         <label class="field">
           <input
             aria-label={`Comment on ${name}`}
             placeholder="Comment (optional)"
-            disabled={!can('runner')}
+            disabled={whyNot('runner', right) !== ''}
             onInput={(event) => (comment.value = event.currentTarget.value)}
           />
         </label>
-        <Button class="primary" role="runner" done={`Approved ${name}`} onClick={answer('approve')}>
+        <Button
+          class="primary"
+          role="runner"
+          right={right}
+          done={`Approved ${name}`}
+          onClick={answer('approve')}
+        >
           Approve
         </Button>
         <Button
           class="danger"
           role="runner"
+          right={right}
           confirm={{
             title: `Reject ${name}?`,
             text: 'The module fails, and the answer cannot be changed.',

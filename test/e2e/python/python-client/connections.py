@@ -78,6 +78,9 @@ class Faults(ClientTest):
                 requests.append((self.path, self.headers, self.client_address))
                 status, body, length = waiting.pop(0) if waiting else (503, b"", 0)
                 self.send_response(status)
+                if status == 429:
+                    self.send_header("X-Skein-Rate-Limit", "60")
+                    self.send_header("Retry-After", "7")
                 self.send_header("Content-Length", str(length or len(body)))
                 self.end_headers()
                 self.wfile.write(body)
@@ -111,6 +114,13 @@ class Faults(ClientTest):
         self.assertEqual(len(set(repeated)), 1)
         self.assertNotIn(other, repeated)
         self.assertEqual(len({address for _, _, address in to_second}), 1)
+
+    def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
+        url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
+        client = skein.Client(url, discover=False, retry_for=0)
+        with mock.patch("time.sleep") as sleep:
+            self.assertEqual(client.request("POST", "/x"), 1)
+        sleep.assert_called_once_with(7)
 
     def test_an_unknown_outcome_names_its_key(self):
         url, requests = self.serve((200, b"{", 2))

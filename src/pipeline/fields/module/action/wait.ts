@@ -1,7 +1,10 @@
 /** Reads `wait`, which makes a module wait for an approval, an event or a duration. */
 import { SkeinError } from '../../../../errors.ts';
-import { EVENT_NAME, type Wait } from '../../../../records/automation/wait.ts';
-import { WAIT_MESSAGE_LENGTH_MAX } from '../../../../records/automation/wait-limits.ts';
+import { APPROVER_NAME, EVENT_NAME, type Wait } from '../../../../records/automation/wait.ts';
+import {
+  APPROVERS_MAX,
+  WAIT_MESSAGE_LENGTH_MAX,
+} from '../../../../records/automation/wait-limits.ts';
 import { evaluateEnv } from '../../../expressions/expressions.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { hasExpression, parseTemplate, templateReferences } from '../../../expressions/syntax.ts';
@@ -49,6 +52,11 @@ const waitType = types.map({
       'The text that is shown while the module waits. Without `event` and `duration`, the module waits for approval. Expressions may use `params` and `git`.',
     expressions: true,
   },
+  approvers: {
+    type: types.oneOrList(types.matching(APPROVER_NAME), { maxItems: APPROVERS_MAX }),
+    description:
+      'The only names that may approve or reject: tokens, or `USER@NODE` for the owner of a node. One answer is enough. By default, any runner may answer.',
+  },
 });
 
 export const waitField = defineField({
@@ -90,13 +98,15 @@ export const waitField = defineField({
     wait === undefined ? {} : { wait: { ...wait, message: messageOf(name, wait, context) } },
   toJson({ wait }) {
     if (wait === undefined) return {};
-    const { kind, event, durationMs, message } = wait;
-    if (kind === 'approval' && message === '') return { wait: 'approval' };
+    const { kind, event, durationMs, message, approvers } = wait;
+    if (kind === 'approval' && message === '' && approvers === undefined)
+      return { wait: 'approval' };
     return {
       wait: {
         ...(kind === 'event' && { event }),
         ...(kind === 'duration' && { duration: `${durationMs}ms` }),
         ...(message !== '' && { message }),
+        ...(approvers && { approvers: [...approvers] }),
       },
     };
   },
@@ -131,9 +141,29 @@ function readWait(fields: Fields, problems: Problems): Wait {
     map.wrong(map.get('event')!, 'event', 'is not a valid event name', {
       allowed: '1 to 100 letters, digits and _ . -',
     });
+  const approvers = readApprovers(map, problems);
+  if (approvers !== undefined && (event ?? durationMs) !== undefined)
+    problems.add(map.keySpan('approvers'), `${map.where} has \`approvers\`, but is no approval`, {
+      hint: 'remove `event` and `duration`, or `approvers`',
+    });
   if (event !== undefined) return { ...APPROVAL, kind: 'event', event, message };
-  if (durationMs === undefined) return { ...APPROVAL, message };
+  if (durationMs === undefined) return { ...APPROVAL, message, ...(approvers && { approvers }) };
   return { ...APPROVAL, kind: 'duration', durationMs: Math.round(durationMs), message };
+}
+
+/** Expressions are not allowed, because whoever starts a run could then choose its approvers. */
+function readApprovers(map: Fields, problems: Problems): string[] | undefined {
+  if (!map.keys.includes('approvers')) return undefined;
+  const label = map.label('approvers');
+  const allowed = 'names of tokens, or USER@NODE, without expressions';
+  const node = map.get('approvers');
+  if (node === undefined || (node.kind === 'list' && node.items.length === 0))
+    problems.add(map.keySpan('approvers'), `${label} names nobody`, { allowed });
+  const names = map.texts('approvers', APPROVERS_MAX) ?? [];
+  for (const { text, span } of names)
+    if (!APPROVER_NAME.test(text))
+      problems.add(span, `${label}: ${quote(text)} is not a valid name`, { allowed });
+  return [...new Set(names.map(({ text }) => text))];
 }
 
 function expressionsIn(template: string): string[] {

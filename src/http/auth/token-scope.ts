@@ -1,0 +1,55 @@
+/**
+ * Enforces the scope of a token. Such a token reads what a viewer reads, and is refused every other
+ * operation that does not declare `scoped`. The reducer checks approvals (`core/cell/answers`).
+ */
+import { SkeinError } from '../../errors.ts';
+import type { TokenScope } from '../../records/access.ts';
+import type { TriggerView } from '../../runtime/api.ts';
+import type { Operation } from '../server/route.ts';
+import type { Identity } from './roles.ts';
+
+/** @throws SkeinError UNAUTHORISED */
+export function checkScope({ name, limits }: Identity, { role, scoped }: Operation): void {
+  const scope = limits?.scope;
+  if (scope === undefined || role === 'viewer') return;
+  if (scoped === undefined || scope[scoped].length === 0) throw outOfScope(name, scope);
+}
+
+/**
+ * Checks the start of a trigger. A parameter can choose a command, an image or a condition, so the
+ * token must name each one that it sets.
+ * @throws SkeinError UNAUTHORISED
+ */
+export function checkStart(
+  { name, limits }: Identity,
+  trigger: Pick<TriggerView, 'name' | 'sameName'>,
+  params: object = {},
+): void {
+  const scope = limits?.scope;
+  if (scope === undefined) return;
+  if (!scope.start.includes(trigger.name)) throw outOfScope(name, scope);
+  if (trigger.sameName.length > 0)
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `A merge has left several triggers named ${trigger.name}, so the token ${name} applies to none of them`,
+      { hint: 'Ask an administrator to keep only one, with `skein trigger remove ID`.' },
+    );
+  const param = Object.keys(params).find((one) => !scope.params.includes(one));
+  if (param !== undefined)
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `The token ${name} may not set the parameter ${JSON.stringify(param.slice(0, 100))}; it may set: ${scope.params.join(', ') || 'none'}`,
+      { hint: 'Omit the parameter, or ask an administrator for a token with `--param NAME`.' },
+    );
+}
+
+function outOfScope(name: string, { start, approve }: TokenScope): SkeinError {
+  const rights = [
+    'read',
+    ...(start.length === 0 ? [] : [`start ${start.join(', ')}`]),
+    ...(approve.length === 0 ? [] : [`approve the runs of ${approve.join(', ')}`]),
+  ];
+  return new SkeinError('UNAUTHORISED', `The token ${name} may only ${rights.join(', and ')}`, {
+    hint: 'Ask an administrator for another token.',
+  });
+}
