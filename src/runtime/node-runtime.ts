@@ -38,6 +38,8 @@ import { Mesh } from './cluster/mesh.ts';
 import type { Leaders } from './client/views/activity.ts';
 import { memberEvents } from './client/events/cluster-events.ts';
 import { EventFeed } from './client/events/event-feed.ts';
+import type { WriteOptions } from './api/requests.ts';
+import { audited } from './client/audited.ts';
 import { Gateway, type GatewayDone, type IsAbandoned } from './client/gateway.ts';
 import { ClusterImages } from './images/cluster-images.ts';
 import { Inbox } from './inbox.ts';
@@ -676,14 +678,14 @@ export class NodeRuntime {
   recoverCluster(
     done: GatewayDone<void>,
     write = this.context.newWriteId(),
-    isAbandoned?: IsAbandoned,
+    options: WriteOptions = {},
   ): void {
     if (this.context.keyWait.isWaiting) return done(this.context.keyWait.refusal());
     // Also check for a live leader, because `phase` can still be `stalled` just after an election.
     // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
     if (!isStalled || this.isCutOff)
-      return this.write({ type: 'insist', write }, done, isAbandoned);
+      return this.write(audited({ type: 'insist', write }, options), done, options.isAbandoned);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
       return done(undefined);

@@ -376,6 +376,7 @@ export const commands: Command[] = [
     noCache: true,
   },
   { type: 'audit', now: 3, changes: [change] },
+  { type: 'queuePause', now: 3, on: true, reason: '', write: 'w', audit: change },
   {
     type: 'trigger',
     now: 3,

@@ -12,7 +12,7 @@ import { importChunk } from './merge/import.ts';
 import { alert } from './notifications/causes.ts';
 import { notified } from './notifications/outbox.ts';
 import { closeBursts } from './notifications/summaries.ts';
-import { audit } from './rules/audit.ts';
+import { applyAudited, audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
 import { awaitCopies } from './rules/awaiting-copies.ts';
@@ -114,7 +114,9 @@ function applyPrepared(
   }
   // A takeover edits runs between entries, which a replica that starts from a snapshot does not see.
   if (state.editedKeys.size > 0) state.editedKeys.clear();
-  const applied = applyOnce(state, command, () => applyFounded(state, index, command, prepared));
+  const applied = applyOnce(state, command, () =>
+    applyAudited(state, command, () => applyFounded(state, index, command, prepared)),
+  );
   if (state.editedKeys.size + state.lineage.divergedCells.size === 0) return applied;
   const events = [...applied.events];
   if (command.type !== 'adopt') overtakeStalled(state, events);

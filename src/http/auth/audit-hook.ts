@@ -1,45 +1,81 @@
 /**
- * Records every successful request that changes something in the audit log. New routes are covered
- * without further code. Request bodies are never recorded, because they may contain secrets.
+ * Makes the audit entry of every request that changes something. A write takes its entry along, so
+ * that both commit together. The entry follows the change only if that is not a write to the log, or
+ * if the cell's level is too low. Request bodies are never recorded, because they may contain secrets.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Change } from '../../records/access.ts';
 import { digestOf } from '../../io/key/cluster-token.ts';
+import type { WriteOptions } from '../../runtime/api.ts';
+import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import type { DeclaredOperation } from '../server/route.ts';
 import { label } from './authenticator.ts';
 import { callerOf } from './guard.ts';
 
-/** A response waits at most this long for its audit entry to be committed. */
+/** A response waits at most this long for an entry that follows its change. */
 const RECORD_WAIT_MS = 1000;
+
+interface RequestAudit {
+  /** Stands for the request key of a request that has none. */
+  readonly nonce: string;
+  /** Whether the cell committed entries with their writes when the request arrived. */
+  readonly wasAtomic: boolean;
+  /** The entry that a write of this request has taken along. */
+  sent?: Change;
+}
+
+const audits = new WeakMap<FastifyRequest, RequestAudit>();
 
 export function auditChanges(
   app: FastifyInstance,
-  record: (change: Change) => Promise<void>,
+  access: Pick<ClusterAccess, 'record' | 'auditsWrites'>,
 ): void {
-  app.addHook('onSend', async (request, reply, payload) => {
+  app.addHook('onRequest', (request, _reply, done) => {
     const declared = request.routeOptions.config.operationOf?.(request);
-    if (declared === undefined || reply.statusCode >= 300 || !isAudited(declared)) return;
-    const recorded = record(changeOf(request, declared, payload));
+    if (declared !== undefined && isAudited(declared))
+      audits.set(request, { nonce: randomUUID(), wasAtomic: access.auditsWrites });
+    done();
+  });
+  app.addHook('onSend', async (request, reply, payload) => {
+    const audit = audits.get(request);
+    if (audit === undefined || reply.statusCode >= 300) return;
+    // The level can change during a request. If the write has recorded the entry after all, its ID
+    // makes the second copy harmless.
+    const isAtomic = audit.wasAtomic && access.auditsWrites;
+    if (isAtomic && declaredOf(request).operation.isAuditedAfterwards !== true) return;
+    const recorded = access.record(audit.sent ?? changeOf(request, audit, nameIn(parsed(payload))));
     await Promise.race([recorded, sleep(RECORD_WAIT_MS, undefined, { ref: false })]);
   });
 }
 
-function isAudited({ method, operation }: DeclaredOperation): boolean {
+/** Returns the `audit` option for the write of a request, or undefined if it is not audited. */
+export function auditOf(request: FastifyRequest): WriteOptions['audit'] {
+  const audit = audits.get(request);
+  return audit && ((target) => (audit.sent = changeOf(request, audit, target)));
+}
+
+export function isAudited({ method, operation }: DeclaredOperation): boolean {
   const { role, isAudited = method !== 'GET' && role !== 'viewer' } = operation;
   return isAudited && role !== 'anyone';
 }
 
-function changeOf(request: FastifyRequest, declared: DeclaredOperation, payload: unknown): Change {
+function declaredOf(request: FastifyRequest): DeclaredOperation {
+  return request.routeOptions.config.operationOf!(request)!;
+}
+
+/** @param named The target, which is preferred to the path: that may have only a prefix or `latest`. */
+function changeOf(request: FastifyRequest, { nonce }: RequestAudit, named?: string): Change {
+  const declared = declaredOf(request);
   const { operation } = declared;
   const { actor: by } = callerOf(request);
   const action = operation.action ?? actionOf(declared);
-  const target = label(targetOf(request, declared, payload));
   const key = operation.isWrite && request.headers['idempotency-key'];
   const isLeftOut = operation.readsBody === true || operation.isBodySecret === true;
   const body = isLeftOut || operation.body === 'bytes' ? null : request.body;
-  const identity = [key ?? randomUUID(), by.name, action, target, request.query, body];
+  const target = label(named ?? (targetIn(request, declared) || (nameIn(request.body) ?? '')));
+  const identity = [key ?? nonce, by.name, action, target, request.query, body];
   const id = digestOf(JSON.stringify(identity)).slice(0, 24);
   return { id, by, action, target, isAdmin: operation.role === 'admin' };
 }
@@ -53,18 +89,18 @@ function actionOf({ method, path }: DeclaredOperation): string {
   return [...words.filter((word) => !word.startsWith('{')), verb].join('.');
 }
 
-/**
- * Returns what a request changed. The response is preferred to the path, which may contain only a
- * prefix or `latest`.
- */
-function targetOf(request: FastifyRequest, { path }: DeclaredOperation, payload: unknown): string {
-  const isObject = typeof payload === 'string' && payload.startsWith('{');
-  const { runId, name, workerId } = (isObject ? JSON.parse(payload) : {}) as Record<
-    string,
-    unknown
-  >;
+function parsed(payload: unknown): unknown {
+  return typeof payload === 'string' && payload.startsWith('{') ? JSON.parse(payload) : undefined;
+}
+
+/** Returns the name or ID of the resource that a request body or a response describes. */
+function nameIn(json: unknown): string | undefined {
+  const { runId, name, workerId } = (json ?? {}) as Record<string, unknown>;
   const named = runId ?? name ?? workerId;
-  if (typeof named === 'string') return named;
+  return typeof named === 'string' ? named : undefined;
+}
+
+function targetIn(request: FastifyRequest, { path }: DeclaredOperation): string {
   const target = Object.values(request.params as Record<string, string>).join('/');
-  return path.includes(':') ? target.slice(0, Math.max(0, target.lastIndexOf(':'))) : target;
+  return path.includes(':') ? target.replace(/\/?:[^:]*$/, '') : target;
 }

@@ -86,13 +86,13 @@ export const secretOperations = [
     handle: async ({ api, secrets }, { params: { secret: name }, body, request, write }) => {
       checkSecretName(name);
       checkSecretValue(body.value);
-      const { requestKey = randomUUID(), isAbandoned } = write;
+      const { requestKey = randomUUID() } = write;
       await required(secrets, NO_SECRETS).set(
         name,
         body.value,
         callerOf(request).name,
         requestKey,
-        isAbandoned,
+        write,
       );
       return changed(api, name);
     },
@@ -114,8 +114,8 @@ export const secretOperations = [
           (one) => one.name !== name || one.id === query.id,
         );
       const usedBy = isLast && api.triggers ? await triggersUsing(api.triggers, name) : [];
-      const { requestKey = randomUUID(), isAbandoned } = write;
-      await required(secrets, NO_SECRETS).remove(name, query.id ?? '', requestKey, isAbandoned);
+      const { requestKey = randomUUID() } = write;
+      await required(secrets, NO_SECRETS).remove(name, query.id ?? '', requestKey, write);
       return { ...changed(api, name), ...(usedBy.length > 0 && { usedBy }) };
     },
   }),

@@ -123,7 +123,7 @@ export const accessOperations = [
       const { name, role, sha256 = digestOf(token) } = body;
       const limits = storedLimits(role, body.limits);
       const value = { role, sha256, by: callerOf(request).name, ...(limits && { limits }) };
-      const made = await accessOf(clusterAccess).createToken(name, value, write.isAbandoned);
+      const made = await accessOf(clusterAccess).createToken(name, value, write);
       return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
     },
   }),
@@ -138,8 +138,8 @@ export const accessOperations = [
     answer: revokedSchema,
     handle: async ({ api, clusterAccess }, { params, query: { id = '' }, write }) => {
       const name = checked(nameSchema, params.token, 'The token name');
-      const { requestKey = randomUUID(), isAbandoned } = write;
-      await accessOf(clusterAccess).revokeToken(name, id, requestKey, isAbandoned);
+      const { requestKey = randomUUID() } = write;
+      await accessOf(clusterAccess).revokeToken(name, id, requestKey, write);
       return { name, ...unreachableWarning(api, describeUnrevoked) };
     },
   }),

@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import { splitName, type PathParams } from '../../api/target.ts';
 import type { WriteOptions } from '../../runtime/api.ts';
 import { SkeinError } from '../../errors.ts';
+import { auditOf } from '../auth/audit-hook.ts';
 import type { RequiredRole } from '../auth/roles.ts';
 import { checked } from './problem.ts';
 
@@ -29,6 +30,11 @@ export interface Operation {
    * @default true, unless the method is GET or the role is `viewer`
    */
   readonly isAudited?: boolean;
+  /**
+   * Set if the action is not a write to the replicated log, so that its audit entry follows it.
+   * Every other audited operation must pass `call.write` on to its write, which carries the entry.
+   */
+  readonly isAuditedAfterwards?: true;
   /** Set if not even a digest of the body may reach the audit log. */
   readonly isBodySecret?: true;
   /**
@@ -101,7 +107,7 @@ export interface Call<Name extends string = string, Q = unknown, B = unknown, H 
   readonly query: Parsed<Q>;
   readonly body: Parsed<B>;
   readonly headers: { readonly [K in keyof H]: Parsed<H[K]> | undefined };
-  /** The request key of a write, and whether its client has hung up. */
+  /** The request key and the audit entry of a write, and whether its client has hung up. */
   readonly write: WriteOptions;
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
@@ -204,6 +210,7 @@ function callOf(operation: Operation, params: Call['params'], reply: FastifyRepl
   const write = {
     ...(typeof key === 'string' && { requestKey: key.replaceAll('"', '') }),
     isAbandoned: () => socket.destroyed,
+    audit: auditOf(request),
   };
   return { params, query, headers, body: bodyOf(operation, request.body), write, request, reply };
 }

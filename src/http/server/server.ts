@@ -152,7 +152,7 @@ function protect(app: FastifyInstance, init: HttpInit): AuthServices {
       tokens?.watch(caller.sha256, reply.raw);
   });
   app.addHook('onClose', async () => tokens?.close());
-  if (clusterAccess !== undefined) auditChanges(app, (change) => clusterAccess.record(change));
+  if (clusterAccess !== undefined) auditChanges(app, clusterAccess);
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   return { nodeId, sessions, authenticator, isLocalSocket, isAdmitted: admits };
 }

@@ -1,5 +1,6 @@
 /** The options and common answers of requests. */
 import type { NodeId, RunId } from '../../core/lib/ids.ts';
+import type { Change } from '../../records/access.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 
 /** Options for a write that creates a run. */
@@ -28,6 +29,12 @@ export interface WriteOptions {
    * @default the client waits for the answer
    */
   readonly isAbandoned?: (() => boolean) | undefined;
+  /**
+   * Returns the audit entry that commits together with the write. The HTTP server sets it.
+   * @param target What the write changes, if the request does not name it in full.
+   * @default the write is not audited
+   */
+  readonly audit?: ((target?: string) => Change) | undefined;
 }
 
 /**

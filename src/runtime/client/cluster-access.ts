@@ -2,6 +2,7 @@
  * Manages the cluster's tokens and its audit log through any node. It handles only the digests of
  * tokens, never the tokens themselves.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import { AUDIT_BATCH_MAX } from '../../core/cell/spec/limits.ts';
 import type { AuditEntry } from '../../core/cell/state/audit.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
@@ -11,7 +12,7 @@ import type { NodeRuntime } from '../node-runtime.ts';
 import type { AuditFilter, Token } from './access-queries.ts';
 import { ClusterClient, STRONG } from './cluster-client.ts';
 import { writeId } from './write-ids.ts';
-import type { IsAbandoned } from './gateway.ts';
+import type { WriteOptions } from '../api/requests.ts';
 
 /** While the cluster cannot record changes, a node keeps at most this many in memory. */
 const PENDING_MAX = 1000;
@@ -33,6 +34,11 @@ export class ClusterAccess {
     return this.#runtime.hasQuorum;
   }
 
+  /** Whether the cell is known to commit a write together with its audit entry. */
+  get auditsWrites(): boolean {
+    return supports(this.#runtime.cellLevel, 'auditedWrites');
+  }
+
   /** Lists all tokens, or only the one with the digest `sha256`. */
   async tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
     try {
@@ -51,7 +57,7 @@ export class ClusterAccess {
   async createToken(
     name: string,
     value: ValueOf<'tokens'>,
-    isAbandoned?: IsAbandoned,
+    options: WriteOptions = {},
   ): Promise<Token> {
     const taken = new SkeinError('REQUEST_INVALID', `a token named ${name} already exists`, {
       status: 409,
@@ -67,7 +73,7 @@ export class ClusterAccess {
           value: encodeValue('tokens', value),
           write: writeId(value.sha256, ['createToken']),
         },
-        { isAbandoned },
+        options,
         value.limits === undefined ? 'access' : 'tokenLimits',
       )
       .catch((error: unknown) => {
@@ -90,14 +96,14 @@ export class ClusterAccess {
     name: string,
     id: string,
     requestKey: string,
-    isAbandoned?: IsAbandoned,
+    options: WriteOptions = {},
   ): Promise<void> {
     const write = writeId(requestKey, ['revokeToken', name, id]);
     const tokens = await this.tokens('strong');
     if (tokens.some((token) => token.name === name && (id === '' || token.id === id)))
       return this.#client.write(
         { type: 'delete', table: 'tokens', key: name, row: id, write },
-        { isAbandoned },
+        options,
         'access',
       );
     if (await this.#client.wasAccepted(write)) return;
@@ -114,8 +120,8 @@ export class ClusterAccess {
   }
 
   /**
-   * Adds a change to the audit log. It resolves after the first attempt and never rejects. After a
-   * failure, the change is retried in the background.
+   * Adds an entry that no write has carried to the audit log. It resolves after the first attempt
+   * and never rejects. After a failure, the entry is retried in the background.
    */
   record(change: Change): Promise<void> {
     return new Promise((tried) => {

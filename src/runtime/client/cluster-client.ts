@@ -13,6 +13,7 @@ import type {
   WriteOptions,
 } from '../api.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { audited } from './audited.ts';
 import type { RunPlace } from './events/run-followers.ts';
 import { partitionWarning } from './partition-warning.ts';
 import { promised } from './promised.ts';
@@ -88,18 +89,17 @@ export class ClusterClient {
     return { answer: await this.read(name, argument, { signal }), led: false };
   }
 
-  /** @param feature What the error names if the cluster's level is too low for the request. */
-  write(
-    request: WriteRequest,
-    { isAbandoned }: WriteOptions = {},
-    feature?: NamedFeature,
-  ): Promise<void> {
+  /**
+   * Commits a write together with its audit entry.
+   * @param feature What the error names if the cluster's level is too low for the request.
+   */
+  write(request: WriteRequest, options: WriteOptions = {}, feature?: NamedFeature): Promise<void> {
     return promised<void>(undefined, (done) =>
       this.#runtime.write(
-        request,
+        audited(request, options),
         (error) =>
           done(feature && error?.code === 'VERSION_MISMATCH' ? unavailable(feature) : error),
-        isAbandoned,
+        options.isAbandoned,
       ),
     );
   }

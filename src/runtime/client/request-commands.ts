@@ -46,8 +46,12 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
   }
 }
 
-/** Removes the actor of a new run, or the token of an answer, if `level` cannot record it. */
+/** Removes the fields that say who made a request, as far as `level` cannot record them. */
 export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
+  if ('audit' in request && !supports(level, 'auditedWrites')) {
+    const { audit: _audit, ...rest } = request;
+    return requestAtLevel(rest, level);
+  }
   if (request.type === 'answer' && !supports(level, 'tokenLimits')) {
     const { token: _token, ...known } = request;
     return known;

@@ -4,7 +4,8 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
-import type { IsAbandoned } from '../client/gateway.ts';
+import type { WriteOptions } from '../api/requests.ts';
+import { audited } from '../client/audited.ts';
 import { acceptedWrites, writeId } from '../client/write-ids.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
@@ -23,24 +24,24 @@ export function* recoverAndVouch(
   runtime: NodeRuntime,
   key: string,
   by: string,
-  isAbandoned?: IsAbandoned,
+  options: WriteOptions = {},
 ): Flow<Problem> {
   const send = (request: WriteRequest): Flow<Problem> =>
-    wait<Problem>((done) => runtime.write(request, done, isAbandoned));
+    wait<Problem>((done) => runtime.write(request, done, options.isAbandoned));
   // Deleting a row that does not exist only records the write ID.
-  const record = (write: string): Flow<Problem> =>
-    send({ type: 'delete', table: 'pauses', key: '', row: '', write });
+  const record = (write: string, given: WriteOptions = {}): Flow<Problem> =>
+    send(audited({ type: 'delete', table: 'pauses', key: '', row: '', write }, given));
   if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
     return withoutLog();
   // A request that was completed in an earlier outage says nothing about the nodes in this one.
   const completion = writeId(key, VOUCHED_RECOVERY);
   if (isRecorded(runtime, completion)) return undefined;
   const recovery = writeId(key, ['recover']);
-  const refusal = yield* recover(runtime, recovery, isAbandoned);
+  const refusal = yield* recover(runtime, recovery, options);
   // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
   if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
   // A takeover has only begun. This write waits until the new cell has a leader.
-  const problem = refusal === undefined ? yield* record(recovery) : undefined;
+  const problem = refusal === undefined ? yield* record(recovery, options) : undefined;
   // Another attempt of this request may have stored a refusal under the same write ID.
   if (problem !== undefined && problem.code !== 'REQUEST_INVALID') return problem;
   if (runtime.current === undefined) return withoutLog();
@@ -52,7 +53,7 @@ export function* recoverAndVouch(
   const isRetry =
     isRecorded(runtime, start) && !mutant(runtime.context.init, 'repeated-vouch-refused');
   if (refusal !== undefined && !isRetry) {
-    const error = nodes.length === 0 ? refusal : yield* record(start);
+    const error = nodes.length === 0 ? refusal : yield* record(start, options);
     if (error !== undefined) return error;
   }
   for (const node of nodes) {
@@ -67,10 +68,10 @@ function isRecorded({ shown }: NodeRuntime, write: string): boolean {
   return shown !== undefined && (acceptedWrites(shown.state, write) ?? []).length > 0;
 }
 
-function* recover(runtime: NodeRuntime, write: string, isAbandoned?: IsAbandoned): Flow<Problem> {
+function* recover(runtime: NodeRuntime, write: string, options: WriteOptions): Flow<Problem> {
   const { host, cutOff } = runtime;
   if (!cutOff.isWaiting || host.busy || host.restorable !== undefined || host.hasLiveLeader())
-    return yield* wait<Problem>((done) => runtime.recoverCluster(done, write, isAbandoned));
+    return yield* wait<Problem>((done) => runtime.recoverCluster(done, write, options));
   // A cell that yielded at first could merge into a neighbour's before the nodes are confirmed.
   host.takeOver(false);
   return undefined;

@@ -7,6 +7,7 @@ import type { FilesRef, Json, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { Cid, RunId } from '../../core/lib/ids.ts';
 import type { ErrorCode, SkeinError } from '../../errors.ts';
 import type { Execution } from '../../ports/executor.ts';
+import type { WriteOptions } from '../api/requests.ts';
 
 export type Done<T = void> = (error: SkeinError | undefined, value?: T) => void;
 
@@ -133,8 +134,10 @@ export interface HttpWorkersApi {
   /**
    * Returns the same operations for the holder of a worker's token. It owns the workers that it
    * registers, and any other worker or claim fails with WORKER_FORBIDDEN.
+   * @param owner The name of the token, or '' for a caller who may act for all workers.
+   * @param options Has the audit entry of a registration or a removal.
    */
-  as(owner: string): HttpWorkersApi;
+  as(owner: string, options?: WriteOptions): HttpWorkersApi;
   /** Fails with LIMIT_EXCEEDED if there are `WORKERS_MAX` workers. */
   register(registration: WorkerRegistration, done: Done<WorkerView>): void;
   /** Fails with WORKER_NOT_FOUND, like `get`, `remove` and `poll`. */

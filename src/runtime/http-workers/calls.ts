@@ -6,6 +6,7 @@ import * as z from 'zod';
 import type { ResultItem } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
+import { change, type Change } from '../../records/access.ts';
 import { WORKER_SLOTS_MAX, workerValue } from '../../records/http-workers.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
@@ -25,16 +26,18 @@ function callSchema() {
     z.object({ op: z.literal(op), owner: name, ...fields });
   const poll = { worker: name, key: name, poll: name };
   const report = { claim: name, report: name, log: z.string().max(LOG_LENGTH_PER_CALL_MAX) };
+  const audit = (schemaOf(change, z.json()) as z.ZodType<Change>).exactOptional();
   return z.discriminatedUnion('op', [
     call('register', {
       worker: name,
       value: schemaOf(workerValue, z.json()) as z.ZodType<ValueOf<'workers'>>,
+      audit,
     }),
     call('heartbeat', { worker: name }),
     call('get', { worker: name }),
     call('list', {}),
     /** `write` is the write ID for the client's request key. Older leaders ignore it. */
-    call('remove', { worker: name, write: name.exactOptional() }),
+    call('remove', { worker: name, write: name.exactOptional(), audit }),
     call('poll', {
       ...poll,
       via: name,

@@ -2,6 +2,7 @@
  * The leader's side of HTTP workers. It answers the calls of all nodes, and ends the claims of
  * workers that have gone silent. See docs/internals/http-workers.md.
  */
+import type { CommandOf } from '../../core/cell/spec/commands.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
 import type { CellEvent, Command, Json } from '../../core/cell/spec/types.ts';
@@ -17,6 +18,7 @@ import {
 import { mutant } from '../../core/lib/mutants.ts';
 import { holderOf } from '../../core/lib/worker-ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
+import type { Change } from '../../records/access.ts';
 import {
   WORKER_NAME,
   WORKERS_MAX,
@@ -142,9 +144,9 @@ export class WorkerDesk {
 
   *#ofWorker(call: CallOf<'get' | 'heartbeat' | 'remove' | 'poll' | 'abandon'>): Flow<Answer> {
     const { worker: id } = call;
-    const write = call.op === 'remove' ? call.write : undefined;
+    const { write, audit } = call.op === 'remove' ? call : {};
     const remove = (): Flow<Answer> =>
-      this.#write({ type: 'delete', ...this.#row(id, write), row: '' });
+      this.#write({ type: 'delete', ...this.#row(id, write), row: '' }, audit);
     // The log answers a repeat with the first reply. Claims made since then must not be released.
     if (write !== undefined && this.#state.writes.has(write)) return yield* remove();
     const worker = workerOf(this.#state, id);
@@ -184,7 +186,7 @@ export class WorkerDesk {
     return undefined;
   }
 
-  *#register({ worker: id, owner, value }: CallOf<'register'>): Flow<Answer<'register'>> {
+  *#register({ worker: id, owner, value, audit }: CallOf<'register'>): Flow<Answer<'register'>> {
     if (!WORKER_NAME.test(id))
       return new SkeinError(
         'REQUEST_INVALID',
@@ -209,7 +211,7 @@ export class WorkerDesk {
     if (isInDoubt || first?.versions[0].value !== text) {
       this.#registering.add(id);
       const put = { type: 'put', ...this.#row(id), row: first?.id ?? '', value: text } as const;
-      const written = yield* this.#write(put);
+      const written = yield* this.#write(put, audit);
       this.#registering.delete(id);
       if (written !== null) return written;
     }
@@ -226,8 +228,12 @@ export class WorkerDesk {
     return { now: this.#replica.stamp(), table: 'workers', key, write };
   }
 
-  *#write(command: Command): Flow<null | SkeinError | undefined> {
-    const reply = yield* this.#claims.propose(command);
+  *#write(
+    command: CommandOf<'put' | 'delete'>,
+    audit: Change | undefined,
+  ): Flow<null | SkeinError | undefined> {
+    const isAudited = audit !== undefined && supports(this.#state.level, 'auditedWrites');
+    const reply = yield* this.#claims.propose(isAudited ? { ...command, audit } : command);
     if (reply?.type !== 'error') return reply && null;
     return new SkeinError(reply.code as ErrorCode, reply.message);
   }

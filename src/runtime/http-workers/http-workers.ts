@@ -9,6 +9,8 @@ import { utf8 } from '../../protocol/bytes.ts';
 import { WORKER_SILENCE_MS } from '../../records/http-workers.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { CopyOutcome } from '../blobs/copy-requests.ts';
+import type { WriteOptions } from '../api/requests.ts';
+import { audited, withTarget } from '../client/audited.ts';
 import { writeId } from '../client/write-ids.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { LogResponse } from '../logs/requests.ts';
@@ -44,14 +46,16 @@ const RECEIPT = 'uploaded';
 export class HttpWorkers implements HttpWorkersApi {
   readonly #init: HttpWorkersInit;
   readonly #owner: string;
+  readonly #options: WriteOptions;
 
-  constructor(init: HttpWorkersInit, owner = '') {
+  constructor(init: HttpWorkersInit, owner = '', options: WriteOptions = {}) {
     this.#init = init;
     this.#owner = owner;
+    this.#options = options;
   }
 
-  as(owner: string): HttpWorkersApi {
-    return new HttpWorkers(this.#init, owner);
+  as(owner: string, options?: WriteOptions): HttpWorkersApi {
+    return new HttpWorkers(this.#init, owner, options);
   }
 
   /** Returns the artifacts and logs of the results that are not recorded yet. */
@@ -66,7 +70,8 @@ export class HttpWorkers implements HttpWorkersApi {
     if (mutant(this.#init.context.init, 'worker-slots-ignored')) settings.slots += 1;
     if (mutant(this.#init.context.init, 'unfenced-worker-reclaims')) settings.sendsNoFence = false;
     const value = { ...settings, metadata: JSON.stringify(metadata), owner: '', registeredAt: 0 };
-    this.#call({ op: 'register', owner: this.#owner, worker: id, value }, done);
+    const call = { op: 'register', owner: this.#owner, worker: id, value } as const;
+    this.#call(audited(call, withTarget(this.#options, id)), done);
   }
 
   heartbeat(worker: string, done: Done<WorkerView>): void {
@@ -82,12 +87,15 @@ export class HttpWorkers implements HttpWorkersApi {
   }
 
   remove(worker: string, done: Done): void {
-    this.#call({ op: 'remove', owner: this.#owner, worker }, (error) => done(error));
+    this.#call(audited({ op: 'remove', owner: this.#owner, worker }, this.#options), (error) =>
+      done(error),
+    );
   }
 
   removeOnce(worker: string, requestKey: string, done: Done): void {
     const write = writeId(requestKey, ['removeWorker', this.#owner, worker]);
-    this.#call({ op: 'remove', owner: this.#owner, worker, write }, (error) => done(error));
+    const call = { op: 'remove', owner: this.#owner, worker, write } as const;
+    this.#call(audited(call, this.#options), (error) => done(error));
   }
 
   poll({ worker, key, waitMs, holding }: PollRequest, done: Done<Claim | null>): Poll {

@@ -74,7 +74,8 @@ export class ReceiversApi implements NotificationsApi {
       );
     const problems = await this.#rows('undelivered');
     const listed = problems.filter(({ value }) => value.name === '' && value.pipeline === name);
-    for (const { key } of listed) await this.#dismiss(key, `${write}${key}`);
+    for (const [at, { key }] of listed.entries())
+      await this.#dismiss(key, `${write}${key}`, at === 0 ? options : {});
     if (listed.length === 0 && !(await this.#client.wasAccepted(write))) throw notFound(name);
   }
 
@@ -107,8 +108,11 @@ export class ReceiversApi implements NotificationsApi {
     return rows as (RowView & { readonly value: ValueOf<Table> })[];
   }
 
-  #dismiss(key: string, write: string): Promise<void> {
-    return this.#client.write({ type: 'delete', table: 'undelivered', key, row: '', write });
+  #dismiss(key: string, write: string, options?: WriteOptions): Promise<void> {
+    return this.#client.write(
+      { type: 'delete', table: 'undelivered', key, row: '', write },
+      options,
+    );
   }
 
   #writeId({ requestKey }: WriteOptions, operation: readonly string[]): string {

@@ -18,7 +18,7 @@ export function clusterApi(client: ClusterClient, runtime: NodeRuntime) {
       // Without a quorum, no leader could answer the query.
       if (runtime.hasQuorum && (await client.isRepeat(options, VOUCHED_RECOVERY))) return;
       await promised<void>(undefined, (done) =>
-        runFlow(recoverAndVouch(runtime, key, by, options.isAbandoned), { done }),
+        runFlow(recoverAndVouch(runtime, key, by, options), { done }),
       );
     });
   }
@@ -50,9 +50,7 @@ export function clusterApi(client: ClusterClient, runtime: NodeRuntime) {
         const write = writeId(key, ['recover']);
         if (write === takeoverWrite) return;
         const takesOver = runtime.phase === 'stalled' && !runtime.isCutOff;
-        await promised<void>(undefined, (done) =>
-          runtime.recoverCluster(done, write, options.isAbandoned),
-        );
+        await promised<void>(undefined, (done) => runtime.recoverCluster(done, write, options));
         if (!takesOver) return;
         takeoverWrite = write;
         // Record the write ID, so that other nodes recognize a retry. A takeover is not a log

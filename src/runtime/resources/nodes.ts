@@ -3,6 +3,7 @@ import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { leadLoss, lossText } from '../../core/plan/explain/loss-text.ts';
 import { SkeinError } from '../../errors.ts';
+import { withTarget } from '../client/audited.ts';
 import type { ClusterClient, Resource } from '../client/cluster-client.ts';
 import { clusterStatus } from '../client/views/cluster-status.ts';
 import { isOffline } from '../client/views/health-view.ts';
@@ -43,7 +44,8 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
       return client.withKey(options, (key) => {
         const id = findNode(runtime, node);
         const write = writeId(key, [on ? 'drain' : 'undrain', id]);
-        return client.write({ type: 'drain', node: id, on, write }, options);
+        const { name } = nodeViews(runtime).find(({ nodeId }) => nodeId === id)!;
+        return client.write({ type: 'drain', node: id, on, write }, withTarget(options, name));
       });
     },
 

@@ -6,6 +6,7 @@ import { isSkeinError } from '../../errors.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import { RETENTION_KEY, type RetentionSettings } from '../../records/retention.ts';
 import type { RunSummary, WriteOptions } from '../api.ts';
+import { withTarget } from '../client/audited.ts';
 import { type ClusterClient, type Resource, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
 import { run as runFlow } from '../flow.ts';
@@ -22,7 +23,11 @@ export function retentionApi(client: ClusterClient, runtime: NodeRuntime) {
       const found = await client.resolve(isLatest(name) ? (earlier.at(-1) ?? name) : name, STRONG);
       const write = writeId(key, operation, found.runId);
       await client.withRunNumber(found, (run) =>
-        client.write({ type: 'keep', run, on, reason, write }, options, 'retention'),
+        client.write(
+          { type: 'keep', run, on, reason, write },
+          withTarget(options, found.runId),
+          'retention',
+        ),
       );
       const { kept, ...before } = found.summary;
       const changed = earlier.includes(found.runId) || (kept !== undefined) !== on;

@@ -4,6 +4,7 @@ import type { RunId } from '../../core/lib/ids.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { NodeApi, Paused, RunSummary, Warned, WriteOptions } from '../api.ts';
+import { withTarget } from '../client/audited.ts';
 import {
   type ClusterClient,
   type Resolved,
@@ -45,7 +46,10 @@ export function runWritesApi(client: ClusterClient) {
         if (expired === undefined) throw found;
         const { runId, keys, submittedAt } = expired;
         const write = writeId(key, ['remove'], runId);
-        await client.write({ type: 'forgetSummary', keys, submittedAt, write }, options);
+        await client.write(
+          { type: 'forgetSummary', keys, submittedAt, write },
+          withTarget(options, runId),
+        );
         return { runId };
       }
       const { final, summary } = found;
@@ -57,7 +61,7 @@ export function runWritesApi(client: ClusterClient) {
         );
       const write = writeId(key, ['remove'], found.runId);
       await client.withRunNumber(found, (number) =>
-        client.write({ type: 'removeRun', run: number, write }, options),
+        client.write({ type: 'removeRun', run: number, write }, withTarget(options, found.runId)),
       );
       return warnedOfCopies(summary);
     });
@@ -78,7 +82,10 @@ export function runWritesApi(client: ClusterClient) {
       if (found.final) throw alreadyFinal(found.summary);
       const write = writeId(key, [operation], found.runId);
       await client.withRunNumber(found, (number) =>
-        client.write({ type: 'pauseRun', run: number, on, reason, write }, options),
+        client.write(
+          { type: 'pauseRun', run: number, on, reason, write },
+          withTarget(options, found.runId),
+        ),
       );
       const changed = (found.summary.paused !== null) !== on;
       return client.warned({ ...(await client.summary(found.runId, STRONG)), changed });
@@ -106,7 +113,10 @@ export function runWritesApi(client: ClusterClient) {
         let late: SkeinError | undefined;
         await client
           .withRunNumber(found, (number) =>
-            client.write({ type: 'cancel', run: number, reason: shortReason, write }, options),
+            client.write(
+              { type: 'cancel', run: number, reason: shortReason, write },
+              withTarget(options, found.runId),
+            ),
           )
           .catch((error: unknown) => {
             if (!isSkeinError(error, 'RUN_FINAL')) throw error;
@@ -138,7 +148,10 @@ export function runWritesApi(client: ClusterClient) {
         const changed = earlier.includes(runId) || (await recorded()) === null;
         const write = writeId(key, operation, runId);
         await client.withRunNumber(found, (number) =>
-          client.write({ type: 'answer', run: number, ...given, write }, options),
+          client.write(
+            { type: 'answer', run: number, ...given, write },
+            withTarget(options, found.runId),
+          ),
         );
         const first = await recorded();
         if (first !== null) return { runId, shortId, ...first, changed };

@@ -8,7 +8,7 @@ import type { NodeRuntime } from '../node-runtime.ts';
 import type { SecretView } from './list-secrets.ts';
 import { readSecret, type OpenedSecret } from './open-secret.ts';
 import { sealText } from './sealed-text.ts';
-import type { IsAbandoned } from '../client/gateway.ts';
+import type { WriteOptions } from '../api/requests.ts';
 
 export class ClusterSecrets {
   readonly #runtime: NodeRuntime;
@@ -40,7 +40,7 @@ export class ClusterSecrets {
     value: string,
     by: string,
     requestKey: string,
-    isAbandoned?: IsAbandoned,
+    options: WriteOptions = {},
   ): Promise<void> {
     const { sealer, clock } = this.#runtime.context.ports;
     const write = writeId(requestKey, ['setSecret', name]);
@@ -51,7 +51,7 @@ export class ClusterSecrets {
     const row = others.length === 0 ? '' : first!.id;
     await this.#write(
       { type: 'put', ...place, row, value: encodeValue('secrets', fields), write },
-      isAbandoned,
+      options,
     );
     if (!isRepeated) {
       for (const { id } of others) await this.#write({ type: 'delete', ...place, row: id });
@@ -76,15 +76,12 @@ export class ClusterSecrets {
     name: string,
     id: string,
     requestKey: string,
-    isAbandoned?: IsAbandoned,
+    options: WriteOptions = {},
   ): Promise<void> {
     const write = writeId(requestKey, ['removeSecret', name, id]);
     const found = await this.#client.read('secrets', name, STRONG);
     if (found.some((secret) => id === '' || secret.id === id))
-      return this.#write(
-        { type: 'delete', table: 'secrets', key: name, row: id, write },
-        isAbandoned,
-      );
+      return this.#write({ type: 'delete', table: 'secrets', key: name, row: id, write }, options);
     if (await this.#client.wasAccepted(write)) return;
     throw new SkeinError(
       'SECRET_UNAVAILABLE',
@@ -93,8 +90,8 @@ export class ClusterSecrets {
     );
   }
 
-  #write(request: WriteRequest, isAbandoned?: IsAbandoned): Promise<void> {
-    return this.#client.write(request, { isAbandoned }).catch((error: unknown) => {
+  #write(request: WriteRequest, options: WriteOptions = {}): Promise<void> {
+    return this.#client.write(request, options).catch((error: unknown) => {
       if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
       const hint = 'Remove a secret with `skein secret rm NAME`.';
       throw new SkeinError(error.code, error.message, { hint, status: 409 });

@@ -29,6 +29,7 @@ import type {
   TriggerView,
 } from '../api/triggers.ts';
 import { gatherSubmitted } from '../blobs/submitted.ts';
+import { audited, withTarget } from '../client/audited.ts';
 import { ClusterClient, STRONG } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import { unavailable } from '../client/unavailable.ts';
@@ -61,7 +62,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };
     await this.#request(
-      { type: 'trigger', action: 'put', name, row, value, write, ...condition },
+      audited({ type: 'trigger', action: 'put', name, row, value, write, ...condition }, options),
       options,
       definition.spec,
     ).catch((error: unknown) => {
@@ -102,7 +103,8 @@ export class RuntimeTriggerApi implements TriggerApi {
   ): Promise<TriggerView> {
     const { name, id: row } = await this.get(trigger);
     const write = this.#writeId(options, [action, row]);
-    await this.#request({ type: 'trigger', action, name, row, value, write }, options);
+    const request = { type: 'trigger', action, name, row, value, write } as const;
+    await this.#request(audited(request, withTarget(options, name)), options);
     return this.get(row);
   }
 
@@ -122,7 +124,10 @@ export class RuntimeTriggerApi implements TriggerApi {
     options: WriteOptions,
   ): Promise<void> {
     const write = this.#writeId(options, [mark, row]);
-    const request = { type: 'triggerMark', name, row, mark, write } as const;
+    const request = audited(
+      { type: 'triggerMark', name, row, mark, write },
+      withTarget(options, name),
+    );
     return promised<void>(undefined, (done) =>
       this.#runtime.write(request, done, options.isAbandoned),
     ).catch((error: unknown) => {
@@ -137,7 +142,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     if (found.length === 0 && (await this.#client.wasAccepted(write))) return;
     const { name, id: row } = onlyOne(trigger, found);
     await this.#request(
-      { type: 'trigger', action: 'remove', name, row, value: '', write },
+      audited({ type: 'trigger', action: 'remove', name, row, value: '', write }, options),
       options,
     );
   }

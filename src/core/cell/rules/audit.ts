@@ -1,7 +1,9 @@
-/** Records changes in the audit log, for the command `audit` and for new runs. */
+/** Records changes in the audit log, for writes, for new runs and for the command `audit`. */
 import type { Change } from '../../../records/access.ts';
+import { Hasher } from '../../lib/hash.ts';
 import { supports } from '../spec/level.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
+import type { Command } from '../spec/types.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
 import type { CellState } from '../state/state.ts';
 
@@ -15,4 +17,18 @@ export function audit(state: CellState, changes: readonly Change[]): Applied {
   for (const change of changes) addAuditEntry(state.audit, { ...change, at: state.now });
   state.sharedRevision = state.appliedIndex;
   return { reply: ok, events: [] };
+}
+
+/** Applies a command, and records the audit entry that it carries unless the command is refused. */
+export function applyAudited(state: CellState, command: Command, apply: () => Applied): Applied {
+  const change = 'audit' in command ? command.audit : undefined;
+  if (change === undefined) return apply();
+  if (!isValidChange(change)) return rejected('REQUEST_INVALID', 'the audit entry is not valid');
+  const applied = apply();
+  if (applied.reply.type === 'error') return applied;
+  // A request key that the cell has forgotten makes a second change, which needs its own entry.
+  const isTaken = state.audit.admin.has(change.id) || state.audit.other.has(change.id);
+  const id = isTaken ? new Hasher().text(state.cellId).number(state.appliedIndex).hex() : change.id;
+  audit(state, [{ ...change, id }]);
+  return applied;
 }

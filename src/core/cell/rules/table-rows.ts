@@ -62,7 +62,7 @@ export function put(state: CellState, command: Put): Applied {
 export function putRow(
   table: Table,
   { kind, keysMax, isWriteOnce, isSetting }: TableDefinition,
-  { key, row: id, value, write }: Required<Omit<Put, 'table' | 'reseals'>>,
+  { key, row: id, value, write }: Required<Omit<Put, 'table' | 'reseals' | 'audit'>>,
   now: number,
 ): Reply {
   const rows = table.rows.get(key) ?? [];

@@ -76,6 +76,8 @@ const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
 const write = added(5, name);
+/** The audit entry of a client's write. It is recorded if, and only if, the write is applied. */
+const audit = added(6, change);
 /**
  * Set if any node in the cell runs an older version. The run then gets idempotency keys in the old
  * format, which that node can compute.
@@ -313,7 +315,12 @@ export const commands = {
     }),
   },
   /** Cancels a run and stops its executions. */
-  cancel: { since: 0, ...anyTime, fields: { now, run, reason, write }, request: { position: 1 } },
+  cancel: {
+    since: 0,
+    ...anyTime,
+    fields: { now, run, reason, write, audit },
+    request: { position: 1 },
+  },
   /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
   claimBatch: {
     since: 0,
@@ -344,7 +351,7 @@ export const commands = {
   nodeDrain: {
     since: 0,
     ...rowWrite,
-    fields: { now, node, on: flag, write },
+    fields: { now, node, on: flag, write, audit },
     request: { position: 2, name: 'drain' },
   },
   /** Removes finished runs that exceed the retention limits. */
@@ -389,14 +396,14 @@ export const commands = {
   runPause: {
     since: 0,
     ...anyTime,
-    fields: { now, run, on: flag, reason, write },
+    fields: { now, run, on: flag, reason, write, audit },
     request: { position: 3, name: 'pauseRun' },
   },
   /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
   queuePause: {
     since: 0,
     ...rowWrite,
-    fields: { now, on: flag, reason, write },
+    fields: { now, on: flag, reason, write, audit },
     request: { position: 4, name: 'pauseQueue' },
   },
   /**
@@ -469,7 +476,7 @@ export const commands = {
   remove: {
     since: 1,
     ...anyTime,
-    fields: { now, run, write },
+    fields: { now, run, write, audit },
     request: { position: 6, name: 'removeRun' },
   },
   /** Records the results of `if` conditions that read the results or outputs of dependencies. */
@@ -499,14 +506,14 @@ export const commands = {
   vouch: {
     since: 3,
     ...anyTime,
-    fields: { now, node, by: reason, write },
+    fields: { now, node, by: reason, write, audit },
     request: { position: 9 },
   },
   /**
    * Resumes the runs that were left to a diverged cell, after an operator has declared that cell
    * permanently lost.
    */
-  insist: { since: 3, ...anyTime, fields: { now, write }, request: { position: 10 } },
+  insist: { since: 3, ...anyTime, fields: { now, write, audit }, request: { position: 10 } },
   /**
    * Starts a merge into the cell `senior`; no new work starts until this cell closes. An empty
    * `senior` aborts the merge.
@@ -548,6 +555,7 @@ export const commands = {
       row: name,
       value: text(ROW_VALUE_LENGTH_MAX),
       write,
+      audit,
       /** If set, `value` only reseals the value with this digest (`secrets/reseal.ts`). */
       reseals: added(5, name),
     },
@@ -557,7 +565,7 @@ export const commands = {
   delete: {
     since: 5,
     ...anyTime,
-    fields: { now, table: name, key: name, row: name, write },
+    fields: { now, table: name, key: name, row: name, write, audit },
     request: { position: 12 },
   },
   /** Adds entries to the audit log. */
@@ -594,7 +602,7 @@ export const commands = {
   trigger: {
     since: 5,
     ...unlessClosed,
-    fields: { now, wall, ...triggerWriteFields, write, expectedVersion },
+    fields: { now, wall, ...triggerWriteFields, write, audit, expectedVersion },
     request: { position: 14 },
   },
   /** Starts the run for one occasion of a trigger, or records why there is none. */
@@ -638,7 +646,7 @@ export const commands = {
   answer: {
     since: 5,
     ...unlessMoving,
-    fields: { now, run, ...answerFields, write },
+    fields: { now, run, ...answerFields, write, audit },
     request: { position: 18 },
   },
   /** Binds image names to images for the rest of a run. The first pin of a name wins. */
@@ -713,7 +721,7 @@ export const commands = {
   triggerMark: {
     since: 6,
     ...unlessClosed,
-    fields: { now, wall, ...triggerMarkFields, write },
+    fields: { now, wall, ...triggerMarkFields, write, audit },
     request: { position: 20 },
   },
   /** Adds replicated segments to the history of runs, and removes others. */
@@ -741,6 +749,7 @@ export const commands = {
       keys: values(text(HISTORY_KEY_LENGTH), ITEMS_PER_ENTRY_MAX),
       submittedAt: count,
       write,
+      audit,
     },
     request: { position: 21 },
   },
@@ -750,14 +759,14 @@ export const commands = {
   backfill: {
     since: 6,
     ...unlessClosed,
-    fields: { now, ...backfillFields, write },
+    fields: { now, ...backfillFields, write, audit },
     request: { position: 22 },
   },
   /** Stops the backfills of the trigger with the ID `row`. */
   backfillCancel: {
     since: 6,
     ...unlessClosed,
-    fields: { now, row: name, write },
+    fields: { now, row: name, write, audit },
     request: { position: 23 },
   },
   /** Counts the runs of a backfill that have ended, and starts at most one more. */
@@ -766,7 +775,7 @@ export const commands = {
   keep: {
     since: 6,
     ...newWork,
-    fields: { now, run, on: flag, reason, write },
+    fields: { now, run, on: flag, reason, write, audit },
     request: { position: 24 },
   },
   /** Fails or skips those of these items of `foreach: nodes` that their nodes still cannot run. */

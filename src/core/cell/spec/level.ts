@@ -92,6 +92,7 @@
  *    - Results report `cpuMs` and `memoryExact`.
  *    - Tokens have `limits`, which only the query `tokensWithLimits` returns. An approval has
  *      `approvers`, and the command `answer` names its `token`.
+ *    - The writes of clients carry their `audit` entry.
  */
 export const LEVEL = 6;
 
@@ -236,6 +237,8 @@ export const featureLevels = {
   triggerPaths: 6,
   /** Backfills, and the table `triggerTimes`. */
   backfills: 6,
+  /** A write and its audit entry are one log entry. */
+  auditedWrites: 6,
 };
 
 export type Feature = keyof typeof featureLevels;
