@@ -166,6 +166,26 @@ test('memory usage is not encoded for nodes below level 3', () => {
   }
 });
 
+test('module results below level 6 omit the CPU time and the exactness of the peak', () => {
+  const command = commands.find((one) => one.type === 'results')!;
+  const message = workMessages.find((one) => one.type === 'results')!;
+  const item = command.items[0]!;
+  for (const usage of [
+    { cpuMs: 0 },
+    { memoryExact: true, cpuMs: 7 },
+    { memoryExact: true },
+  ] as const) {
+    const items = [{ ...item, outcome: { ...item.outcome, ...usage } }];
+    for (const level of [5, 6]) {
+      const kept = level === 6 ? items : [item];
+      const logged = encodeCommand(commandAtLevel({ ...command, items }, level));
+      assert.deepEqual(decodeCommand(logged), { ...command, items: kept });
+      const sent = encodeWork({ ...message, items }, level);
+      assert.deepEqual(decodeWork(sent), { ...message, items: kept });
+    }
+  }
+});
+
 test('module results below level 5 omit the log index, failed step and retained directory', () => {
   const details = /"(?:logIndex|index|step|keptDirectory)":/g;
   const results = [...commands, ...workMessages].filter(({ type }) => type === 'results');

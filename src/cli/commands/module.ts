@@ -2,7 +2,7 @@
  * `skein module list|logs|explain`: lists a run's modules, prints their output, and explains why
  * one is not running.
  */
-import { memoryCell } from '../../core/lib/memory-text.ts';
+import { cpuCell, memoryCell } from '../../core/text/usage.ts';
 import { clockDuration, wholeDuration } from '../../core/text/duration.ts';
 import type { ModuleExplanationJson } from '../../http/views/queue.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
@@ -112,7 +112,9 @@ export function moduleColumns(
     cell: (module) => oneLine(module.description ?? ''),
   };
   const memory: Column<ModuleJson> = { head: 'MEMORY', cell: memoryCell };
+  const cpu: Column<ModuleJson> = { head: 'CPU', cell: cpuCell };
   const before = [
+    ...(list.some(hasNotableCpu) ? [cpu] : []),
     ...(list.some((module) => memoryCell(module) !== '') ? [memory] : []),
     ...(modules.size === 0 ? [] : [progress]),
   ];
@@ -258,4 +260,11 @@ async function explainModule(
       ...placementLines(found.placement),
     ].join('\n');
   });
+}
+
+/** A module that used less CPU time than this does not add a column to the table. */
+const NOTABLE_CPU_MS = 1_000;
+
+function hasNotableCpu({ cpuMs = 0, cpuAsked = 0 }: ModuleJson): boolean {
+  return cpuMs >= NOTABLE_CPU_MS || cpuAsked > 1;
 }

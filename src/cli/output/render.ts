@@ -2,7 +2,7 @@
  * Formats a followed run: module transitions, the live block of running modules, and the final
  * summary.
  */
-import { memoryAdvice, memoryText } from '../../core/lib/memory-text.ts';
+import { requiresAdvice, type ModuleUsage } from '../../core/text/usage.ts';
 import { countsText, isCounted } from '../../core/lib/module-counts.ts';
 import { formatCount, isOrAre } from '../../core/text/count.ts';
 import { clockDuration, secondsText, wholeDuration } from '../../core/text/duration.ts';
@@ -169,15 +169,18 @@ export function progressLine(tracker: RunTracker, now: number): string {
   return `${clockDuration(now - tracker.submittedAt)} ${done}/${total} done, ${running.length} running${shown === '' ? '' : ` (${shown})`}, ${ready} ready, ${waiting} waiting`;
 }
 
-/**
- * Lists the modules that should request a different amount of memory. The result is empty if there
- * are none.
- */
-export function memoryBlock({ moduleList }: Pick<RunJson, 'moduleList'>): string[] {
-  const told = moduleList.filter((module) => memoryAdvice(module) !== '');
-  if (told.length === 0) return [];
-  const lines = told.map((module) => `${oneLine(module.name)} ${memoryText(module)}`);
-  return [['Memory', ...firstLines(lines, ADVICE_SHOWN_MAX, { indent: '   ' })].join('\n')];
+/** Lists the modules whose `requires` is far from their use. The result is empty if there are none. */
+export function usageBlock(
+  modules: readonly (ModuleUsage & Pick<RunJson['moduleList'][number], 'name' | 'item'>)[],
+): string[] {
+  const items = Map.groupBy(modules, ({ item }) => item?.of);
+  const lines = (items.get(undefined) ?? []).flatMap((module) =>
+    requiresAdvice(items.get(module.name) ?? [module]).map(
+      (advice) => `${oneLine(module.name)} ${advice}`,
+    ),
+  );
+  if (lines.length === 0) return [];
+  return [['Resources', ...firstLines(lines, ADVICE_SHOWN_MAX, { indent: '   ' })].join('\n')];
 }
 
 const words: { readonly [phase in RunJson['phase']]: string } = {

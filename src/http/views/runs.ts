@@ -205,8 +205,7 @@ const moduleView = z.strictObject({
   durationMs: z.number(),
   ...memoryShape,
   memoryExact: z.literal(true).exactOptional().meta({
-    description:
-      'Set if `memoryUsed` is exact and includes the file cache. Otherwise it was sampled, and may be far too low',
+    description: 'Set if `memoryUsed` is exact. Otherwise it was sampled, and may be far too low',
   }),
   cpuMs: count.exactOptional().meta({
     description: 'CPU time in milliseconds; absent if it was not measured',
@@ -215,6 +214,10 @@ const moduleView = z.strictObject({
     .number()
     .exactOptional()
     .meta({ description: 'Reserved slots; present with `cpuMs`' }),
+  requiresAdvice: z.array(z.string()).readonly().exactOptional().meta({
+    description:
+      'Suggested changes to `requires`, which cover all items of a `foreach`. Lists of modules omit it',
+  }),
   values,
   exitCode: z.int().nullable(),
   error: moduleError,

@@ -224,15 +224,17 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
    * it currently requests. 0 means none.
    */
   readonly memoryAsked?: number;
-  /**
-   * Set if `memoryUsed` is the kernel's count, which includes the file cache. Otherwise it was
-   * sampled, and may be far too low.
-   */
+  /** Set if `memoryUsed` is the kernel's count. Otherwise it was sampled, and may be far too low. */
   readonly memoryExact?: true;
   /** The CPU time of the module's processes, in milliseconds; absent if it was not measured. */
   readonly cpuMs?: number;
   /** The slots that were reserved for the module (`requires.cpu`). It is present with `cpuMs`. */
   readonly cpuAsked?: number;
+  /**
+   * Suggested changes to `requires`, if use and reservation are far apart. They cover all items of a
+   * `foreach`. Lists of modules omit this field.
+   */
+  readonly requiresAdvice?: readonly string[];
   /** Set if a function made this item's result without reading its index from the context. */
   readonly indexUnread?: true;
   /** Output values by name. */

@@ -11,7 +11,7 @@ import { gitLine } from '../../output/git-line.ts';
 import { hasColour, line, type CliIo } from '../../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
 import { printData, isHumanReadable } from '../../output/output.ts';
-import { explainedBlocks, memoryBlock, policyLine, summaryBlock } from '../../output/render.ts';
+import { explainedBlocks, policyLine, summaryBlock, usageBlock } from '../../output/render.ts';
 import { table, type Column } from '../../output/table.ts';
 import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
@@ -171,7 +171,7 @@ function describeRun(
     ),
     ...failureBlocks(run, paint),
     ...(explained === undefined ? [] : explainedBlocks(explained)),
-    ...memoryBlock(run),
+    ...usageBlock(run.moduleList),
     summaryBlock(run, now, paint),
   ];
   return blocks.join('\n\n');

@@ -229,8 +229,7 @@ export interface Outcome {
    */
   readonly memoryAsked?: number;
   /**
-   * Set if `memoryUsed` is the kernel's count for a cgroup, which includes the file cache. It exists
-   * from level 6 on.
+   * Set if `memoryUsed` is the kernel's count for a cgroup. It exists from level 6 on.
    * @default `memoryUsed` was sampled, and may be far too low
    */
   readonly memoryExact?: true;

@@ -22,7 +22,7 @@ import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { shownError, shownNote } from '../../cell/spec/sentences.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
-import { memoryText } from '../../lib/memory-text.ts';
+import { memoryText } from '../../text/usage.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { formatList } from '../../text/list.ts';

@@ -19,6 +19,7 @@ import { runProgress } from '../../progress/view.ts';
 import { dryRun } from '../views/dry-run.ts';
 import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
+import { adviceField } from '../views/usage.ts';
 import { runResults } from '../views/results.ts';
 import { listOfRuns } from '../views/run-list.ts';
 import { runTable } from '../views/run-table.ts';
@@ -97,7 +98,8 @@ export const runQueries = {
     const whole = readableModule(module, packs);
     if (whole instanceof SkeinError) return whole;
     const explainer = new Explainer(state, context());
-    return moduleView(state, module.run, whole, () => explainer.summary(module));
+    const view = moduleView(state, module.run, whole, () => explainer.summary(module));
+    return { ...view, ...adviceField(module) };
   }),
   executions: moduleQuery((state, module, { context }) => {
     const { now = state.now, outlook } = context();

@@ -1,6 +1,7 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
 import { supports } from '../../../core/cell/spec/level.ts';
 import { jobOf } from './job-view.ts';
+import { usageFields } from './usage.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, isFault, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
@@ -10,7 +11,6 @@ import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
-import { MILLI } from '../../../core/cell/spec/matching.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
   countOf,
@@ -297,14 +297,7 @@ export function moduleView(
     // Use the fence of the accepted execution, which is not always the last one claimed.
     fence: module.acceptedFence !== 0 ? module.acceptedFence : module.fence,
     startedAt: module.startedAt,
-    durationMs: outcome?.durationMs ?? 0,
-    memoryUsed: outcome?.memoryUsed ?? 0,
-    memoryAsked: isFinal(module.phase) ? (outcome?.memoryAsked ?? 0) : module.requirement.memory,
-    ...(outcome?.memoryExact && { memoryExact: true as const }),
-    ...(outcome?.cpuMs !== undefined && {
-      cpuMs: outcome.cpuMs,
-      cpuAsked: (outcome.milliCpuAsked ?? 0) / MILLI,
-    }),
+    ...usageFields(module),
     ...shownValues(outcome?.values),
     exitCode: outcome?.exitCode ?? null,
     error: shownError(outcome?.error),

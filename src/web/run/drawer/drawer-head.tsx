@@ -1,6 +1,6 @@
 /** The header of the module drawer: the module's name, its result and its key figures. */
 import { shortDuration } from '../../../core/text/duration.ts';
-import { shortSize } from '../../../core/text/size.ts';
+import { cpuCell, memoryCell } from '../../../core/text/usage.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { setQuery } from '../../route.ts';
@@ -55,7 +55,7 @@ export function DrawerHead({
     state === 'running' && startedAt !== 0
       ? Math.floor((now.value - startedAt) / 1000) * 1000
       : model.durations[position]!;
-  const { exitCode = null, memoryUsed = 0, error, note = '' } = module ?? {};
+  const { exitCode = null, error, note = '', requiresAdvice = [] } = module ?? {};
   const hasExitCode = state === 'failed' && (exitCode ?? 0) !== 0;
   // The exit code already says what a message that only repeats it would say.
   const message =
@@ -102,7 +102,10 @@ export function DrawerHead({
             (attempts === undefined ? attempt : `${attempt} of ${attempts}`)}
         </Fact>
         <Fact name="Peak memory" class="desktop-only">
-          {memoryUsed > 0 && shortSize(memoryUsed)}
+          {memoryCell(module ?? {}) || false}
+        </Fact>
+        <Fact name="CPU cores" class="desktop-only">
+          {cpuCell(module ?? {}) || false}
         </Fact>
       </dl>
       {status === 'approval' ? (
@@ -115,6 +118,15 @@ export function DrawerHead({
         <p class={`drawer-notice ${state === 'failed' ? 'bad' : 'idle'}`}>
           <InlineCodeText text={message} />
         </p>
+      )}
+      {requiresAdvice.length === 0 ? null : (
+        <div class="drawer-notice idle">
+          {requiresAdvice.map((advice) => (
+            <p key={advice}>
+              <InlineCodeText text={`${module?.item ? 'Items' : 'This module'} ${advice}.`} />
+            </p>
+          ))}
+        </div>
       )}
     </header>
   );

@@ -1,6 +1,6 @@
-/** Shows where a module ran: each execution, its memory use, and which nodes hold its artifacts. */
-import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
+/** Shows where a module ran: each execution, its resource use, and which nodes hold its artifacts. */
 import { shortDuration } from '../../../core/text/duration.ts';
+import { cpuCell, memoryCell } from '../../../core/text/usage.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { clock } from '../../ui/format.ts';
@@ -10,7 +10,8 @@ import { Values } from './values.tsx';
 const outcomes: Readonly<Record<string, string>> = { lost: 'node lost', returned: 'requeued' };
 
 export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
-  const { name, node, phase, fence, holders, copy, error, limits } = module;
+  const { name, node, phase, fence, holders, copy, error, limits, cpuMs } = module;
+  const memory = memoryCell(module);
   const [fields, version] = [{ run, module: name }, `${phase} ${fence}`];
   const { value } = useQuery('runs/{run}/modules/{module}/executions', fields, { version });
   const executions = value?.executions ?? [];
@@ -24,13 +25,21 @@ export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
         rows={[
           ['Node', node],
           ['Hedged copy on', copy?.node ?? ''],
-          ['Peak memory', [memoryCell(module), memoryAdvice(module)].filter(Boolean).join(': ')],
           ['Limits', limits.map(({ key, max }) => `${key} (at most ${max})`).join(', ')],
           [
             'Files stored on',
             holders.map((one) => (one.alive ? one.node : `${one.node} (offline)`)).join(', '),
           ],
           ['Working directory', error?.keptDirectory ?? ''],
+        ]}
+      />
+      <Values
+        title="Resources"
+        isProse
+        rows={[
+          ['Peak memory', memory && `${memory} (${module.memoryExact ? 'exact' : 'sampled'})`],
+          ['Average CPU cores', cpuCell(module)],
+          ['CPU time', cpuMs === undefined ? '' : shortDuration(cpuMs)],
         ]}
       />
       <Values
