@@ -83,6 +83,7 @@ export class SupervisedExecutions {
       cgroups: init.cgroups,
       enforcesLimits: init.confinement?.enforcesLimits,
       user: init.confinement?.user,
+      consent: init.confinement,
       idleMs: init.supervisorIdleMs ?? SUPERVISOR_IDLE_MS,
       now: () => init.clock.now(),
       onLine: (line) => this.#onLine(line),

@@ -44,7 +44,10 @@ const STDERR_BYTES_MAX = 2_000;
 /** The time that the supervisor gets to exit after `stop` before it is killed. */
 const STOP_MS = 5_000;
 
-export interface SupervisorLinkInit extends Pick<InitHead, 'cgroups' | 'enforcesLimits' | 'user'> {
+export interface SupervisorLinkInit extends Pick<
+  InitHead,
+  'cgroups' | 'enforcesLimits' | 'user' | 'consent'
+> {
   /** The path of the supervisor's script. */
   readonly program: string;
   readonly workDir: string;
@@ -297,6 +300,7 @@ export class SupervisorLink {
       cgroups: this.#init.cgroups,
       enforcesLimits: this.#init.enforcesLimits,
       user: this.#init.user,
+      consent: this.#init.consent,
     };
     this.#writer.send('init', 0, JSON.stringify(head));
   }

@@ -13,7 +13,7 @@ import type { SecretValue } from '../../ports/executor.ts';
 import type { GpuDevice } from '../../records/gpus.ts';
 import type { InvocationSpec } from '../../records/invocation.ts';
 import type { KeyedCache } from '../../records/module.ts';
-import type { ModuleUser } from './confinement.ts';
+import type { Confinement, ModuleUser } from './confinement.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
 import type { NodeAction } from '../../records/actions.ts';
 
@@ -40,6 +40,7 @@ export interface InitHead {
   /** See `Confinement`. */
   readonly enforcesLimits?: boolean | undefined;
   readonly user?: ModuleUser | undefined;
+  readonly consent?: Pick<Confinement, 'allowedOptions' | 'allowedVolumes'> | undefined;
 }
 
 /** The cgroup that holds the groups of a node's executions. */

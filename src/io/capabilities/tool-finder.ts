@@ -7,7 +7,8 @@ import { statSync } from 'node:fs';
 import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
-import { engineError, findEngine } from '../containers/engine.ts';
+import type { Confinement } from '../../executor/shared/confinement.ts';
+import { confinementProblem, engineError, findEngine } from '../containers/engine.ts';
 import { inParallel } from '../in-parallel.ts';
 import { canSandbox } from './bubblewrap.ts';
 import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
@@ -35,6 +36,8 @@ export interface ToolFinderInit {
   readonly named: readonly string[];
   /** Returns monotonic time in ms. */
   readonly now: () => number;
+  /** A container engine that cannot apply these restrictions counts as missing. */
+  readonly confinement?: Confinement;
 }
 
 export class PathToolFinder implements ToolFinder {
@@ -66,9 +69,12 @@ export class PathToolFinder implements ToolFinder {
   ): Promise<string | undefined> {
     // The engine has no version, so that Docker and podman share cached results.
     if (name === ENGINE_TOOL) {
-      if ((await findEngine()) !== undefined) return '';
-      if (engineError() !== '') onError(engineError());
-      return undefined;
+      const engine = await findEngine();
+      const { confinement = { enforcesLimits: false } } = this.#init;
+      const problem =
+        engine === undefined ? engineError() : confinementProblem(engine, confinement);
+      if (problem !== '') onError(problem);
+      return engine !== undefined && problem === '' ? '' : undefined;
     }
     const path = this.#init.path();
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError)) ? '' : undefined;

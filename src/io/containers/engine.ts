@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { runProgram, type Program, type ProgramResult } from '../../process/run-program.ts';
 import { findTool } from '../capabilities/tools.ts';
 import { baseEnvironment } from '../../executor/shared/environment.ts';
+import type { Confinement } from '../../executor/shared/confinement.ts';
 import { probeError, type OnProbeError } from '../capabilities/probe-error.ts';
 
 export interface Engine {
@@ -18,6 +19,20 @@ export interface Engine {
   readonly hasOwnGroups?: boolean;
   /** Whether `--gpus` works only together with `--runtime=nvidia`, as on a Jetson. */
   readonly needsNvidiaRuntime?: boolean;
+  /** Whether the engine says that it can limit memory, CPU and processes with cgroup v2. */
+  readonly canLimit?: boolean;
+}
+
+/** Returns why a node with these restrictions must not use an engine, or '' if it may. */
+export function confinementProblem(
+  { name, isRootless, hasOwnGroups, canLimit }: Engine,
+  { enforcesLimits, user }: Pick<Confinement, 'enforcesLimits' | 'user'>,
+): string {
+  if (user !== undefined && (isRootless || hasOwnGroups === true))
+    return `${name} ${isRootless ? 'is rootless' : 'remaps user IDs'}, so it cannot run containers as the user of \`--module-user\``;
+  if (enforcesLimits && canLimit !== true)
+    return `${name} cannot apply \`--enforce-limits\`: it needs cgroup v2 with the controllers memory, cpu and pids`;
+  return '';
 }
 
 /** An engine that does not answer within this time counts as down. */
@@ -78,7 +93,13 @@ interface EngineInfo {
   readonly ServerErrors?: readonly string[];
   readonly SecurityOptions?: readonly string[] | null;
   readonly Runtimes?: Readonly<Record<string, unknown>> | null;
+  readonly CgroupVersion?: string;
+  readonly MemoryLimit?: boolean;
+  readonly CPUShares?: boolean;
+  readonly PidsLimit?: boolean;
   readonly host?: {
+    readonly cgroupVersion?: string;
+    readonly cgroupControllers?: readonly string[] | null;
     readonly serviceIsRemote?: boolean;
     readonly security?: { readonly rootless?: boolean };
   };
@@ -95,19 +116,15 @@ export async function probeEngine(
   };
   if (!ok) return failed(stderr.trim() || '`info` gave no answer');
   try {
-    const {
-      OSType,
-      ServerErrors = [stderr],
-      SecurityOptions,
-      Runtimes,
-      host,
-    } = JSON.parse(stdout) as EngineInfo;
+    const info = JSON.parse(stdout) as EngineInfo;
+    const { OSType, ServerErrors = [stderr], SecurityOptions, Runtimes, host } = info;
+    const limits = hasControllers(info) && { canLimit: true };
     const isVirtual = process.platform !== 'linux';
     if (host !== undefined) {
       const isRootless = host.security?.rootless === true;
       // podman's remote client refuses `keep-groups`.
       const hasOwnGroups = isVirtual || (isRootless && host.serviceIsRemote === true);
-      return { name: 'podman', path, isRootless, hasOwnGroups };
+      return { name: 'podman', path, isRootless, hasOwnGroups, ...limits };
     }
     // Without its daemon, Docker's client still succeeds, but leaves the server's fields empty.
     if (OSType !== 'linux')
@@ -121,10 +138,25 @@ export async function probeEngine(
       isRootless,
       hasOwnGroups: isVirtual || isRootless || SecurityOptions?.includes('name=userns') === true,
       needsNvidiaRuntime: Runtimes?.['nvidia'] !== undefined && (await isJetson()),
+      ...limits,
     };
   } catch {
     return failed(`\`info\` printed no JSON: ${stderr || stdout}`);
   }
+}
+
+function hasControllers({
+  host,
+  CgroupVersion,
+  MemoryLimit,
+  CPUShares,
+  PidsLimit,
+}: EngineInfo): boolean {
+  if (host === undefined)
+    return CgroupVersion === '2' && [MemoryLimit, CPUShares, PidsLimit].every(Boolean);
+  const has = (controller: string): boolean =>
+    host.cgroupControllers?.includes(controller) === true;
+  return host.cgroupVersion === 'v2' && ['memory', 'cpu', 'pids'].every(has);
 }
 
 /** NVIDIA's Container Toolkit recognizes a Jetson by the same two files. */

@@ -51,6 +51,13 @@ const GROUP_POLL_MAX_MS = 250;
  */
 const BRIEF_MS = 100;
 
+/** A module may fail in these ways because a process of one of its containers was killed. */
+const OOM_SYMPTOMS: ReadonlySet<string> = new Set([
+  'MODULE_SERVICE',
+  'MODULE_SIGNAL',
+  'MODULE_TIMEOUT',
+]);
+
 /** Head of a command's `start` message. The body is written to SKEIN_PARAMS_FILE unchanged. */
 export interface RunHead extends JobHead, ContainersHead {
   readonly command: string;
@@ -402,7 +409,7 @@ export class CommandJob implements Job {
       cause: this.#head.env[FAILURE_CAUSE],
       files: this.#files,
       printed: () => this.#tailOf(process),
-      error: this.#engineFailure(process) ?? process.failedStep?.error,
+      error: this.#engineFailure(process) ?? this.#memoryFailure ?? process.failedStep?.error,
       madeAt: this.#madeAt,
       startedAt: this.#startedAt,
       tools: this.#tools,
@@ -413,8 +420,17 @@ export class CommandJob implements Job {
   /** Returns the error for a command that failed after the node's container engine had died. */
   #engineFailure({ exit }: CommandProcess): SkeinError | undefined {
     if (exit.code === 0 || this.#head.effectful) return undefined;
+    return this.#lossWith('NODE_EXHAUSTED');
+  }
+
+  /** The error of a container that ran out of memory. It is known once the containers have ended. */
+  get #memoryFailure(): SkeinError | undefined {
+    return this.#lossWith('MODULE_MEMORY');
+  }
+
+  #lossWith(code: ErrorCode): SkeinError | undefined {
     const losses = [this.#enclosure?.loss, ...(this.#services?.losses ?? [])];
-    return losses.find((loss) => loss?.code === 'NODE_EXHAUSTED');
+    return losses.find((loss) => loss?.code === code);
   }
 
   /** Ends the job, and reports its result once its services have stopped and its GPUs are free. */
@@ -431,7 +447,8 @@ export class CommandJob implements Job {
   }
 
   #report(process: CommandProcess | undefined, verdict: Verdict): void {
-    const { code, message, values, taken } = verdict;
+    const { values, taken } = verdict;
+    const { code, message } = (OOM_SYMPTOMS.has(verdict.code) && this.#memoryFailure) || verdict;
     const began = process !== undefined && process.exit.error === undefined;
     // A requeue with a tail counts against the module, which has not even started here.
     const isBlameless = process === undefined && code === 'NODE_EXHAUSTED' && this.#hasCompanions;
@@ -457,6 +474,8 @@ export class CommandJob implements Job {
   }
 
   #usage(process: CommandProcess | undefined): Usage {
+    const enclosed = this.#enclosure?.usage;
+    if (enclosed !== undefined && this.#services === undefined) return enclosed;
     const peak = (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0);
     // The processes of a container are not in the job's cgroup.
     const hasContainers = (this.#head.container ?? this.#head.serviceContainers) !== undefined;

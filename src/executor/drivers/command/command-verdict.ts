@@ -101,11 +101,10 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
     : failure(command, 'MODULE_SIGNAL', `ended by ${signal}`);
 }
 
-/** Where a cgroup counts OOM kills, it overrules the samples. A container is outside the cgroup. */
-function isOomKilled({ memory, image, tools }: EndedCommand): boolean {
+/** Where a cgroup counts OOM kills, it overrules the samples. */
+function isOomKilled({ memory, tools }: EndedCommand): boolean {
   const kills = tools.cgroup?.oomKills();
-  if (kills === undefined) return memory.oomKilled;
-  return kills > 0 || (image !== undefined && memory.oomKilled);
+  return kills === undefined ? memory.oomKilled : kills > 0;
 }
 
 async function success(command: EndedCommand): Promise<Verdict> {

@@ -1,5 +1,6 @@
 /** The interface of whatever separates the shells of a module or a service from the node. */
 import type { SkeinError } from '../../../errors.ts';
+import type { Usage } from '../../process/cgroups/cgroup.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import {
   startCommand,
@@ -16,8 +17,10 @@ import type { Shell } from './shell.ts';
 export interface Enclosure {
   /** The shell and the `PATH` inside, if they are not the node's. They are known after `open`. */
   readonly inside?: { readonly shell: Shell; readonly path: string } | undefined;
-  /** Why the enclosure ended by itself, if it did. It is known after `close`. */
+  /** Why the enclosure ended by itself or lost a process, if it did. It is known after `close`. */
   readonly loss?: SkeinError | undefined;
+  /** What the processes inside have used, if that is measured. It is known after `close`. */
+  readonly usage?: Usage | undefined;
   /** Prepares the enclosure, once the directory has its files. Rejects with the module's error. */
   open(folder: ExecutionDirectory): Promise<void>;
   /** Starts a shell inside, like `startCommand`. */

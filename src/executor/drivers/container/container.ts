@@ -7,16 +7,21 @@ import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import { optionValue } from '../../../core/lib/container-arguments.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
-import type { SkeinError } from '../../../errors.ts';
-import type { Engine } from '../../../io/containers/engine.ts';
+import { SkeinError } from '../../../errors.ts';
+import { confinementProblem, type Engine } from '../../../io/containers/engine.ts';
+import type { Usage } from '../../process/cgroups/cgroup.ts';
 import { baseEnvironment } from '../../shared/environment.ts';
 import { withGpus } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
-import { startOf, type CommandInit, type CommandProcess } from '../command/command-process.ts';
+import {
+  startOf,
+  type CommandInit,
+  type CommandProcess,
+  type CommandTools,
+} from '../command/command-process.ts';
 import type { Enclosure } from '../command/enclosure.ts';
 import { shellAt, type Shell } from '../command/shell.ts';
-import type { JobTools } from '../job.ts';
 import { Client } from './client.ts';
 import { ContainerShell } from './container-shell.ts';
 import { engineFor, lossFailure, startFailure } from './failures.ts';
@@ -27,6 +32,13 @@ import {
   removeContainer,
   type ContainerRecord,
 } from './leftovers.ts';
+import {
+  droppedLimits,
+  memoryFailure,
+  PREFER_FOR_OOM_KILL,
+  usageOf,
+  type ContainerLimits,
+} from './limits.ts';
 import type { ContainerRequest } from './request.ts';
 import { runArguments, type ContainerSettings } from './run-arguments.ts';
 import { commandScript, WATCHER_COMMAND } from './scripts.ts';
@@ -38,18 +50,22 @@ const RESTORE_OWNER_MS = 5 * 60_000;
 /** The main program's description of the image is cut off beyond this length. */
 const FACTS_LENGTH_MAX = 256 * 1024;
 
-export interface ContainerInit extends Omit<ContainerSettings, 'network'> {
+export interface ContainerInit extends Omit<
+  ContainerSettings,
+  'network' | 'confinement' | 'limits'
+> {
   readonly request: ContainerRequest;
   /** Returns `ContainerSettings.network`. It is called when the container is opened. */
   readonly network: () => readonly string[];
   readonly isEffectful: boolean;
-  readonly tools: Pick<JobTools, 'init' | 'killer'>;
+  readonly tools: Pick<CommandTools, 'init' | 'killer' | 'cgroup'>;
 }
 
 interface Started {
   readonly engine: Engine;
   readonly client: Client;
   readonly record: ContainerRecord;
+  readonly limits: ContainerLimits | undefined;
 }
 
 const unclosed = new Set<Container>();
@@ -62,6 +78,22 @@ export function closeContainers(): void {
 /** Returns the options that put a container on the node's network, unless it chooses its own. */
 export function hostNetwork({ options }: ContainerRequest, hosts: readonly string[]): string[] {
   return optionValue(options, '--network') === undefined ? ['--network=host', ...hosts] : [];
+}
+
+/** @throws SkeinError MODULE_SPAWN if the engine cannot apply the node's restrictions. */
+function restrictionsOf(
+  engine: Engine,
+  { init, cgroup }: ContainerInit['tools'],
+): Pick<ContainerSettings, 'confinement' | 'limits'> {
+  const { enforcesLimits = false, user, consent } = init;
+  if (!enforcesLimits && user === undefined) return {};
+  const { allowedOptions = [], allowedVolumes = [] } = consent ?? {};
+  const confinement = { enforcesLimits, ...(user && { user }), allowedOptions, allowedVolumes };
+  const problem = confinementProblem(engine, confinement);
+  if (problem !== '') throw new SkeinError('MODULE_SPAWN', problem);
+  const limits = cgroup?.limits;
+  assert(enforcesLimits === (limits !== undefined), 'a job has limits if its node enforces them');
+  return { confinement, limits };
 }
 
 export class Container implements Enclosure {
@@ -87,22 +119,28 @@ export class Container implements Enclosure {
     return this.#loss;
   }
 
+  get usage(): Usage | undefined {
+    return usageOf(this.#fact);
+  }
+
   get #shell(): Shell {
     const bash = this.#fact('bash') ?? '';
     if (bash !== '') return shellAt('bash', bash);
     return shellAt('sh', this.#fact('sh') || 'sh', this.#fact('pipefail') !== undefined);
   }
 
-  #fact(name: string): string | undefined {
-    return new RegExp(`\n${name}=(.*)\n`).exec(this.#facts)?.[1];
-  }
+  readonly #fact = (name: string): string | undefined =>
+    new RegExp(`\n${name}=(.*)\n`).exec(this.#facts)?.[1];
 
   async open(folder: ExecutionDirectory): Promise<void> {
     const { request, mark, sharesFiles, tools } = this.#init;
     const engine = await engineFor(request);
     if (this.#closing !== undefined) return;
-    const settings = { ...this.#init, network: this.#init.network() };
-    const { args, restoresOwner } = runArguments(engine, settings, folder);
+    const { args, restoresOwner, limits } = runArguments(
+      engine,
+      { ...this.#init, network: this.#init.network(), ...restrictionsOf(engine, tools) },
+      folder,
+    );
     const record = { mark, path: engine.path, restoresOwner };
     const home = join(folder.path, 'home');
     if (sharesFiles) mkdirSync(home, { recursive: true });
@@ -112,7 +150,7 @@ export class Container implements Enclosure {
       if (this.#facts.length < FACTS_LENGTH_MAX) this.#facts += bytes.toString();
       if (this.#fact('ready') !== undefined) ready.resolve();
     });
-    this.#started = { engine, client, record };
+    this.#started = { engine, client, record, limits };
     unclosed.add(this);
     await Promise.race([ready.promise, client.closed]);
     if (this.#closing !== undefined) return;
@@ -120,6 +158,8 @@ export class Container implements Enclosure {
       throw client.spawnError?.message.includes('ENOENT') === false
         ? client.spawnError
         : await startFailure(engine, request, client.errors);
+    const dropped = limits && droppedLimits(engine, limits, this.#fact);
+    if (dropped !== undefined) throw dropped;
     // A user whom the image does not know has no home directory.
     const needsHome = this.#fact('home') === undefined;
     if (sharesFiles) this.#defaults = { ...baseEnvironment({}), ...(needsHome && { HOME: home }) };
@@ -149,17 +189,18 @@ export class Container implements Enclosure {
     const { gpus, sharesFiles, mark } = this.#init;
     // All shells have the container's mark, by which `close` finds them without the engine.
     const marked = { [MARKER_VARIABLE]: mark };
+    const first = this.#started?.limits === undefined ? '' : `${PREFER_FOR_OOM_KILL}; `;
     if (!sharesFiles) {
       const env = withGpus({ ...init.env, ...marked }, gpus, 'container');
       const { name, path } = this.#shell;
       const code = `exec ${singleQuote(path)} ${name === 'bash' ? '--norc ' : ''}-c 'eval "$SKEIN_COMMAND"'`;
-      return commandScript({ ...env, SKEIN_COMMAND: init.command }, code);
+      return commandScript({ ...env, SKEIN_COMMAND: init.command }, first + code);
     }
     const inside = { ...init.tools.init, env: this.#defaults, openFiles: 0 };
     const tools = { ...init.tools, shell: this.#shell, init: inside };
     const { argv, env, cwd } = startOf({ ...init, tools });
     const code = `cd ${singleQuote(cwd)} && exec ${argv.map(singleQuote).join(' ')}`;
-    return commandScript(withGpus({ ...env, ...marked }, gpus, 'container'), code);
+    return commandScript(withGpus({ ...env, ...marked }, gpus, 'container'), first + code);
   }
 
   close(): Promise<void> {
@@ -168,7 +209,7 @@ export class Container implements Enclosure {
 
   async #close(): Promise<void> {
     if (this.#started === undefined) return;
-    const { engine, client, record } = this.#started;
+    const { engine, client, record, limits } = this.#started;
     const { mark, isEffectful, tools } = this.#init;
     const kill = (wanted: string): Promise<boolean> =>
       tools.killer.kill({ groups: new Set(), owns: (found) => found === wanted, known: new Map() });
@@ -177,11 +218,12 @@ export class Container implements Enclosure {
     void kill(mark);
     const hasExited = await client.end(record.restoresOwner ? RESTORE_OWNER_MS : CLOSE_MS);
     unclosed.delete(this);
+    this.#loss = limits && memoryFailure(limits, this.#fact);
     if (hasExited && this.#fact('closed') !== undefined)
       return forgetContainer(tools.init.workDir, mark);
     await kill(`${mark}-container`);
     if (this.#fact('ready') !== undefined)
-      this.#loss = await lossFailure(engine, isEffectful, client.errors);
+      this.#loss ??= await lossFailure(engine, isEffectful, client.errors);
     await removeContainer(tools.init.workDir, record);
   }
 }

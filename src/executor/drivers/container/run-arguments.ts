@@ -1,11 +1,15 @@
 /** Builds the command line that starts a container. */
 import { resolve } from 'node:path';
-import { isRootUser, optionValue, parseVolume } from '../../../core/lib/container-arguments.ts';
+import { isRootUser, optionValue, type Volume } from '../../../core/lib/container-arguments.ts';
 import type { GpuDevice } from '../../../records/gpus.ts';
 import type { Engine } from '../../../io/containers/engine.ts';
+import type { Confinement } from '../../shared/confinement.ts';
 import { gpuOptions } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { allowOptions } from './allowed-options.ts';
+import { allowVolumes } from './allowed-volumes.ts';
+import { limitOptions, type ContainerLimits } from './limits.ts';
 import { containerName, EXECUTION_LABEL } from './leftovers.ts';
 import type { ContainerRequest } from './request.ts';
 import { keeperScript } from './scripts.ts';
@@ -22,26 +26,43 @@ export interface ContainerSettings {
   /** The options that connect the container, including `--network` unless it gets the default. */
   readonly network: readonly string[];
   readonly gpus: readonly GpuDevice[] | undefined;
+  /** The node's restrictions, if it has any. */
+  readonly confinement?: Confinement | undefined;
+  /** The limits of the module, if the node enforces them. */
+  readonly limits?: ContainerLimits | undefined;
 }
 
 export interface RunArguments {
   readonly args: readonly string[];
   /** Whether the container gives its files back to the node's user before it ends. */
   readonly restoresOwner: boolean;
+  /** The limits that the arguments set. */
+  readonly limits: ContainerLimits | undefined;
 }
 
+/** @throws SkeinError MODULE_SPAWN if the node does not allow an option or a volume. */
 export function runArguments(
   engine: Engine,
-  { request, mark, sharesFiles, network, gpus }: ContainerSettings,
+  settings: ContainerSettings,
   folder: Pick<ExecutionDirectory, 'path' | 'work'>,
   nodeUser = `${process.getuid?.()}:${process.getgid?.()}`,
   nodeGroups: readonly number[] = process.getgroups?.() ?? [],
 ): RunArguments {
-  const isRoot = isRootUser(optionValue(request.options, '--user') ?? '');
+  const { request, mark, sharesFiles, network, gpus, confinement } = settings;
+  const { options, limits } =
+    confinement === undefined
+      ? { options: request.options, limits: undefined }
+      : allowOptions(request.options, confinement, settings.limits);
+  const volumes = allowVolumes(request.volumes, confinement ?? { allowedVolumes: [] });
+  const moduleUser = confinement?.user;
+  const user = moduleUser === undefined ? nodeUser : `${moduleUser.uid}:${moduleUser.gid}`;
+  const isRoot = isRootUser(optionValue(options, '--user') ?? '');
   // Under a rootless engine, root is the node's user, but may create files for other users.
-  const restoresOwner = sharesFiles && isRoot && !isRootUser(nodeUser);
-  const owner = engine.isRootless ? '0:0' : nodeUser;
-  const usesNode = sharesFiles || mountsFromNode(request) || (gpus?.length ?? 0) > 0;
+  const restoresOwner = sharesFiles && isRoot && !isRootUser(user);
+  const owner = engine.isRootless ? '0:0' : user;
+  // The module user's primary group suffices for the execution's directory.
+  const usesNode =
+    (sharesFiles && moduleUser === undefined) || mountsFromNode(request) || (gpus?.length ?? 0) > 0;
   const args = [
     ['run', '--interactive', '--rm', '--pull=never'],
     // Without an init process, nothing would reap the orphans inside.
@@ -57,23 +78,27 @@ export function runArguments(
     // SELinux would deny access to the mounts.
     ['--security-opt=label=disable'],
     sharesFiles ? [mount('bind', folder.path, folder.path, false)] : [],
-    sharesFiles && !isRoot ? userOptions(engine, nodeUser) : [],
-    usesNode ? groupOptions(engine, request, nodeGroups) : [],
-    request.volumes.map((volume) => volumeMount(volume, folder.work)),
+    (sharesFiles || moduleUser !== undefined) && !isRoot ? userOptions(engine, user) : [],
+    moduleUser === undefined ? [] : ['--security-opt=no-new-privileges'],
+    // Root needs the operator's consent, and could not use the working directory without capabilities.
+    moduleUser === undefined || isRoot ? [] : ['--cap-drop=ALL'],
+    usesNode ? groupOptions(engine, request, moduleUser?.groups ?? nodeGroups) : [],
+    volumes.map((volume) => volumeMount(volume, folder.work)),
     network,
     gpuOptions(engine.name, gpus),
     engine.needsNvidiaRuntime === true && gpus?.[0]?.vendor === 'nvidia'
       ? ['--runtime=nvidia']
       : [],
     ['--entrypoint=sh'],
-    request.options,
+    options,
+    limits === undefined ? [] : limitOptions(engine, limits),
     [
       request.reference,
       '-c',
-      keeperScript(restoresOwner ? { owner, path: folder.path } : undefined),
+      keeperScript(restoresOwner ? { owner, path: folder.path } : undefined, limits !== undefined),
     ],
   ].flat();
-  return { args, restoresOwner };
+  return { args, restoresOwner, limits };
 }
 
 /** Returns the options under which the files that the container creates belong to the node's user. */
@@ -113,8 +138,7 @@ function groupOptions(
   return groups.filter((id) => id <= GROUP_ID_MAX).map((id) => `--group-add=${id}`);
 }
 
-function volumeMount(text: string, work: string): string {
-  const { source, target, isReadOnly } = parseVolume(text)!;
+function volumeMount({ source, target, isReadOnly }: Volume, work: string): string {
   return /^[./]/.test(source)
     ? mount('bind', resolve(work, source), target, isReadOnly)
     : mount('volume', source, target, isReadOnly);

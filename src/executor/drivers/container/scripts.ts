@@ -1,6 +1,7 @@
 /** The shell code that runs inside a container. It needs nothing but a POSIX `sh` and /proc. */
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
+import { PRINT_LIMITS, PRINT_USAGE } from './limits.ts';
 
 /** Separates a report from the output around it. Text rarely contains it, so little is held back. */
 export const REPORT_START = '\u001E';
@@ -10,8 +11,12 @@ export const REPORT_START = '\u001E';
  * reads from its standard input. When that closes, for whatever reason, it kills all other processes
  * and exits. The container thus cannot outlive the supervisor, which alone holds the other end.
  * @param restore A directory to give to `owner` once nothing can write to it any more.
+ * @param isLimited Whether it also prints its limits at the start, and its usage at the end.
  */
-export function keeperScript(restore?: { readonly owner: string; readonly path: string }): string {
+export function keeperScript(
+  restore: { readonly owner: string; readonly path: string } | undefined,
+  isLimited: boolean,
+): string {
   const chown = restore && `; chown -hR ${restore.owner} ${singleQuote(restore.path)}`;
   return [
     // In a shared process namespace, `kill -1` would reach processes outside the container.
@@ -21,9 +26,10 @@ export function keeperScript(restore?: { readonly owner: string; readonly path: 
     'trap exit TERM INT HUP PIPE',
     '[ "$HOME" != / ] && [ -d "$HOME" ] && [ -w "$HOME" ] && echo home=usable',
     '(set -o pipefail) 2> /dev/null && echo pipefail=',
+    ...(isLimited ? [PRINT_LIMITS] : []),
     String.raw`printf 'bash=%s\nsh=%s\npath=%s\nready=\n' "$(command -v bash)" "$(command -v sh)" "$PATH"`,
     'while read -r signal group; do',
-    '[ "$signal" != end ] || { echo closed=; break; }',
+    `[ "$signal" != end ] || { ${isLimited ? `${PRINT_USAGE}; ` : ''}echo closed=; break; }`,
     'kill "-$signal" "-$group" && continue',
     // If the watching shell leads no group, the processes that share its output stand in for one.
     // They are stopped meanwhile, so that none sees another's exit before its own signal.
