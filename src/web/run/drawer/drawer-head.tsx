@@ -1,6 +1,6 @@
 /** The header of the module drawer: the module's name, its result and its key figures. */
 import { shortDuration } from '../../../core/text/duration.ts';
-import { cpuCell, memoryCell } from '../../../core/text/usage.ts';
+import { memoryCell } from '../../../core/text/usage.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { setQuery } from '../../route.ts';
@@ -103,9 +103,6 @@ export function DrawerHead({
         </Fact>
         <Fact name="Peak memory" class="desktop-only">
           {memoryCell(module ?? {}) || false}
-        </Fact>
-        <Fact name="CPU cores" class="desktop-only">
-          {cpuCell(module ?? {}) || false}
         </Fact>
       </dl>
       {status === 'approval' ? (
