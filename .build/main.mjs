@@ -33,6 +33,7 @@ const entries = {
   builder: 'src/pipeline/builder.ts',
   host: 'src/executor/drivers/function/host.ts',
   'local-node': 'src/cli/local/node-process.ts',
+  'module-helper': 'src/executor/workdir/isolation/helper-main.ts',
   scanner: 'src/io/watch/scanner-main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',

@@ -10,6 +10,7 @@ const sources = {
   'copy-thread': './executor/workdir/copy-thread.ts',
   host: './executor/drivers/function/host.ts',
   'local-node': './cli/local/node-process.ts',
+  'module-helper': './executor/workdir/isolation/helper-main.ts',
   scanner: './io/watch/scanner-main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './io/submissions/submission-thread.ts',

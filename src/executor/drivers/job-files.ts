@@ -15,6 +15,8 @@ import {
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
 import { isResumable } from '../shared/node-condition.ts';
+import { handOverExecution } from '../workdir/isolation/hand-over.ts';
+import { isIsolated } from '../workdir/isolation/module-user.ts';
 
 /** All executions share this abort reason, because capturing a stack trace is expensive. */
 const ENDED = new DOMException('the execution has ended', 'AbortError');
@@ -54,9 +56,14 @@ export class JobFiles {
     return this.#hooks.length > 0;
   }
 
-  /** Whether `beforeStart` has work to do. If not, the caller can skip it and stay synchronous. */
+  /** Whether a hook has work to do before the start. */
   get hasBeforeStart(): boolean {
     return this.#hooks.some((hook) => hook.beforeStart !== undefined);
+  }
+
+  /** Whether the directory cannot be used until `beforeStart` has resolved. */
+  get needsPreparing(): boolean {
+    return this.hasBeforeStart || isIsolated();
   }
 
   /** Whether `afterSuccess` and `afterFailure` have work to do. */
@@ -124,6 +131,7 @@ export class JobFiles {
         over.throwIfAborted();
         Object.assign(variables, await hook.beforeStart?.(folder, over, print));
       }
+      await handOverExecution(folder.path);
       return variables;
     });
   }
@@ -216,7 +224,7 @@ export class JobFiles {
     for (const hook of this.#hooks) hook.close?.();
     // A program's files are all in its working directory, which is never reused with the rest.
     const isReusable = this.#isProgram ? this.#stablePath === undefined : !this.hasBeforeStart;
-    if (!this.#busy) this.#remove(isAbandoned && isReusable);
+    if (!this.#busy) this.#remove(isAbandoned && isReusable && !isIsolated());
   }
 
   #remove(isAbandoned: boolean): void {

@@ -6,7 +6,6 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
-import { removeTree } from '../../io/disk/remove-tree.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
 import {
@@ -21,6 +20,7 @@ import type { TarNames } from '../workdir/tar-names.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
+import { removeModuleTree } from '../workdir/isolation/hand-over.ts';
 
 export const cachesHook: HookFactory = (head, id, tools) =>
   head.caches === undefined || head.caches.length === 0
@@ -73,7 +73,7 @@ class CachesHook implements Hook {
     this.#print = print;
     // A partial cache is worse than none, so start again with only the source files.
     while (!(await this.#restore(folder, over))) {
-      await removeTree(folder.work);
+      await removeModuleTree(folder.work);
       await mkdir(folder.work);
       await copyFiles(folder.work, sourceFilesOf(this.#inputs), over);
     }

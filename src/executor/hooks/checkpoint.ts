@@ -3,15 +3,14 @@
  * If the directory changes during a copy, the copy is discarded and retried soon. A checkpoint is
  * therefore a consistent snapshot, as far as file metadata reveals changes.
  */
-import type { BigIntStats } from 'node:fs';
-import { access, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
+import type { BigIntStats, Dirent } from 'node:fs';
+import { access, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { errorMessage } from '../../errors.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
-import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
@@ -20,6 +19,9 @@ import { placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
 import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
 import type { HookFactory, StopKind } from './hook.ts';
+import { refuseSymlinks } from '../workdir/isolation/hand-over.ts';
+import { copyPinned, listPinned } from '../workdir/isolation/pinned-files.ts';
+import { isForeign, isIsolated } from '../workdir/isolation/module-user.ts';
 
 export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, onCheckpoint }) => {
   if (head === undefined) return undefined;
@@ -96,11 +98,17 @@ export class Checkpoints {
   async start(over: AbortSignal): Promise<void> {
     const { files, everyMs } = this.#init.head;
     over.throwIfAborted();
+    refuseSymlinks([this.folder]);
     await checkNames('checkpoint', this.folder, files);
     // Never hard-link to the blob store, because the module writes to these files.
     await new Placer(false).place(this.folder, files, over);
-    this.#seen = stateOf(await list(this.folder));
+    // The directory is still the node's own.
+    this.#seen = stateOf(await list(this.folder, (at) => readdir(at, { withFileTypes: true })));
     this.#plan(everyMs);
+  }
+
+  #list(): Promise<Found[]> {
+    return list(this.folder, (directory) => listPinned(this.#init.work, directory));
   }
 
   stop(): void {
@@ -121,7 +129,7 @@ export class Checkpoints {
     try {
       // The cluster accepts no checkpoint after a cancellation, not even a periodic copy.
       if (stop === 'cancelled')
-        return this.#last === '' && stateOf(await list(this.folder)) === this.#seen
+        return this.#last === '' && stateOf(await this.#list()) === this.#seen
           ? undefined
           : 'warning: changes to the checkpoint since its last copy before the cancellation were not saved';
       await this.#taking;
@@ -129,7 +137,7 @@ export class Checkpoints {
         await this.#copied();
         return this.#last === '' ? undefined : 'saving the checkpoint';
       }
-      if (stateOf(await list(this.folder)) === this.#seen) return undefined;
+      if (stateOf(await this.#list()) === this.#seen) return undefined;
       return `${unsaved}, because they may be incomplete. Handle SIGTERM and exit with code 0, or return from the function, within \`grace\`; in a script, start the program with \`exec\``;
     } catch (error) {
       const why = error instanceof Changed ? 'it was still changing' : (error as Error).message;
@@ -165,11 +173,13 @@ export class Checkpoints {
 
   async #copied(): Promise<'kept' | 'same' | 'busy'> {
     const { folder } = this;
-    const { copyFolder, taken } = this.#init;
+    const { work, copyFolder, taken } = this.#init;
     // If the previous copy still exists, the node has not picked it up yet. Skip this round, so
     // that at most one periodic copy is pending.
     if (!this.#isFinishing && this.#last !== '' && (await exists(this.#last))) return 'busy';
-    const found = await list(folder);
+    // The module has not started until the working directory is its own.
+    if (isIsolated() && isForeign(await lstat(work))) return 'busy';
+    const found = await this.#list();
     const state = stateOf(found);
     if (state === this.#seen || !found.some(({ isFile }) => isFile)) return 'same';
     const target = copyFolder((this.#count += 1));
@@ -194,10 +204,9 @@ export class Checkpoints {
     await mkdir(target, { recursive: true, mode: 0o700 });
     try {
       await inParallel([...places], async ([where, copy]) => {
-        const file = placeOf(folder, where);
-        await copyWithHoles(file, copy, await stat(file));
+        if (!(await copyPinned(work, placeOf(folder, where), copy))) throw new Changed();
       });
-      if (stateOf(await list(folder)) !== state || this.#stopped) throw new Changed();
+      if (stateOf(await this.#list()) !== state || this.#stopped) throw new Changed();
     } catch (error) {
       await rm(target, { recursive: true, force: true });
       throw error;
@@ -217,11 +226,10 @@ class Changed extends Error {}
  * Lists a directory recursively, sorted by path. It skips special files, and symlinks that point
  * outside the directory.
  */
-async function list(folder: string): Promise<Found[]> {
+async function list(folder: string, read: Read): Promise<Found[]> {
   const root = await realpath(folder);
   const found = new Map<string, Found>();
-  for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
-    const file = path.join(entry.parentPath, entry.name);
+  for await (const [file, entry] of entriesBelow(folder, root, read)) {
     const behind = entry.isSymbolicLink() ? await realpath(file).catch(() => '') : file;
     const where = below(root, file);
     if (!isWithin(root, behind) || !isSafePath(where)) continue;
@@ -237,6 +245,24 @@ async function list(folder: string): Promise<Found[]> {
   return [...found.values()]
     .filter(({ link }) => link === undefined || found.has(link))
     .sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+type Read = (directory: string) => Promise<readonly Dirent[]>;
+
+/**
+ * Yields each entry below a directory with its real path.
+ * @param real The directory's path with all symlinks resolved.
+ */
+async function* entriesBelow(
+  directory: string,
+  real: string,
+  read: Read,
+): AsyncGenerator<readonly [string, Dirent]> {
+  for (const entry of await read(directory)) {
+    const file = path.join(real, entry.name);
+    yield [file, entry];
+    if (entry.isDirectory()) yield* entriesBelow(file, file, read);
+  }
 }
 
 function below(root: string, file: string): string {

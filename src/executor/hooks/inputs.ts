@@ -5,6 +5,7 @@ import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
+import { isIsolated } from '../workdir/isolation/module-user.ts';
 
 /**
  * The inputs that hold the pickles of a Python executor. Only Skein's own code reads them, and many
@@ -59,7 +60,7 @@ export async function placeInputs(
   folder: string,
   inputs: readonly PlacedInput[],
   over: AbortSignal,
-  { platform = process.platform, placer = new Placer(!isRoot()) } = {},
+  { platform = process.platform, placer = new Placer(mayLink()) } = {},
 ): Promise<Placement> {
   const variables: Record<string, string> = {};
   if (platform === 'win32') inputs.forEach(checkForWindows);
@@ -85,9 +86,9 @@ function sharingWarning(files: readonly string[]): string {
 }
 
 /**
- * Whether the node runs as root. Root ignores file modes, so a command could silently overwrite a
- * hard-linked blob.
+ * Whether large inputs may be hard links to their blobs. Root ignores file modes, so a command could
+ * silently overwrite one. A module user could not pass one on as an output, since it is the node's.
  */
-function isRoot(): boolean {
-  return process.getuid?.() === 0;
+function mayLink(): boolean {
+  return process.getuid?.() !== 0 && !isIsolated();
 }

@@ -24,6 +24,8 @@ import type { Hook, HookFactory } from './hook.ts';
 import { itemFilesOf } from './program.ts';
 import { sourceFilesOf } from './source.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
+import { FOREIGN_TEXT, isForeign, isIsolated } from '../workdir/isolation/module-user.ts';
+import { copyPinned, withPinned } from '../workdir/isolation/pinned-files.ts';
 
 /** Up to this many files are staged without a directory of their own, and without the thread pool. */
 const FEW_FILES_MAX = 8;
@@ -75,7 +77,7 @@ function mayMatch({ pattern }: ResolvedOutput): (where: string) => boolean {
 /** Returns false if the directory cannot be read, so that the search for outputs reports why. */
 function isEmptyDirectory(directory: string): boolean {
   try {
-    const entries = opendirSync(directory);
+    const entries = withPinned(directory, directory, opendirSync);
     try {
       return entries.readSync() === null;
     } finally {
@@ -137,7 +139,9 @@ export async function collectOutputs(
     if (found !== undefined)
       all.set(name, omitsUnchanged && originOf ? await changesOf(found, originOf) : found);
   }
-  const isFew = [...all.values()].reduce((sum, { files }) => sum + files.size, 0) <= FEW_FILES_MAX;
+  const count = [...all.values()].reduce((sum, { files }) => sum + files.size, 0);
+  // A module user can enter the supervisor's directory, so its files need a private one.
+  const isFew = count <= FEW_FILES_MAX && !isIsolated();
   const sources = await sourcesOf(all, isFew ? `${taken}-` : taken + path.sep, {
     skipsInvalid,
     originOf,
@@ -157,7 +161,9 @@ export async function collectOutputs(
     if (isFew) for (const [real, source] of sources) await move(real, source, renameSync);
     else if (sources.size > 0) {
       mkdirSync(taken, { recursive: true, mode: 0o700 });
-      await inParallel([...sources], ([real, source]) => move(real, source, rename));
+      await inParallel([...sources], ([real, source]) =>
+        isIsolated() ? copyOut(work, real, source) : move(real, source, rename),
+      );
     }
   } catch (error) {
     for (const staged of isFew ? Array.from(sources.values(), ({ target }) => target) : [taken])
@@ -169,7 +175,9 @@ export async function collectOutputs(
 
 function realDirectory(work: string): string {
   try {
-    return realpathSync.native(work);
+    const real = realpathSync.native(work);
+    if (real === work || !isIsolated()) return real;
+    throw new OutputProblem('the module replaced its working directory with a symlink');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     throw new OutputProblem('the module deleted its working directory, including its outputs');
@@ -227,6 +235,7 @@ function sourceOf(output: string, where: string, real: string): Omit<Source, 'ta
         ? 'has a name that is not UTF-8: rename it'
         : 'disappeared while the outputs were being collected',
     );
+  if (isForeign(stats)) throw problem(FOREIGN_TEXT);
   if ((Number(stats.mode) & OTHER_USER_BITS) !== 0)
     throw problem(
       'has the setuid or setgid bit, which artifacts cannot have: run `chmod ug-s` on it, or pack it into an archive',
@@ -267,6 +276,17 @@ class TakenList {
       );
     this.files.push(file);
   }
+}
+
+/**
+ * Stages a copy. The file itself must not become a blob, because a process of the module user may
+ * have it open for writing.
+ */
+async function copyOut(work: string, file: string, { target }: Source): Promise<void> {
+  if (await copyPinned(work, file, target)) return;
+  throw new OutputProblem(
+    `${JSON.stringify(path.relative(work, file).slice(0, 200))} was still being written after the module exited: make the module wait for the process that writes it`,
+  );
 }
 
 type Rename = (from: string, to: string) => Promise<void> | void;

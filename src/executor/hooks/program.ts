@@ -2,19 +2,25 @@
  * Prepares the working directory for the program of `skein exec`: its directories, and its item's
  * file at the path that the program is given.
  */
-import { lstatSync, mkdirSync, rmSync } from 'node:fs';
+import { lstatSync, mkdirSync, unlinkSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { ITEM_PATH_VARIABLE, type JobHead, type PlacedFile } from '../shared/messages.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
+import { refuseSymlinks } from '../workdir/isolation/hand-over.ts';
+import { withPinned } from '../workdir/isolation/pinned-files.ts';
 
 export const programHook: HookFactory = (head) => {
   const { program } = head;
   if (program === undefined) return undefined;
   return {
     async beforeStart({ work }, over) {
-      for (const directory of [program.directory, ...program.directories])
-        mkdirSync(placeOf(work, directory), { recursive: true });
+      const directories = [program.directory, ...program.directories].map((at) =>
+        placeOf(work, at),
+      );
+      refuseSymlinks(directories);
+      for (const directory of directories) mkdirSync(directory, { recursive: true });
       const files = itemFilesOf(head);
       if (files.length === 0) return undefined;
       if (process.platform === 'win32')
@@ -29,7 +35,8 @@ export const programHook: HookFactory = (head) => {
       if (program.stdout === '') return undefined;
       // A missing output needs no blob. Only a shell creates the file before there is output.
       const stdout = placeOf(work, program.stdout);
-      if (lstatSync(stdout, { throwIfNoEntry: false })?.size === 0) rmSync(stdout);
+      if (lstatSync(stdout, { throwIfNoEntry: false })?.size === 0)
+        withPinned(work, dirname(stdout), (parent) => unlinkSync(join(parent, basename(stdout))));
       return undefined;
     },
   };

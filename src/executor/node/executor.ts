@@ -109,7 +109,7 @@ class NodeExecutor implements ProcessExecutor {
     checkpointed?: (checkpoint: FilesRef) => void,
     exited?: () => void,
   ): void {
-    const execution = withNodeSecrets(given);
+    const execution = withNodeSecrets(given, this.#init.confinement?.user);
     const mask = maskOf(execution.secrets);
     const active: ActiveExecution = {
       id: this.#nextId++,

@@ -19,7 +19,11 @@ import { LineReader, LineWriter } from '../shared/lines.ts';
 import type { Line } from '../shared/lines.ts';
 import type { InitHead, NoteHead } from '../shared/messages.ts';
 import { confineGit } from './git-boundary.ts';
-import { baseEnvironment, supervisorEnvironment } from '../shared/environment.ts';
+import {
+  baseEnvironment,
+  environmentOfUser,
+  supervisorEnvironment,
+} from '../shared/environment.ts';
 import { clearTaken } from './files.ts';
 import { sweepCgroups } from '../process/cgroups/cgroups.ts';
 import { openFilesAtStart } from '../process/open-files.ts';
@@ -292,7 +296,7 @@ export class SupervisorLink {
       scope: this.#scope,
       boot: this.#boot,
       workDir,
-      env: { ...baseEnvironment(env), ...gitEnv },
+      env: { ...environmentOfUser(baseEnvironment(env), this.#init.user), ...gitEnv },
       pooledMax: this.#init.pooledMax,
       launchersMax: this.#init.launchersMax,
       graceMs: this.#init.graceMs,

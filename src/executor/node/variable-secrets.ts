@@ -1,13 +1,14 @@
 /** Provides the environment variables that a module's `secrets` key names. */
 import type { Execution } from '../../ports/executor.ts';
 import { SkeinError } from '../../errors.ts';
-import { baseEnvironment } from '../shared/environment.ts';
+import type { ModuleUser } from '../shared/confinement.ts';
+import { baseEnvironment, environmentOfUser } from '../shared/environment.ts';
 
 /** Adds the node's own variables in place of the secrets that do not exist, so that they are masked. */
-export function withNodeSecrets(execution: Execution): Execution {
+export function withNodeSecrets(execution: Execution, user?: ModuleUser): Execution {
   const { spec, secrets = [] } = execution;
   if (spec.variableSecrets === undefined) return execution;
-  const own = new Map(Object.entries(baseEnvironment(process.env)));
+  const own = new Map(Object.entries(environmentOfUser(baseEnvironment(process.env), user)));
   const added = spec.variableSecrets
     .filter((name) => !secrets.some((secret) => secret.name === name))
     .map((name) => ({ name, value: own.get(name) ?? '' }))

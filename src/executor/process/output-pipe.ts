@@ -4,7 +4,7 @@
  * mkfifo it falls back to two sockets.
  */
 import type { ChildProcess } from 'node:child_process';
-import { closeSync, constants, openSync, readSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, closeSync, constants, openSync, readSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -26,12 +26,15 @@ const scratch = Buffer.allocUnsafeSlow(64 * 1024);
  */
 export class PipePool {
   readonly #folder: string;
+  readonly #group: number | undefined;
   #free: string[] = [];
   #made = 0;
   #usable = process.platform !== 'win32';
 
-  constructor(folder: string) {
+  /** @param group The group of the module user, who must be able to reopen a pipe as /dev/stderr. */
+  constructor(folder: string, group?: number) {
     this.#folder = folder;
+    this.#group = group;
   }
 
   /** Whether this system has named pipes. The first call finds out by creating some. */
@@ -66,7 +69,13 @@ export class PipePool {
     // A temporary lack of resources must not disable named pipes for all later executions.
     if (result.end === 'unstarted') throw result.error;
     this.#usable = result.ok;
-    if (this.#usable) this.#free = paths;
+    if (!this.#usable) return;
+    if (this.#group !== undefined)
+      for (const path of paths) {
+        chownSync(path, -1, this.#group);
+        chmodSync(path, 0o660);
+      }
+    this.#free = paths;
   }
 }
 

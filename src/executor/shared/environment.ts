@@ -6,6 +6,7 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
 import { MARKER_VARIABLE } from './messages.ts';
+import type { ModuleUser } from './confinement.ts';
 import type { ItemFile } from '../../core/lib/paths/item-file.ts';
 import type { Execution } from '../../ports/executor.ts';
 
@@ -38,6 +39,20 @@ export function baseEnvironment(
   // Python buffers output to a pipe, so a module that is killed would lose what it had printed.
   kept['PYTHONUNBUFFERED'] ??= '1';
   return kept;
+}
+
+/** These variables lead to the directories, credentials and sessions of the node's user. */
+const NODE_USER_VARIABLE =
+  /^(?:XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR|XDG_SESSION_\w+|(?:CREDENTIALS|STATE|RUNTIME|CACHE|LOGS|CONFIGURATION)_DIRECTORY|SSH_\w+|SUDO_\w+|LISTEN_(?:FDS|FDNAMES|PID)|DBUS_SESSION_BUS_ADDRESS|GNUPGHOME|KRB5CCNAME|XAUTHORITY|NODE_COMPILE_CACHE|MAIL|(?:OLD)?PWD)$/;
+
+/** Adapts the result of `baseEnvironment` to the module user, if there is one. */
+export function environmentOfUser(
+  base: Readonly<Record<string, string>>,
+  user: ModuleUser | undefined,
+): Readonly<Record<string, string>> {
+  if (user === undefined) return base;
+  const kept = Object.entries(base).filter(([name]) => !NODE_USER_VARIABLE.test(name));
+  return { ...Object.fromEntries(kept), HOME: user.home, USER: user.name, LOGNAME: user.name };
 }
 
 /** Returns the name and the item index that a module is given. An item's name ends in its index. */

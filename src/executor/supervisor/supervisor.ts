@@ -16,7 +16,6 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import { assert } from '../../core/lib/assert.ts';
-import { removeTree } from '../../io/disk/remove-tree.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { FileReceiver } from './file-receiver.ts';
 import { processGroupsOf } from '../drivers/job.ts';
@@ -28,6 +27,7 @@ import {
   PROGRESS_READ_MS,
   TIMER_MS_MAX,
 } from '../shared/limits.ts';
+import { environmentOfUser, supervisorEnvironment } from '../shared/environment.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
 import type { Line } from '../shared/lines.ts';
 import { Cgroups, sweepCgroups } from '../process/cgroups/cgroups.ts';
@@ -56,6 +56,8 @@ import {
   isSupervisorDirectoryName,
   supervisorDirectoryPath,
 } from '../workdir/working-directory.ts';
+import { removeModuleTree } from '../workdir/isolation/hand-over.ts';
+import { isolateModules } from '../workdir/isolation/module-user.ts';
 
 class Supervisor {
   readonly #init: InitHead;
@@ -79,6 +81,9 @@ class Supervisor {
   constructor(init: InitHead, writer: LineWriter, signals: StopSignals) {
     this.#init = init;
     this.#writer = writer;
+    const { user } = init;
+    if (user !== undefined)
+      isolateModules({ user, env: environmentOfUser(supervisorEnvironment(process.env), user) });
     const folder = supervisorDirectoryPath(init.workDir, init.boot);
     const root = new SupervisorDirectory(folder);
     root.ensure();
@@ -94,10 +99,11 @@ class Supervisor {
       init,
       folder,
       root,
-      sources,
+      // A module user could change a pooled directory at any time.
+      ...(user === undefined && { sources }),
       stablePaths: new StablePaths(folder, markOf),
       signals,
-      pipes: new PipePool(folder),
+      pipes: new PipePool(folder, user?.gid),
       killer: this.#killer,
       spawner: new ModuleSpawner(this.#killer, init.env['PATH'] ?? '', init.user),
       cgroups:
@@ -127,7 +133,7 @@ class Supervisor {
     this.#stayFor(this.#tools.stablePaths?.clear());
     for (const name of readdirSync(this.#init.workDir)) {
       if (isSupervisorDirectoryName(name) && name !== `s-${this.#init.boot}`)
-        this.#stayFor(removeTree(join(this.#init.workDir, name)));
+        this.#stayFor(removeModuleTree(join(this.#init.workDir, name)));
     }
   }
 
@@ -198,7 +204,7 @@ class Supervisor {
     await sweepDrivers(own, this.#init.workDir);
     try {
       if (deletes === 'all') await this.#tools.stablePaths?.clear();
-      if (deletes !== 'none') await removeTree(this.#tools.folder);
+      if (deletes !== 'none') await removeModuleTree(this.#tools.folder);
     } finally {
       process.exit(0);
     }

@@ -19,6 +19,7 @@ import type { CacheOrigin, OriginFile } from './cache-origin.ts';
 import { copyFiles } from './copy-files.ts';
 import { fileTimeAfter, isSameStamp, readStamp, type Stamp } from './file-stamps.ts';
 import { placeOf } from './place-files.ts';
+import { handOverFiles, refuseSymlinks } from './isolation/hand-over.ts';
 
 const FILES_PER_TURN = 500;
 /** The longest wait for a tick of the file system's clock. The coarsest, FAT's, takes 2 s. */
@@ -50,6 +51,7 @@ export class BuildInputs {
   /** Records the files' present state, as the reference for `reconcile` and `describe`. */
   async stamp(): Promise<void> {
     if (this.#files.size === 0) return;
+    await handOverFiles(this.#folder);
     let newestMs = 0;
     for (const path of this.#files.keys()) {
       await this.#pace();
@@ -78,6 +80,7 @@ export class BuildInputs {
    * @param origins One for each unpacked cache. It is undefined if the archive has no record.
    */
   async reconcile(origins: readonly (CacheOrigin | undefined)[], over: AbortSignal): Promise<void> {
+    refuseSymlinks(Array.from(this.#files.keys(), (path) => dirname(placeOf(this.#folder, path))));
     const records = origins.map((origin) => origin?.files ?? []);
     const removed = records.flat().filter(([path]) => !this.#files.has(path));
     for (const [path, , modifiedUs] of removed) if (modifiedUs !== null) await this.#delete(path);
@@ -137,7 +140,8 @@ export class BuildInputs {
     if (!path.startsWith(WORK) || !isSafePath(path)) return;
     const file = placeOf(this.#folder, path);
     if (this.#stampOf(path) === undefined || lstatSync(file).isDirectory()) return;
-    if (isWithin(realpathSync(this.#folder), realpathSync(dirname(file)))) await rm(file);
+    const parent = realpathSync(dirname(file));
+    if (isWithin(realpathSync(this.#folder), parent)) await rm(join(parent, basename(file)));
   }
 
   /**

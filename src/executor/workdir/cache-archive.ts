@@ -16,6 +16,10 @@ import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.t
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
+import { grantAccess, handOver, takeBack } from './isolation/hand-over.ts';
+import { isolation } from './isolation/module-user.ts';
+import { listPinned } from './isolation/pinned-files.ts';
+import { confined } from './isolation/helper.ts';
 
 /** The magic number at the start of a zstd file. */
 const ZSTD_MARK = 0xfd2fb528;
@@ -71,6 +75,8 @@ export async function packCache(
 /** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
 export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
   const undoing = await decompressing(archive);
+  grantAccess(path.dirname(work), 'enter');
+  await handOver(work);
   const content = readContent(archive);
   // Do not restore owners (-o), because the archive may come from another node.
   await tar(['-x', '-o', '-f', '-', '-C', work], over, {
@@ -81,6 +87,7 @@ export async function unpackCache(work: string, archive: string, over: AbortSign
         if (!HUNG_UP.has(error.code ?? '')) throw error;
       }),
   }).finally(() => content.destroy());
+  await takeBack(work);
 }
 
 /** Returns the paths in an archive. Throws if it is damaged. */
@@ -130,14 +137,15 @@ async function tar(
   over: AbortSignal,
   streams: Pick<Program, 'input' | 'output'>,
 ): Promise<void> {
-  const result = await runProgram({
+  const program: Program = {
     ...streams,
     argv: ['tar', ...args],
     // tar stays in the supervisor's process group, so that signals to that group reach it.
     mode: 'foreground',
     timeoutMs: Infinity,
     signal: over,
-  });
+  };
+  const result = await runProgram(confined(program, isolation()));
   if ('error' in result) throw result.error;
   if (!result.ok) throw new Error(`tar: ${failureText(result).slice(0, MESSAGE_LENGTH_MAX)}`);
 }
@@ -152,7 +160,7 @@ async function namesOf(
   report?: (remark: string) => void,
 ): Promise<string[]> {
   const names = new Set<string>();
-  const search = new GlobSearch(work);
+  const search = new GlobSearch(work, (directory) => listPinned(work, directory));
   const searched: string[] = [];
   for (const pattern of patterns) {
     const named = namedPath(pattern);

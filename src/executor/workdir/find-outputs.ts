@@ -4,7 +4,7 @@
  * so they are read synchronously, which costs a fraction of a call of the thread pool.
  */
 import { chmodSync, lstatSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
-import { readdir, realpath, stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
@@ -16,6 +16,7 @@ import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
+import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -99,7 +100,7 @@ export class OutputFinder {
   constructor(root: string, skipsInvalid = false) {
     this.#root = root;
     this.#skipsInvalid = skipsInvalid;
-    this.#search = new GlobSearch(root);
+    this.#search = new GlobSearch(root, (directory) => listPinned(root, directory));
   }
 
   /**
@@ -115,10 +116,15 @@ export class OutputFinder {
     const found = new Findings(output);
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : this.#kindOf(named);
-    if (named === undefined || there === undefined)
-      this.#tried.set(output, await this.#match(found, pieces));
-    else if (there.isDirectory()) await this.#all(found, named);
-    else await this.#add(found, named, there);
+    try {
+      if (named === undefined || there === undefined)
+        this.#tried.set(output, await this.#match(found, pieces));
+      else if (there.isDirectory()) await this.#all(found, named);
+      else await this.#add(found, named, there);
+    } catch (error) {
+      if (!(error instanceof RefusedEntry)) throw error;
+      throw new InvalidEntry(`output "${output}": ${error.message}`);
+    }
     const ended = found.end(this.#skipsInvalid);
     if (found.hasFiles) return ended;
     if (isOptional) return { files: new Map(), folders: new Map() };
@@ -145,8 +151,8 @@ export class OutputFinder {
     const folder = path.posix.dirname(pattern);
     const wanted = path.posix.basename(pattern);
     if (!isSafePath(pattern) || /[*?[{(]/.test(folder)) return '';
-    const names = await readdir(this.#absolute(folder)).catch(() => []);
-    const others = names.filter((name) => name !== wanted);
+    const entries = await listPinned(this.#root, this.#absolute(folder)).catch(() => []);
+    const others = entries.map(({ name }) => name).filter((name) => name !== wanted);
     const ending = /^\*(\.\w+)$/.exec(wanted)?.[1]?.toLowerCase();
     const near =
       ending === undefined
@@ -193,7 +199,7 @@ export class OutputFinder {
   /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */
   async #all(found: Findings, where: string): Promise<void> {
     if (where !== '') await this.#addFolder(found, where);
-    for (const entry of entriesOf(this.#absolute(where))) {
+    for (const entry of withPinned(this.#root, this.#absolute(where), entriesOf)) {
       if (++this.#visited % STAMPS_PER_TURN === 0) await setImmediate();
       const below = where === '' ? entry.name : `${where}/${entry.name}`;
       if (entry.isDirectory()) await this.#all(found, below).catch(this.#skip);

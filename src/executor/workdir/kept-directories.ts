@@ -9,12 +9,12 @@ import { lstat, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDiskLow } from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
-import { removeTree } from '../../io/disk/remove-tree.ts';
 import {
   KEPT_DIRECTORIES_MAX,
   KEPT_DIRECTORIES_PER_RUN_MAX,
   KEPT_DIRECTORY_AGE_MS_MAX,
 } from '../shared/limits.ts';
+import { removeModuleTree } from './isolation/hand-over.ts';
 
 /** A directory with this prefix is being deleted. */
 const DISCARDED = '.discarded-';
@@ -91,7 +91,7 @@ export class KeptDirectories {
 
   async #prune(): Promise<void> {
     for await (const name of this.#due())
-      await removeTree(join(this.#path, name)).catch(() => undefined);
+      await removeModuleTree(join(this.#path, name)).catch(() => undefined);
   }
 
   /** Yields the names to delete. It checks the free disk space again after each one. */

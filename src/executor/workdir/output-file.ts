@@ -13,6 +13,7 @@ import { excerpt } from '../../core/text/phrase.ts';
 import { OUTPUT_FILE_BYTES_MAX } from '../shared/limits.ts';
 import { checkValues, problemOfName } from '../shared/values.ts';
 import type { ValuesResult } from '../shared/values.ts';
+import { FOREIGN_TEXT, isForeign } from './isolation/module-user.ts';
 
 /**
  * Parses at most OUTPUT_FILE_BYTES_MAX bytes. Never throws; a syntax error is returned with its
@@ -95,6 +96,7 @@ export function readModuleFile(
   try {
     const info = fstatSync(fd);
     if (!info.isFile()) return { ok: false, message: `${name} is no longer a regular file` };
+    if (isForeign(info)) return { ok: false, message: `${name} ${FOREIGN_TEXT}` };
     if (info.size === 0) return { ok: true, bytes: Buffer.alloc(0) };
     if (info.size > OUTPUT_FILE_BYTES_MAX)
       return {

@@ -13,6 +13,8 @@ import { applyFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { COPIED_BYTES_MAX, copyIfSmall, FILES_PER_TURN } from './copy-small.ts';
+import { refuseSymlinks } from './isolation/hand-over.ts';
+import { isIsolated } from './isolation/module-user.ts';
 
 /**
  * Files of at least this size are hard-linked if the file system cannot clone them, so that a
@@ -36,6 +38,7 @@ export function placeOf(root: string, where: string): string {
 
 /** Creates directories with their parents, without the thread pool. Throws file-system errors. */
 export async function makeDirectories(folders: readonly string[]): Promise<void> {
+  refuseSymlinks(folders);
   for (const [at, folder] of [...new Set(folders)].entries()) {
     if ((at + 1) % FILES_PER_TURN === 0) await setImmediate();
     mkdirSync(folder, { recursive: true });
@@ -132,6 +135,8 @@ export class Placer {
       stats.size >= this.#linkedBytesMin &&
       (mode & SHARED_MODE) === SHARED_MODE;
     if (isShared && (await this.#share(source, target, stats))) return;
+    // A cache may have left a symlink here, which the copy would follow.
+    if (isIsolated()) await rm(target, { force: true });
     await copyWithHoles(source, target, stats);
     // The blob may have been modified during a long copy.
     if (stats.size >= LONG_BYTES_MIN) await intact(source);

@@ -8,6 +8,7 @@ import { open } from 'node:fs/promises';
 import { fitWidth } from '../../core/text/phrase.ts';
 import type { Progress } from '../../ports/executor.ts';
 import { PROGRESS_FILE_BYTES, PROGRESS_MESSAGE_LENGTH_MAX } from '../shared/limits.ts';
+import { isForeign } from './isolation/module-user.ts';
 
 const O_READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
@@ -105,7 +106,8 @@ export class ProgressFile {
     try {
       const info = await handle.stat();
       const seen = `${info.size} ${info.mtimeMs}`;
-      if (!info.isFile() || info.size === 0 || seen === this.#seen) return undefined;
+      if (!info.isFile() || isForeign(info) || info.size === 0 || seen === this.#seen)
+        return undefined;
       const length = Math.min(info.size, PROGRESS_FILE_BYTES);
       const { bytesRead, buffer } = await handle.read(
         Buffer.alloc(length),

@@ -7,9 +7,9 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { removeTree } from '../../io/disk/remove-tree.ts';
 import { ProcessTable } from '../process/process-table.ts';
 import { executionDirectoryPath } from './working-directory.ts';
+import { removeModuleTree } from './isolation/hand-over.ts';
 
 const NAME = /^c-[0-9a-f]{12}$/;
 /** For this many paths, the last execution is remembered. Its daemons are killed within seconds. */
@@ -81,7 +81,7 @@ export class StablePaths {
       .map(async (name) => {
         // The rename frees the path at once.
         renameSync(join(parent, name), join(this.#folder, name));
-        await removeTree(join(this.#folder, name));
+        await removeModuleTree(join(this.#folder, name));
       });
     await Promise.allSettled(removals);
   }

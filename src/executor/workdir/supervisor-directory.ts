@@ -4,9 +4,10 @@
  * lost their files.
  */
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { DiskPressure } from './disk-pressure.ts';
+import { grantAccess } from './isolation/hand-over.ts';
 
 export class SupervisorDirectory {
   readonly path: string;
@@ -37,6 +38,7 @@ export class SupervisorDirectory {
   ensure(): number {
     if (existsSync(this.#mark)) return performance.now();
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
+    for (const path of [dirname(this.path), this.path]) grantAccess(path, 'enter');
     closeSync(openSync(this.#mark, 'w'));
     this.#madeAt = performance.now();
     return this.#madeAt;

@@ -12,6 +12,7 @@ import {
   type Stamp,
 } from './file-stamps.ts';
 import { placeOf } from './place-files.ts';
+import { handOverFiles } from './isolation/hand-over.ts';
 
 /**
  * Returns the blob that a file was copied from, if the file is certain to be unchanged.
@@ -28,6 +29,7 @@ export async function watchFiles(
   files: readonly PlacedFile[],
 ): Promise<OriginOf | undefined> {
   if (files.length === 0 || !hasReliableStamps(work)) return undefined;
+  await handOverFiles(work);
   const stamps = new Map<string, Stamp & { readonly source: string }>();
   let newestMs = 0;
   for (const [at, { path, source, link }] of files.entries()) {

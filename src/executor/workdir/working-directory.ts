@@ -14,8 +14,9 @@ import {
 } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join, sep } from 'node:path';
-import { removeTree } from '../../io/disk/remove-tree.ts';
 import { DirectoryPool } from './directory-pool.ts';
+import { removeModuleTree } from './isolation/hand-over.ts';
+import { isIsolated } from './isolation/module-user.ts';
 
 export interface ExecutionDirectory {
   readonly path: string;
@@ -229,7 +230,7 @@ const spare = new DirectoryPool(KEPT_FOLDERS, removeFilled);
 const spareOfPrograms = new DirectoryPool(KEPT_FOLDERS, removeFilled);
 
 function removeFilled(path: string): void {
-  removeTree(path).catch(() => {});
+  removeModuleTree(path).catch(() => {});
 }
 
 /** Puts a directory into the pool. Rejects if its working directory is not empty. */
@@ -249,6 +250,7 @@ async function keepForProgram(path: string): Promise<void> {
  * several. Rejects if the directory is large, or on any error.
  */
 async function removeSmall(path: string): Promise<void> {
+  if (isIsolated()) return await removeModuleTree(path);
   const entries: { readonly path: string; readonly isDirectory: boolean }[] = [];
   const add = (entry: string): void => {
     const stats = lstatSync(entry);

@@ -340,7 +340,7 @@ interface Written {
   readonly digests: Uint8Array;
 }
 
-async function stored<T>(operation: Promise<T>): Promise<T> {
+export async function stored<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation;
   } catch (cause) {

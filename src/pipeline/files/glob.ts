@@ -5,6 +5,7 @@
 import type { Dirent } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import path from 'node:path';
+import { isSkeinError } from '../../errors.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import {
   compilePattern,
@@ -44,14 +45,21 @@ export function dotGlobMatcher(glob: string): PathMatcher {
   return compilePattern(glob, { ...OPTIONS, dot: true });
 }
 
+type DirectoryReader = (directory: string) => Promise<readonly Dirent[]>;
+
+const readEntries: DirectoryReader = (directory) => readdir(directory, { withFileTypes: true });
+
 /** Searches below one directory. It reads each directory once, so it does not see later changes. */
 export class GlobSearch {
   readonly #root: string;
+  readonly #read: DirectoryReader;
   readonly #listings = new Map<string, readonly Dirent[]>();
   #hasSeenHidden = false;
 
-  constructor(root: string) {
+  /** @param read Lists a directory. A SkeinError that it throws ends the search. */
+  constructor(root: string, read: DirectoryReader = readEntries) {
     this.#root = root;
+    this.#read = read;
   }
 
   /**
@@ -132,7 +140,7 @@ export class GlobSearch {
     const known = this.#listings.get(where);
     if (known !== undefined) return known;
     const directory = path.resolve(this.#root, where);
-    const entries = (await readdir(directory, { withFileTypes: true }).catch(absent)) ?? [];
+    const entries = (await this.#read(directory).catch(absent)) ?? [];
     this.#hasSeenHidden ||= entries.some(({ name }) => name.startsWith('.'));
     this.#listings.set(where, entries);
     return entries;
@@ -166,5 +174,6 @@ function positionsAfter(
 
 /** As in a shell, a path that cannot be read has no matches. A failing system is an error. */
 function absent(error: NodeJS.ErrnoException): undefined {
+  if (isSkeinError(error)) throw error;
   if (['EMFILE', 'ENFILE', 'ENOMEM', 'EIO'].includes(error.code ?? '')) throw error;
 }

@@ -181,7 +181,7 @@ export class CommandJob implements Job {
     try {
       this.#madeAt = this.#tools.root.ensure();
       const folder = this.#files.make(params);
-      if (this.#files.hasBeforeStart || this.#hasCompanions) void this.#place(folder);
+      if (this.#files.needsPreparing || this.#hasCompanions) void this.#place(folder);
       else void this.#runWhenReady(folder, {});
     } catch (error) {
       this.#onStartFailed(error);

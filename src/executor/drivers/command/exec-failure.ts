@@ -4,7 +4,9 @@
  * names.
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
-import { isAbsolute, resolve } from 'node:path';
+import { dirname, isAbsolute, resolve } from 'node:path';
+import { tryOr } from '../../../errors.ts';
+import { withPinned } from '../../workdir/isolation/pinned-files.ts';
 
 /** Matches a shell's `NAME: line 3: FILE: reason` in any locale. dash omits the word "line". */
 const COMPLAINT = /: (?:\S+ )?\d+ ?: (.+?) ?: /;
@@ -42,7 +44,8 @@ export function whyNotExecuted(
     if (name === undefined) continue;
     const file = isAbsolute(name) ? name : resolve(work, name);
     if (image !== undefined && file !== script && !file.startsWith(`${work}/`)) continue;
-    const why = diagnoseFile(file, image);
+    const diagnose = (pinned: string): string | undefined => diagnoseFile(pinned, image);
+    const why = tryOr(() => withPinned(dirname(work), file, diagnose), undefined);
     if (why !== undefined) return `${file === script ? 'the command' : name} ${why}`;
   }
   return undefined;

@@ -3,11 +3,11 @@
  * shell variables, which have no size limit. Programs that the shell starts find each file through
  * `NAME_FILE`.
  */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SHELL_PATTERN } from '../../../pipeline/shell/interpreters.ts';
 import type { Shell } from './shell.ts';
+import { writeModuleFile } from '../../workdir/isolation/hand-over.ts';
 
 /** Linux limits one `NAME=value` string, including its terminator, to 128 KiB. */
 const VARIABLE_BYTES_MAX = 128 * 1024;
@@ -60,7 +60,7 @@ export function spillLongValues(
   for (const [at, name] of long.entries()) {
     // The number keeps `a` and `A` apart on a disk that ignores case.
     const file = join(folder, `value-${at}-${name}`);
-    writeFileSync(file, env[name]!, { mode: 0o600 });
+    writeModuleFile(file, env[name]!);
     delete kept[name];
     kept[`${name}_FILE`] ??= file;
     read += readers[shell](name, singleQuote(file));

@@ -3,13 +3,14 @@
  * namespace, so they are found and killed like any command, and a step can signal the background
  * processes of an earlier one.
  */
-import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findTool } from '../../../io/capabilities/tools.ts';
 import { SkeinError } from '../../../errors.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { withTemporaryHome } from './temporary-home.ts';
+import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
+import { isIsolated } from '../../workdir/isolation/module-user.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -39,7 +40,7 @@ export function sandboxArguments(
     throw new SkeinError('MODULE_SPAWN', '`sandbox` needs bubblewrap, but bwrap is not on PATH');
   const own = dirname(work);
   const tmp = join(own, 'tmp');
-  mkdirSync(tmp, { recursive: true });
+  makeModuleDirectory(tmp);
   const options = [
     ['--ro-bind', '/', '/'],
     // GPUs and /dev/kvm stay usable.
@@ -51,7 +52,7 @@ export function sandboxArguments(
     ['--ro-bind', node.workDir, node.workDir],
     ['--bind', own, own],
     // Root could otherwise make the system writable again.
-    process.getuid?.() === 0 ? ['--cap-drop', 'CAP_SYS_ADMIN'] : [],
+    process.getuid?.() === 0 && !isIsolated() ? ['--cap-drop', 'CAP_SYS_ADMIN'] : [],
     ['--chdir', work],
   ].flat();
   // bubblewrap reports the shell's exit, so it must outlive the SIGTERM that their group receives.

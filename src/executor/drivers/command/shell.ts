@@ -3,10 +3,11 @@
  * pipefail` and without the user's startup files, so the first failing command, even in a pipe,
  * ends the module. Without bash it is `sh -e`, with pipefail if that `sh` has it.
  */
-import { accessSync, constants, writeFileSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import { join, posix, win32 } from 'node:path';
 import { runProgramSync } from '../../../process/run-program.ts';
 import { searchDirectories } from '../../shared/search-path.ts';
+import { writeModuleFile } from '../../workdir/isolation/hand-over.ts';
 
 export interface Shell {
   readonly name: keyof typeof scripts;
@@ -140,7 +141,7 @@ export function shellArguments(
   if (command.includes('\0'))
     throw new Error('the command contains a NUL byte, which shells do not accept');
   const file = join(folder, 'command.sh');
-  writeFileSync(file, command, { mode: 0o600 });
+  writeModuleFile(file, command);
   return [...shell.arguments, '-c', `${first}${scripts[shell.name]}`, shell.path, file];
 }
 

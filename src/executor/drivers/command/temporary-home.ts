@@ -1,7 +1,7 @@
 /** Gives the shells of one execution a home directory that is deleted with the execution. */
-import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -14,7 +14,7 @@ const USER_DIRECTORIES = /^(?:XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
  */
 export function withTemporaryHome(nodeEnv: Variables, { work }: ExecutionDirectory): Variables {
   const home = join(dirname(work), 'home');
-  mkdirSync(home, { recursive: true });
+  makeModuleDirectory(home);
   const kept = Object.entries(nodeEnv).filter(([name]) => !USER_DIRECTORIES.test(name));
   return {
     ...Object.fromEntries(kept),

@@ -3,6 +3,7 @@ import { constants, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { copyFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { intact } from '../../workdir/place-files.ts';
+import { grantAccess } from '../../workdir/isolation/hand-over.ts';
 
 export class BundleDirectory {
   readonly #folder: string;
@@ -20,6 +21,7 @@ export class BundleDirectory {
   write(hash: string, source: string): void {
     const file = this.fileOf(hash);
     writeFileSync(`${file}.tmp`, source);
+    grantAccess(`${file}.tmp`, 'read');
     renameSync(`${file}.tmp`, file);
   }
 
@@ -41,6 +43,7 @@ export class BundleDirectory {
     try {
       await intact(source);
       await copyFile(source, temporary, constants.COPYFILE_FICLONE);
+      grantAccess(temporary, 'read');
       await rename(temporary, this.fileOf(hash));
     } catch (error) {
       await rm(temporary, { force: true }).catch(() => undefined);

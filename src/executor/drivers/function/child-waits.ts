@@ -3,7 +3,10 @@
  * function's channel, so the Python client writes its progress message to a file.
  */
 import { rm } from 'node:fs/promises';
+import { tryOr } from '../../../errors.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
+import { writeModuleFile } from '../../workdir/isolation/hand-over.ts';
+import { isIsolated } from '../../workdir/isolation/module-user.ts';
 
 export const WAIT_FILE_VARIABLE = 'SKEIN_WAIT_FILE';
 
@@ -21,6 +24,11 @@ export class ChildWaits {
     this.#file = new ProgressFile(path);
   }
 
+  /** Creates the file for a module user, who cannot create it. Throws file-system errors. */
+  open(): void {
+    if (isIsolated()) writeModuleFile(this.path, '');
+  }
+
   /** Reports each new message until `stop` is called. */
   watch(report: (message: string) => void): void {
     const poll = async (): Promise<void> => {
@@ -34,7 +42,18 @@ export class ChildWaits {
   stop(): void {
     clearInterval(this.#timer);
     // A child that was killed has not withdrawn its message.
-    if (this.#mayExist) rm(this.path, { force: true }).catch(() => {});
+    if (this.#mayExist && isIsolated()) tryOr(() => this.open(), undefined);
+    else if (this.#mayExist) this.#remove();
     this.#mayExist = false;
+  }
+
+  /** Call this once the process has exited. */
+  close(): void {
+    this.stop();
+    if (isIsolated()) this.#remove();
+  }
+
+  #remove(): void {
+    rm(this.path, { force: true }).catch(() => {});
   }
 }

@@ -3,12 +3,10 @@
  * and kills it with all its descendants.
  */
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { ErrorCode } from '../../../errors.ts';
-import { removeTree } from '../../../io/disk/remove-tree.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
@@ -28,6 +26,7 @@ import { OutputPipe } from '../../process/output-pipe.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ChildWaits, WAIT_FILE_VARIABLE } from './child-waits.ts';
+import { makeModuleDirectory, removeModuleTree } from '../../workdir/isolation/hand-over.ts';
 
 /** The minimum interval between two progress reports to the node. */
 const PROGRESS_GAP_MS = 100;
@@ -145,7 +144,8 @@ export class PooledHost implements JobHost {
   start(head: CallHead, bundleFile: string): void {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
     this.gpus = gpuKeysOf(head.gpus);
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+    makeModuleDirectory(this.#folder, 0o700);
+    this.#childWaits.open();
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
       (bytes) => this.#output(bytes, 'pipe'),
@@ -380,7 +380,7 @@ export class PooledHost implements JobHost {
   #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
     if (this.#exited) return;
     this.#exited = true;
-    this.#childWaits.stop();
+    this.#childWaits.close();
     const job = this.#job;
     // The process's last output may still be in the pipe. Waiting for `setImmediate` lets the event
     // loop read it first.
@@ -389,7 +389,7 @@ export class PooledHost implements JobHost {
       this.#pipe?.close();
       this.#cgroup?.remove();
       // The directory may hold a copy of the source files, so it is deleted in the background.
-      removeTree(this.#folder).catch(() => {});
+      removeModuleTree(this.#folder).catch(() => {});
     });
     this.#job = undefined;
     this.#events.gone(this);

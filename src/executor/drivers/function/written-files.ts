@@ -3,13 +3,17 @@
  * for both, but a function's code is a copy. An output that it writes there would otherwise be
  * collected as the old source file of that name.
  */
-import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, lstatSync } from 'node:fs';
-import { cp, mkdir, rename, rm } from 'node:fs/promises';
-import { dirname, join, posix } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import type { PlacedFile } from '../../shared/messages.ts';
+import { digestOf, moveFiles, type FileMove } from '../../workdir/move-files.ts';
 import type { CallHead, WrittenHead } from './messages.ts';
+import { runHelper } from '../../workdir/isolation/helper.ts';
+import { isolation } from '../../workdir/isolation/module-user.ts';
+
+/** The time limit for the moves under a module user, whose modules could stop the helper. */
+const MOVE_MS_MAX = 10 * 60_000;
 
 /**
  * A file that the function has also changed in `work` is left alone. Throws file-system errors.
@@ -24,6 +28,7 @@ export async function adoptWrittenFiles(
   const originals = new Map(sourceFilesOf(inputs).map((file) => [file.path, file]));
   const beside = directoryAmongSources(sourceName, work);
   const called = new Set(byCall);
+  const moves: FileMove[] = [];
   for (const written of new Set([...byImports, ...byCall])) {
     const path = written.startsWith('source/')
       ? posix.relative('/source', `/${written}`)
@@ -32,17 +37,20 @@ export async function adoptWrittenFiles(
     const original = originals.get(path);
     // A new file of an import may be a large download, which is not worth copying for every call.
     if (original === undefined && !called.has(written)) continue;
-    const [from, to] = [join(home, written), join(work, path)];
-    const stats = lstatSync(from, { throwIfNoEntry: false });
-    if (!(await isUntouched(to, original))) continue;
-    await rm(to, { force: true });
-    if (stats === undefined) continue;
-    await mkdir(stats.isDirectory() ? to : dirname(to), { recursive: true });
-    if (stats.isDirectory()) continue;
-    // The process runs no other call after one that has written, so that call's files can move.
-    if (called.has(written)) await rename(from, to);
-    else await cp(from, to, { verbatimSymlinks: true });
+    // A source directory is never replaced.
+    if (original?.source === '' && original.link === undefined) continue;
+    moves.push({
+      from: join(home, written),
+      to: join(work, path),
+      // The process runs no other call after one that has written, so that call's files can move.
+      keepsSource: !called.has(written),
+      placed: await placedOf(original),
+    });
   }
+  // The function has chosen these paths, and can put links on them.
+  const chosen = isolation();
+  if (chosen === undefined) await moveFiles(moves);
+  else if (moves.length > 0) await runHelper({ kind: 'move', moves }, chosen, MOVE_MS_MAX);
 }
 
 /** Returns the directory of the function's file. The source may be a subdirectory of the pipeline's. */
@@ -53,17 +61,7 @@ function directoryAmongSources(sourceName: string, work: string): string {
   return posix.join('.', ...parts);
 }
 
-/** Whether a path still holds the source file that was placed there, or still holds nothing. */
-async function isUntouched(path: string, original: PlacedFile | undefined): Promise<boolean> {
-  const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) return original === undefined;
-  if (original?.link !== undefined) return stats.isSymbolicLink();
-  if (original === undefined || original.source === '' || !stats.isFile()) return false;
-  return (await digestOf(path)) === (await digestOf(original.source));
-}
-
-async function digestOf(path: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
-  return hash.digest('hex');
+async function placedOf(original: PlacedFile | undefined): Promise<FileMove['placed']> {
+  if (original === undefined) return 'nothing';
+  return original.link === undefined ? { digest: await digestOf(original.source) } : 'symlink';
 }

@@ -12,6 +12,8 @@ import type { Task } from '../driver.ts';
 import type { Language } from '../function/language.ts';
 import type { CallHead } from '../function/messages.ts';
 import { pooledDriver } from '../function/pooled-driver.ts';
+import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
+import { isIsolated } from '../../workdir/isolation/module-user.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -52,9 +54,12 @@ const python: Language = {
     // Use the node's PATH, because the planner has matched the version of that interpreter.
     const file = findTool('python3', init.env['PATH'] ?? '');
     if (file === undefined) throw new Error("python3 is not on the node's PATH");
+    const scripts = join(init.workDir, 'python-scripts');
+    // The runner creates the directory when it needs it, but a module user cannot.
+    if (isIsolated()) makeModuleDirectory(scripts);
     return {
       file,
-      args: ['-u', pythonRunnerPath, bundleFile, join(init.workDir, 'python-scripts')],
+      args: ['-u', pythonRunnerPath, bundleFile, scripts],
       env: withThreads(mergeEnvironments([init.env, env]), threads),
       channel: 'pipe',
     };

@@ -1,17 +1,20 @@
 /** The files through which a step passes outputs, environment variables and `PATH` to later steps. */
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SkeinError } from '../../../errors.ts';
 import { STEP_VALUE_BYTES_MAX, VALUE_BYTES_MAX } from '../../shared/limits.ts';
 import type { ValuesResult } from '../../shared/values.ts';
 import { parseOutput, readModuleFile, valuesAfterFailure } from '../../workdir/output-file.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { makeSharedDirectory, writeModuleFile } from '../../workdir/isolation/hand-over.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 
 /** The names of a step's files. Each is passed as `SKEIN_NAME` and as `GITHUB_NAME`. */
 const FILES = ['OUTPUT', 'ENV', 'PATH'] as const;
+
+const NEW_FILE = { flag: 'wx' } as const;
 
 export interface StepExports {
   readonly outputs: Texts;
@@ -26,11 +29,11 @@ export interface StepExports {
  */
 export function makeStepDirectory(module: ExecutionDirectory, index: number): ExecutionDirectory {
   const path = join(module.path, `step-${index + 1}`);
-  mkdirSync(path, { mode: 0o700 });
+  makeSharedDirectory(path);
   const env = { ...module.env };
   for (const name of FILES) {
     const file = join(path, name.toLowerCase());
-    writeFileSync(file, '', { flag: 'wx' });
+    writeModuleFile(file, '', NEW_FILE);
     env[`SKEIN_${name}`] = env[`GITHUB_${name}`] = file;
   }
   return { ...module, path, output: join(path, 'output'), env };
@@ -96,5 +99,5 @@ export function writeModuleOutput({ output }: ExecutionDirectory, values: Texts)
     .join('')
     // The parser drops one carriage return from the end of each line.
     .replaceAll('\r\n', '\r\r\n');
-  writeFileSync(output, text, { flag: 'wx' });
+  writeModuleFile(output, text, NEW_FILE);
 }

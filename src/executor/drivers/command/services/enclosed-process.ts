@@ -1,10 +1,10 @@
 /** Starts and stops a service, or its readiness check, whose processes the node cannot list. */
-import { mkdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CommandProcess } from '../command-process.ts';
 import { startShell, type ShellInit } from '../enclosure.ts';
 import type { CommandEnd } from '../launcher.ts';
+import { makeSharedDirectory } from '../../../workdir/isolation/hand-over.ts';
 
 const POLL_MS = 25;
 
@@ -27,7 +27,7 @@ export class EnclosedProcess {
 
   async start(): Promise<void> {
     if (this.#killing !== undefined) return;
-    mkdirSync(this.#init.folder.path, { recursive: true, mode: 0o700 });
+    makeSharedDirectory(this.#init.folder.path);
     const failed = Promise.withResolvers<Error>();
     this.#shell = startShell({
       ...this.#init,

@@ -2,7 +2,6 @@
  * Starts and stops the processes of a service or of its readiness check. The rest of this directory
  * does not know how a service is run.
  */
-import { mkdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
@@ -14,6 +13,7 @@ import { treeOf } from '../../job.ts';
 import { startCommand, type CommandInit, type ShellProcess } from '../command-process.ts';
 import { launcherProgram } from '../launcher-program.ts';
 import { Launcher, type CommandEnd } from '../launcher.ts';
+import { makeSharedDirectory } from '../../../workdir/isolation/hand-over.ts';
 
 /** After SIGTERM, the processes are polled at this interval, which doubles up to the maximum. */
 const POLL_MS = 10;
@@ -61,7 +61,7 @@ export class ServiceProcess {
     const { adoptsDaemons, ...init } = this.#init;
     const launcher = adoptsDaemons ? await this.#startLauncher() : undefined;
     if (this.#killing !== undefined) return;
-    mkdirSync(init.folder.path, { recursive: true, mode: 0o700 });
+    makeSharedDirectory(init.folder.path);
     const failed = Promise.withResolvers<Error>();
     const launchers: CommandInit['tools']['launchers'] = {
       launch(request, onEnd) {

@@ -1,9 +1,9 @@
 /** One service of an execution: its process, its log and its readiness check. */
-import { writeFile } from 'node:fs';
 import { join } from 'node:path';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
+import { tryOr } from '../../../../errors.ts';
 import type { ServiceSpec } from '../../../../records/stored-services.ts';
 import type { OutputLog } from '../../../process/output-log.ts';
 import { Tail } from '../../../shared/tail.ts';
@@ -13,6 +13,7 @@ import { EnclosedProcess } from './enclosed-process.ts';
 import { acceptsConnections } from './ports.ts';
 import { ServiceProcess, type ServiceProcessInit } from './service-process.ts';
 import { STATUS_FILE } from './shell-jobs.ts';
+import { writeModuleFile } from '../../../workdir/isolation/hand-over.ts';
 
 /** The readiness check is repeated after this delay, which doubles up to the maximum. */
 const CHECK_MS = 10;
@@ -120,7 +121,8 @@ export class Service {
   /** If the file cannot be written, the command's `wait` fails with 127. */
   #writeStatus({ code, signal }: CommandEnd): void {
     const number = Object.entries(constants.signals).find(([name]) => name === signal)?.[1] ?? 0;
-    writeFile(join(this.#init.folder.path, STATUS_FILE), `${code ?? 128 + number}\n`, () => {});
+    const file = join(this.#init.folder.path, STATUS_FILE);
+    tryOr(() => writeModuleFile(file, `${code ?? 128 + number}\n`, { mode: 0o644 }), undefined);
   }
 
   #report(end: CommandEnd): void {
