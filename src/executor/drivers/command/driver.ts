@@ -60,7 +60,8 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
 
 export function toolsOfJob(head: RunHead, common: CommandTools): CommandTools {
   const { sandbox, temporaryHome } = head;
-  const tools = common.cgroups ? { ...common, cgroup: common.cgroups.create(head) } : common;
+  const cgroup = common.cgroups?.create(head, head.driver === 'run' && head.services === undefined);
+  const tools = cgroup === undefined ? common : { ...common, cgroup };
   if (sandbox === true) return { ...tools, isSandboxed: true };
   return temporaryHome === true ? { ...tools, hasTemporaryHome: true } : tools;
 }

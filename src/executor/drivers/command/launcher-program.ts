@@ -8,14 +8,15 @@
  *     forks; the child creates a session    ──▶   ready PID CGROUP
  *     the child execs the shell             ◀──   a request
  *       or the exec fails                   ──▶   failed ERRNO STEP
- *     the child has exited                  ──▶   ended STATUS ALONE
+ *     the child has exited                  ──▶   ended STATUS ALONE [PEAK CPU]
  *     waits for all leftover processes, then starts over
  *
  * For a request with `relay`, the child starts the program in a process of its own, copies that
  * process's standard output to a file, and exits with its code as a shell would.
  *
- * On a node with cgroups, each child is created in a new group, whose number is CGROUP. The number
- * is 0 if the child has no group of its own.
+ * On a node with cgroups, the child is created in a group of its own, whose number is CGROUP, or 0 if
+ * that failed. A new group costs a tenth of a trivial command, so the launcher may keep the group of
+ * a small, successful command for the next. It then reports the group's counters as PEAK and CPU.
  */
 import type { ModuleProgram } from '../../process/module-spawner.ts';
 import {
@@ -32,8 +33,9 @@ import {
  */
 export const LAUNCHER_NAME = 'skein-launcher';
 
-/** The launcher's environment variable that holds the start of the paths of its cgroups. */
+/** The launcher's environment variables that hold `ReservedCgroups.prefix` and `reusablePeak`. */
 export const CGROUP_PREFIX_VARIABLE = 'SKEIN_CGROUP_PREFIX';
+export const REUSABLE_PEAK_VARIABLE = 'SKEIN_REUSABLE_PEAK';
 
 /** With `relay`, the name of the program is found on PATH. */
 export interface LaunchRequest extends ModuleProgram, StartRequest {
@@ -72,17 +74,19 @@ syscall(${system.prctl}, 36, 1, 0, 0, 0) == 0 or exit 1;
 # Stop signals are ignored, as in the supervisor.
 $SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'IGNORE';
 
-for (my $count = 1; ; $count++) {
-  my $pid = fork_into_cgroup($count);
-  my $cgroup = $pid < 0 ? 0 : $count;
+my ($count, $group, $peak_file, $cpu_file) = 0;
+while (1) {
+  my $pid = fork_into_cgroup();
   $pid = fork // exit 1 if $pid < 0;
-  launch($cgroup) if $pid == 0;
+  launch($group ? $count : 0) if $pid == 0;
   my $gone;
   do { $gone = wait } until $gone == $pid || $gone < 0;
   my $status = $?;
   # WNOHANG: 0 means that a child is alive, -1 that there is none.
   do { $gone = waitpid(-1, 1) } while $gone > 0;
-  syswrite($supervisor, "ended $status " . ($gone < 0 ? 1 : 0) . "\n");
+  my $counters = $group && $status == 0 && $gone < 0 ? counters_if_reusable() : '';
+  undef $group unless $counters;
+  syswrite($supervisor, "ended $status " . ($gone < 0 ? 1 : 0) . "$counters\n");
   1 while $gone >= 0 && wait > 0;
   # A killed child may have left its request unread, and the next child must not run it.
   last if $status & 127;
@@ -92,14 +96,24 @@ for (my $count = 1; ; $count++) {
 
 # Returns -1 if that is not possible.
 sub fork_into_cgroup {
-  my $path = ($ENV{${CGROUP_PREFIX_VARIABLE}} // return -1) . $_[0];
-  my $group;
-  mkdir($path) && sysopen($group, $path, 0) or return -1;
+  my $prefix = $ENV{${CGROUP_PREFIX_VARIABLE}} // return -1;
+  unless ($group) {
+    my $path = $prefix . ++$count;
+    mkdir($path) && sysopen($group, $path, 0) or undef $group, return -1;
+    sysopen($peak_file, "$path/memory.peak", 0);
+    sysopen($cpu_file, "$path/cpu.stat", 0);
+  }
   # CLONE_INTO_CGROUP; SIGCHLD.
   my $arguments = pack('Q11', 1 << 33, 0, 0, 0, 17, 0, 0, 0, 0, 0, fileno $group);
   my $pid = syscall(${system.clone3}, $arguments, length $arguments);
-  rmdir $path if $pid < 0;
+  undef $group, rmdir "$prefix$count" if $pid < 0;
   return $pid;
+}
+
+sub counters_if_reusable {
+  my ($peak, $cpu) = map { sysseek($_, 0, 0); my $text = ''; sysread($_, $text, 64); $text =~ /(\d+)/ ? $1 : 0 }
+    $peak_file, $cpu_file;
+  return $peak < $ENV{${REUSABLE_PEAK_VARIABLE}} ? " $peak $cpu" : '';
 }
 
 sub launch {

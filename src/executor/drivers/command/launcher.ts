@@ -12,12 +12,15 @@ import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../../core/lib/assert.ts';
+import type { Cgroup, PreparedCgroup, Readings } from '../../process/cgroups/cgroup.ts';
 import type { Cgroups } from '../../process/cgroups/cgroups.ts';
+import { removeGroup } from '../../process/cgroups/files.ts';
 import { encodeRequest } from '../../process/start-program.ts';
 import {
   CGROUP_PREFIX_VARIABLE,
   LAUNCHER_NAME,
   launchTexts,
+  REUSABLE_PEAK_VARIABLE,
   type LaunchRequest,
 } from './launcher-program.ts';
 import { LAUNCHER_IDLE_MS } from '../../shared/limits.ts';
@@ -59,10 +62,12 @@ export interface LauncherInit {
 
 type State =
   | { readonly name: 'forking' | 'gone' }
-  | { readonly name: 'ready'; readonly pid: number; readonly cgroup: string | undefined }
+  | { readonly name: 'ready'; readonly pid: number }
   | {
       readonly name: 'running';
       readonly pid: number;
+      /** The execution's cgroup, if it has taken the prepared one. */
+      readonly taker: Cgroup | undefined;
       readonly onEnd: (end: CommandEnd) => void;
       readonly error?: Error;
     }
@@ -77,6 +82,8 @@ export class Launcher {
   readonly #channel: Socket;
   readonly #idle: NodeJS.Timeout;
   readonly #cgroupPrefix: string | undefined;
+  /** The cgroup in which the current child was created. */
+  #prepared: PreparedCgroup | undefined;
   #state: State = { name: 'forking' };
   #unread = '';
 
@@ -89,7 +96,7 @@ export class Launcher {
       argv0: LAUNCHER_NAME,
       cwd: '/',
       // Perl gets none of the user's environment, which could set options, libraries or a locale.
-      env: { [MARKER_VARIABLE]: init.mark, [CGROUP_PREFIX_VARIABLE]: reserved?.prefix },
+      env: { [MARKER_VARIABLE]: init.mark, [CGROUP_PREFIX_VARIABLE]: reserved?.prefix, [REUSABLE_PEAK_VARIABLE]: reserved?.reusablePeak.toString() },
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
       detached: true,
     });
@@ -137,14 +144,17 @@ export class Launcher {
     assert(state.name === 'ready', `a launcher in state ${state.name} cannot start a command`);
     const texts = launchTexts(request);
     if (texts === undefined) return undefined;
+    let joined: string | undefined;
     try {
-      this.#channel.write(encodeRequest(texts, request.cgroup?.enter(state.cgroup) ?? ''));
+      joined = request.cgroup?.enter(this.#prepared);
     } catch (error) {
       // The child is in a cgroup that now belongs to the failed execution.
       this.dismiss();
       throw error;
     }
-    this.#state = { name: 'running', pid: state.pid, onEnd };
+    const taker = joined === '' ? request.cgroup : undefined;
+    this.#state = { name: 'running', pid: state.pid, taker, onEnd };
+    this.#channel.write(encodeRequest(texts, joined ?? ''));
     return state.pid;
   }
 
@@ -169,15 +179,16 @@ export class Launcher {
       const rest = words.join(' ');
       if (word === 'ready') this.#onReady(Number(number), rest);
       else if (word === 'failed') this.#onFailed(Number(number), rest);
-      else this.#onEnded(Number(number), rest === '1');
+      else this.#onEnded(Number(number), words[0] === '1', readingsOf(words.slice(1)));
     }
   }
 
   /** Handles the launcher's report that it has forked the process for the next command. */
   #onReady(pid: number, cgroupNumber: string): void {
     if (this.#state.name === 'gone') return;
-    const cgroup = cgroupNumber === '0' ? undefined : `${this.#cgroupPrefix}${cgroupNumber}`;
-    this.#state = { name: 'ready', pid, cgroup };
+    if (cgroupNumber === '0') this.#prepared = undefined;
+    else this.#prepared ??= { directory: `${this.#cgroupPrefix}${cgroupNumber}` };
+    this.#state = { name: 'ready', pid };
     this.#idle.refresh();
     this.#init.onReady(this);
   }
@@ -194,8 +205,9 @@ export class Launcher {
   /**
    * Handles the launcher's report that its child has exited.
    * @param status The status that `wait` returned.
+   * @param readings They are set if the launcher keeps its cgroup for the next command.
    */
-  #onEnded(status: number, isAlone: boolean): void {
+  #onEnded(status: number, isAlone: boolean, readings: Readings | undefined): void {
     const state = this.#state;
     // No command was running, so another process must have killed the idle pre-forked child.
     if (state.name !== 'running') return this.dismiss();
@@ -204,6 +216,7 @@ export class Launcher {
     // A launcher stops forking once a child has died of a signal, so dismiss it. If the command
     // left processes behind, `DaemonSweeper` dismisses the launcher later.
     if (isAlone && (status & SIGNAL_BITS) !== 0) this.dismiss();
+    this.#settleCgroup(state.taker, readings);
     const { error } = state;
     state.onEnd(
       error === undefined
@@ -211,6 +224,19 @@ export class Launcher {
         : { code: null, signal: null, isAlone, error },
     );
   }
+
+  #settleCgroup(taker: Cgroup | undefined, readings: Readings | undefined): void {
+    const prepared = this.#prepared;
+    if (prepared === undefined) return;
+    this.#prepared = readings && { ...prepared, readings };
+    if (readings === undefined && taker === undefined) void removeGroup(prepared.directory);
+    // The next child may already be in a group that is being killed.
+    if (readings !== undefined && taker?.giveBack(readings) === false) this.dismiss();
+  }
+}
+
+function readingsOf([peak, cpuUs]: readonly string[]): Readings | undefined {
+  return cpuUs === undefined ? undefined : { peak: Number(peak), cpuUs: Number(cpuUs) };
 }
 
 function exitOf(status: number): CommandExit {

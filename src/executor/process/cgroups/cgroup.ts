@@ -8,26 +8,48 @@ import type { Limits } from './limits.ts';
 
 /** The kernel's peak counts as exact if the page cache in it is at most this share or this size. */
 const CACHE_SHARE_MAX = 0.1;
-const CACHE_BYTES_MAX = 4 * 2 ** 20;
+export const CACHE_BYTES_MAX = 4 * 2 ** 20;
 
 export type Usage = Pick<EndHead, 'memory' | 'memoryExact' | 'cpuMs'>;
 
-/** The kernel's counters, which cannot be reset. */
-interface Counters {
+/** A group's peak memory in bytes and its CPU time in microseconds. Neither can be reset. */
+export interface Readings {
   readonly peak: number;
   readonly cpuUs: number;
+}
+
+interface Counters extends Readings {
   readonly oomKills: number;
   readonly refusedForks: number;
+}
+
+/** A group in which a launcher has created its next child, and which has no other process. */
+export interface PreparedCgroup {
+  readonly directory: string;
+  /** What earlier commands have used in it. */
+  readonly readings?: Readings;
+}
+
+export interface CgroupInit {
+  /** The directory to create, unless a prepared group is taken. */
+  readonly directory: string;
+  readonly limits: Limits | undefined;
+  /** Whether the first process may bring its group along, which is faster than moving the process. */
+  readonly takesPrepared: boolean;
+  /** The set in which the group lists its directory while it owns it. */
+  readonly used: Set<string>;
 }
 
 export class Cgroup {
   /** The limits, if they are enforced. */
   readonly limits: Limits | undefined;
-  readonly #used: Set<string>;
-  /** The directories to remove at the end. */
-  readonly #owned: string[] = [];
-  #directory: string;
-  #state: 'new' | 'entered' | 'removed' = 'new';
+  readonly #init: CgroupInit;
+  /** The group's directory, while it owns one. */
+  #directory: string | undefined;
+  #state: 'new' | 'entered' | 'ended' = 'new';
+  #wasKilled = false;
+  /** The last readings of a group that was given back. */
+  #last: Readings | undefined;
   /** The counters at the start of the current execution. */
   #base: Counters = { peak: 0, cpuUs: 0, oomKills: 0, refusedForks: 0 };
   /** The largest page cache that was ever seen in the group. */
@@ -35,42 +57,50 @@ export class Cgroup {
   /** The most memory without page cache that was seen during the current execution. */
   #heldMax = 0;
 
-  /** @param used The set in which the group lists its directories until it is removed. */
-  constructor(directory: string, limits: Limits | undefined, used = new Set<string>()) {
-    this.#directory = directory;
-    this.limits = limits;
-    this.#used = used;
+  constructor(init: CgroupInit) {
+    this.#init = init;
+    this.limits = init.limits;
   }
 
   /**
    * Admits a process that has not run user code yet. Throws if the group or a limit cannot be set up.
-   * @param prepared A new group that has only this process. The first process brings its group
-   * along, because moving a process takes milliseconds.
+   * @param prepared The group that the process is in.
    * @returns The directory of the group that the process must join, or '' if it is there already.
    */
-  enter(prepared?: string): string {
-    assert(this.#state !== 'removed', 'a process cannot enter a removed cgroup');
-    if (prepared !== undefined) this.#own(prepared);
-    if (this.#state === 'entered') return this.#directory;
-    if (prepared === undefined) {
-      mkdirSync(this.#directory);
-      this.#own(this.#directory);
-    } else this.#directory = prepared;
-    if (this.limits !== undefined) this.#limit(this.limits);
+  enter(prepared?: PreparedCgroup): string {
+    assert(this.#state !== 'ended', 'a process cannot enter a cgroup that has ended');
+    if (this.#state === 'entered') return this.#directory!;
+    const taken = this.#init.takesPrepared ? prepared : undefined;
+    const { directory } = taken ?? this.#init;
+    if (taken === undefined) mkdirSync(directory);
+    try {
+      if (this.limits !== undefined) setLimits(directory, this.limits);
+    } catch (error) {
+      void removeGroup(directory);
+      throw error;
+    }
     this.#state = 'entered';
-    return prepared === undefined ? this.#directory : '';
+    this.#directory = directory;
+    this.#base = { ...this.#base, ...taken?.readings };
+    this.#init.used.add(directory);
+    return taken === undefined ? directory : '';
   }
 
-  #own(directory: string): void {
-    this.#owned.push(directory);
-    this.#used.add(directory);
+  /**
+   * Returns a prepared group to its launcher, after its only command has exited. Returns false, and
+   * keeps the group, if it has been killed or removed.
+   */
+  giveBack(readings: Readings): boolean {
+    if (this.#wasKilled || this.#state === 'ended') return false;
+    this.#last = readings;
+    this.#end();
+    return true;
   }
 
-  #limit({ memory, cpuWeight, processes }: Limits): void {
-    writeControl(this.#directory, 'memory.oom.group', 1);
-    writeControl(this.#directory, 'memory.max', memory);
-    writeControl(this.#directory, 'cpu.weight', cpuWeight);
-    writeControl(this.#directory, 'pids.max', processes);
+  #end(): void {
+    if (this.#directory !== undefined) this.#init.used.delete(this.#directory);
+    this.#directory = undefined;
+    this.#state = 'ended';
   }
 
   /** Starts counting for the next execution of a pooled process. */
@@ -97,13 +127,13 @@ export class Cgroup {
 
   /**
    * Returns what the current execution has used. The kernel's peak includes page cache, and in a
-   * pooled process it may be that of an earlier execution. In both cases, `memory` is a lower bound.
+   * reused group it may be that of an earlier execution. In both cases, `memory` is a lower bound.
    * @param sampled The peak that sampling the processes has found.
    */
   usage(sampled: number): Usage {
-    const cpuUs = this.#field('cpu.stat', 'usage_usec');
+    const cpuUs = this.#last?.cpuUs ?? this.#field('cpu.stat', 'usage_usec');
     const cpu = cpuUs === undefined ? {} : { cpuMs: Math.round((cpuUs - this.#base.cpuUs) / 1000) };
-    const peak = Number(this.#read('memory.peak'));
+    const peak = this.#last?.peak ?? Number(this.#read('memory.peak'));
     const isOwn = peak > this.#base.peak;
     const cache = peak > CACHE_BYTES_MAX ? this.sample() : 0;
     const negligible = Math.max(peak * CACHE_SHARE_MAX, CACHE_BYTES_MAX);
@@ -144,23 +174,28 @@ export class Cgroup {
 
   /** Kills all processes in the group. Resolves to whether they are gone. */
   async kill(): Promise<boolean> {
-    return this.#state !== 'entered' || (await killGroup(this.#directory));
+    this.#wasKilled = true;
+    return this.#directory === undefined || (await killGroup(this.#directory));
   }
 
   /** Kills all processes and removes the group, in the background unless it is empty. */
   remove(): void {
-    this.#state = 'removed';
-    for (const directory of this.#owned.splice(0)) {
-      this.#used.delete(directory);
-      void removeGroup(directory);
-    }
+    if (this.#directory !== undefined) void removeGroup(this.#directory);
+    this.#end();
   }
 
   #read(name: string): string {
-    return this.#state === 'entered' ? readControl(this.#directory, name) : '';
+    return this.#directory === undefined ? '' : readControl(this.#directory, name);
   }
 
   #field(file: string, name: string): number | undefined {
     return fieldOf(this.#read(file), name);
   }
+}
+
+function setLimits(directory: string, { memory, cpuWeight, processes }: Limits): void {
+  writeControl(directory, 'memory.oom.group', 1);
+  writeControl(directory, 'memory.max', memory);
+  writeControl(directory, 'cpu.weight', cpuWeight);
+  writeControl(directory, 'pids.max', processes);
 }

@@ -1,8 +1,18 @@
 /** The cgroups of one supervisor. Their names begin like the marks of its processes. */
 import type { CgroupTree, JobHead } from '../../shared/messages.ts';
-import { Cgroup } from './cgroup.ts';
+import { CACHE_BYTES_MAX, Cgroup } from './cgroup.ts';
 import { childrenOf, removeGroup } from './files.ts';
 import { limitsOf, type Limits } from './limits.ts';
+
+/** The groups that one launcher creates in advance. */
+export interface ReservedCgroups {
+  /** The start of their paths. */
+  readonly prefix: string;
+  /** The launcher may reuse a group while its peak memory is less than this many bytes. */
+  readonly reusablePeak: number;
+  /** Removes those that no execution has. */
+  readonly release: () => void;
+}
 
 export class Cgroups {
   readonly #tree: CgroupTree;
@@ -24,24 +34,31 @@ export class Cgroups {
     return this.#enforcesLimits ? limitsOf(head, this.#tree.total) : undefined;
   }
 
-  /** Returns the group for an execution or a pooled process. Its first process creates it. */
-  create(head: Pick<JobHead, 'cpu' | 'memory'>): Cgroup {
-    return new Cgroup(
-      `${this.#tree.directory}/${this.#newName()}`,
-      this.limitsOf(head),
-      this.#used,
-    );
+  /**
+   * Returns the group for an execution or a pooled process. Its first process creates it.
+   * @param isOneCommand Whether no other process will enter it, so that a launcher may lend its own.
+   */
+  create(head: Pick<JobHead, 'cpu' | 'memory'>, isOneCommand = false): Cgroup {
+    return new Cgroup({
+      directory: `${this.#tree.directory}/${this.#newName()}`,
+      limits: this.limitsOf(head),
+      takesPrepared: isOneCommand || !this.#reusesGroups,
+      used: this.#used,
+    });
   }
 
-  /**
-   * Reserves names for the groups that a launcher creates in advance.
-   * @returns The start of their paths, and a function that removes those that no execution took.
-   */
-  reserve(): { readonly prefix: string; readonly release: () => void } {
+  /** Only a low peak shows that a command has left neither page cache nor an OOM kill behind. */
+  get #reusesGroups(): boolean {
+    const { hasPeak, controllers } = this.#tree;
+    return !this.#enforcesLimits && (hasPeak || !controllers.includes('memory'));
+  }
+
+  reserve(): ReservedCgroups {
     const { directory } = this.#tree;
     const name = `${this.#newName()}-`;
     return {
       prefix: `${directory}/${name}`,
+      reusablePeak: this.#reusesGroups ? CACHE_BYTES_MAX : 0,
       release: () => {
         for (const group of childrenOf(directory, name))
           if (!this.#used.has(group)) void removeGroup(group);

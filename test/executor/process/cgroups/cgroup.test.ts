@@ -21,10 +21,14 @@ const MIB = 2 ** 20;
 const total = { memory: 4000 * MIB, processes: 100_000 };
 const LIMIT_FILES = 'memory.oom.group memory.max cpu.weight pids.max';
 
+function newCgroup(limits?: Limits): Cgroup {
+  return new Cgroup({ directory: 'unused', limits, takesPrepared: true, used: new Set() });
+}
+
 function entered(t: TestContext, limits?: Limits) {
   const directory = fakeGroup(temporaryFolder(t), emptyFiles(LIMIT_FILES));
-  const cgroup = new Cgroup('unused', limits);
-  assert.equal(cgroup.enter(directory), '');
+  const cgroup = newCgroup(limits);
+  assert.equal(cgroup.enter({ directory }), '');
   const set = (files: Record<string, string | number>): string => fakeGroup(directory, files);
   /** Sets the counters, in MiB and milliseconds. */
   const count = ({ peak = 0, file = 0, shmem = 0, cpuMs = 0 }): string =>
@@ -69,15 +73,33 @@ test('the first process sets the limits, and later ones join its cgroup', (t) =>
     ['1', `${MIB}`, '50', '4096'],
   );
   const spare = temporaryFolder(t);
-  assert.deepEqual([cgroup.enter(), cgroup.enter(spare)], [directory, directory]);
-  cgroup.remove();
-  assert.equal(existsSync(spare), false);
+  assert.deepEqual([cgroup.enter(), cgroup.enter({ directory: spare })], [directory, directory]);
+});
+
+test('a reused cgroup counts from its earlier readings, and is not given back after a kill', async (t) => {
+  const directory = temporaryFolder(t);
+  const usageAfter = (peak: number) => {
+    const cgroup = newCgroup();
+    cgroup.enter({ directory, readings: { peak: MIB, cpuUs: 5000 } });
+    assert.equal(cgroup.giveBack({ peak, cpuUs: 8000 }), true);
+    const usage = cgroup.usage(0);
+    cgroup.remove();
+    return usage;
+  };
+  assert.deepEqual(usageAfter(MIB), { cpuMs: 3 });
+  assert.deepEqual(usageAfter(2 * MIB), { memory: 2 * MIB, memoryExact: true, cpuMs: 3 });
+  const killed = newCgroup();
+  killed.enter({ directory });
+  await killed.kill();
+  assert.deepEqual([killed.giveBack({ peak: 0, cpuUs: 0 }), existsSync(directory)], [false, true]);
+  killed.remove();
+  assert.equal(existsSync(directory), false);
 });
 
 test('no process is admitted if a limit cannot be set', (t) => {
-  const cgroup = new Cgroup('unused', limitsOf({}, total));
-  assert.throws(() => cgroup.enter(temporaryFolder(t)), /ENOENT/);
-  assert.throws(() => cgroup.enter(temporaryFolder(t)), /ENOENT/);
+  const cgroup = newCgroup(limitsOf({}, total));
+  assert.throws(() => cgroup.enter({ directory: temporaryFolder(t) }), /ENOENT/);
+  assert.throws(() => cgroup.enter({ directory: temporaryFolder(t) }), /ENOENT/);
 });
 
 test('the peak is exact unless page cache is a large part of it', (t) => {
@@ -140,7 +162,7 @@ test("sweeps remove unused cgroups, and spare executions and other supervisors",
   const [taken = '', unused = ''] = [1, 2].map((number) => fakeGroup(`${prefix}${number}`));
   const other = new Cgroups(tree, 'scope/b-', false).create({}).enter();
   const remaining = (): string[] => [taken, unused, other].filter((each) => existsSync(each));
-  cgroups.create({}).enter(taken);
+  cgroups.create({}, true).enter({ directory: taken });
   release();
   assert.deepEqual(remaining(), [taken, other]);
   fakeGroup(join(taken, 'nested'));

@@ -68,10 +68,20 @@ for (const maxLaunchers of [8, 0])
     assert.deepEqual(groups(), []);
   });
 
+test('small commands reuse a cgroup without inheriting its CPU time', { skip }, async (t) => {
+  const { run } = bench(t, { cgroups: tree });
+  const busy = await run(command(`for i in {1..100}; do for j in {1..200}; do :; done; done; ${GROUP}`));
+  const quick = await run(command(GROUP));
+  const failed = await run(command(`${GROUP}; false`));
+  const next = await run(command(GROUP));
+  assert.deepEqual([quick, failed, next].map(({ tail }) => tail === busy.tail), [true, true, false]);
+  assert.ok(quick.cpuMs! < busy.cpuMs! && failed.cpuMs! < busy.cpuMs!);
+});
+
 test('the cgroups of a killed supervisor or node are killed and removed', { skip }, async (t) => {
   const workDir = temporaryFolder(t);
   const { run, executor } = bench(t, { cgroups: tree, workDir });
-  const name = basename((await run(command(GROUP))).tail.trim());
+  const name = basename((await run(steps([GROUP]))).tail.trim());
   const lost = await run(command(`${DAEMON}; kill -9 ${executor.supervisorPid}; sleep 1000`));
   assert.equal(lost.error?.code, 'SUPERVISOR_LOST');
   assert.deepEqual(groups(), []);
