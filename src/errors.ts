@@ -76,7 +76,7 @@ export const errorCodes = {
   MODULE_EXIT: 'The command exited with a non-zero code.',
   MODULE_SIGNAL: 'The command was terminated by a signal.',
   MODULE_MEMORY:
-    'The system ran out of memory and killed a process of the module. `retry` can request more memory.',
+    'The module exceeded its memory limit, or the system ran out of memory and killed one of its processes. `retry` can request more memory.',
   MODULE_THREW: 'The function threw an exception.',
   MODULE_TIMEOUT: 'The module exceeded its timeout.',
   MODULE_CANCELLED: 'The run was cancelled while the module was running.',

@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../errors.ts';
-import { NODE_CGROUP } from '../options/cgroup.ts';
+
+/** A node whose cgroup was delegated to it moves into a child with this name. */
+export const NODE_CGROUP = 'skein-node';
 
 export interface Limit {
   /** The effective limit, which the process may raise up to `hard`. Infinity means unlimited. */

@@ -11,9 +11,6 @@ type ReadText = (file: string) => string;
 
 const USUAL_MOUNT = '/sys/fs/cgroup';
 
-/** A node whose cgroup was delegated to it moves into a child with this name. */
-export const NODE_CGROUP = 'skein-node';
-
 export interface MemoryLimit {
   readonly bytes: number;
   /** Returns the memory in use in the limiting group, without its inactive page cache. */
@@ -91,25 +88,6 @@ function groupDirectories(controller: 'cpu' | 'memory', read: ReadText): string[
   return [...directories];
 }
 
-/**
- * Returns this process's cgroup v2 and its visible ancestors, innermost first. The last one is the
- * root of the system or of a container.
- */
-export function unifiedGroups(
-  read: ReadText = readText,
-): { readonly name: string; readonly directory: string }[] {
-  const group = /^0::(\/.*)$/m.exec(read('/proc/self/cgroup'))?.[1];
-  const mount = mountsOf('', read('/proc/self/mountinfo'))
-    .slice(1)
-    .findLast(({ root }) => !posix.relative(root, group ?? '/').startsWith('..'));
-  if (group === undefined || group.startsWith('/..') || mount === undefined) return [];
-  const names = posix.relative(mount.root, group).split('/').filter(Boolean);
-  return Array.from({ length: names.length + 1 }, (_, up) => {
-    const below = names.slice(0, names.length - up);
-    return { name: posix.join(mount.root, ...below), directory: posix.join(mount.point, ...below) };
-  });
-}
-
 interface Mount {
   /** The group that is visible at the mount point. */
   readonly root: string;
@@ -117,7 +95,7 @@ interface Mount {
 }
 
 /** @param controller The controller of a v1 hierarchy, or '' for the v2 hierarchy. */
-function mountsOf(controller: string, mountTable: string): Mount[] {
+export function mountsOf(controller: string, mountTable: string): Mount[] {
   const mounts: Mount[] = [{ root: '/', point: posix.join(USUAL_MOUNT, controller) }];
   for (const [, root = '', point = '', type, options = ''] of mountTable.matchAll(
     /^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm,

@@ -96,7 +96,11 @@ export class Launcher {
       argv0: LAUNCHER_NAME,
       cwd: '/',
       // Perl gets none of the user's environment, which could set options, libraries or a locale.
-      env: { [MARKER_VARIABLE]: init.mark, [CGROUP_PREFIX_VARIABLE]: reserved?.prefix, [REUSABLE_PEAK_VARIABLE]: reserved?.reusablePeak.toString() },
+      env: {
+        [MARKER_VARIABLE]: init.mark,
+        [CGROUP_PREFIX_VARIABLE]: reserved?.prefix,
+        [REUSABLE_PEAK_VARIABLE]: reserved?.reusablePeak.toString(),
+      },
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
       detached: true,
     });

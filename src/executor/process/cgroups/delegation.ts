@@ -11,8 +11,8 @@ import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs'
 import { posix } from 'node:path';
 import { errorMessage, tryOr } from '../../../errors.ts';
 import { usableMemory } from '../../../io/capabilities/resources.ts';
-import { NODE_CGROUP, unifiedGroups } from '../../../options/cgroup.ts';
-import { readText } from '../../../options/read-text.ts';
+import { unifiedGroups } from '../../../io/isolation/unified-groups.ts';
+import { NODE_CGROUP, textOf } from '../../../io/process-limits.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { CgroupTree } from '../../shared/messages.ts';
 import { findStarter } from '../module-spawner.ts';
@@ -51,7 +51,7 @@ export interface CgroupHost {
 const thisHost: CgroupHost = {
   pid: process.pid,
   uid: process.geteuid?.() ?? 0,
-  read: readText,
+  read: textOf,
   systemctl: (...args) => runProgramSync('systemctl', ...args).stdout,
   usableMemory,
 };
@@ -125,7 +125,7 @@ function isDelegated(name: string, directory: string, host: CgroupHost): boolean
 }
 
 function processesIn(directory: string): number[] {
-  return readText(`${directory}/cgroup.procs`).split('\n').filter(Boolean).map(Number);
+  return textOf(`${directory}/cgroup.procs`).split('\n').filter(Boolean).map(Number);
 }
 
 /**

@@ -63,7 +63,13 @@ test('limits follow the reservation, and a module without one cannot take everyt
 test('the OOM killer prefers modules without a reservation, and any module to the node', () => {
   const kinds = [limitsOf({ memory: MIB }, total), undefined, limitsOf({}, total)];
   const scores = (node: number): number[] => kinds.map((limits) => oomScoreOf(limits, node));
-  assert.deepEqual([scores(-900), scores(200)], [[50, 500, 1000], [250, 700, 1000]]);
+  assert.deepEqual(
+    [scores(-900), scores(200)],
+    [
+      [50, 500, 1000],
+      [250, 700, 1000],
+    ],
+  );
 });
 
 test('the first process sets the limits, and later ones join its cgroup', (t) => {
@@ -141,7 +147,7 @@ test('a call is charged with neither the peak, the time nor the OOM kills of an 
   assert.deepEqual(call(20, 410, 40), [{}, false]);
 });
 
-test("a limit is blamed only if the module itself has reached it", (t) => {
+test('a limit is blamed only if the module itself has reached it', (t) => {
   const { cgroup, set } = entered(t, limitsOf({ memory: 64 * MIB }, total));
   set({ 'memory.events': 'oom 0\noom_kill 1', 'pids.events': 'max 0' });
   assert.deepEqual([cgroup.memoryLimitMessage(), cgroup.withProcessLimit('x')], [undefined, 'x']);
@@ -155,7 +161,7 @@ test("a limit is blamed only if the module itself has reached it", (t) => {
   assert.match(cgroup.withProcessLimit('x'), /modules together/);
 });
 
-test("sweeps remove unused cgroups, and spare executions and other supervisors", async (t) => {
+test('sweeps remove unused cgroups, and spare executions and other supervisors', async (t) => {
   const tree = { directory: temporaryFolder(t), controllers: [], hasPeak: true, total };
   const cgroups = new Cgroups(tree, 'scope/a-', false);
   const { prefix, release } = cgroups.reserve();

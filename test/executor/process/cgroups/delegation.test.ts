@@ -94,18 +94,22 @@ test(
   },
 );
 
-test("a cgroup with other programs is left alone, and the parent's only without limits", { skip }, (t) => {
-  const { group, host } = lab(t);
-  const accepts = (members: string): boolean[] => {
-    fakeGroup(group, { 'cgroup.procs': members });
-    return [PLAIN, ENFORCING].map((request) => probeCgroups(request, host).tree !== undefined);
-  };
-  assert.deepEqual(accepts('20\n30'), [true, true]);
-  assert.deepEqual(accepts('10\n20'), [false, true]);
-  assert.deepEqual(accepts('20\n40'), [false, false]);
-  // The kernel lists a process of another PID namespace as 0.
-  assert.deepEqual(accepts('20\n0'), [false, false]);
-});
+test(
+  "a cgroup with other programs is left alone, and the parent's only without limits",
+  { skip },
+  (t) => {
+    const { group, host } = lab(t);
+    const accepts = (members: string): boolean[] => {
+      fakeGroup(group, { 'cgroup.procs': members });
+      return [PLAIN, ENFORCING].map((request) => probeCgroups(request, host).tree !== undefined);
+    };
+    assert.deepEqual(accepts('20\n30'), [true, true]);
+    assert.deepEqual(accepts('10\n20'), [false, true]);
+    assert.deepEqual(accepts('20\n40'), [false, false]);
+    // The kernel lists a process of another PID namespace as 0.
+    assert.deepEqual(accepts('20\n0'), [false, false]);
+  },
+);
 
 test('the probe names what is missing for cgroups and for limits', { skip }, (t) => {
   const { group, proc, host } = lab(t);

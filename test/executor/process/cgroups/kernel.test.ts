@@ -24,7 +24,8 @@ const cannotLimit = limitsProblem !== '' && limitsProblem;
 const GROUP = 'grep ^0:: /proc/self/cgroup';
 /** Neither its session, its parent nor its environment leads to this daemon. */
 const DAEMON = '(env -i setsid sleep 1000 > /dev/null 2>&1 & echo $!)';
-const allocate = (mib: number): string => `dd if=/dev/zero of=/dev/null bs=${mib}M count=1 status=none`;
+const allocate = (mib: number): string =>
+  `dd if=/dev/zero of=/dev/null bs=${mib}M count=1 status=none`;
 const groups = (): string[] => childrenOf(tree!.directory);
 
 function withService(run: string, text: string, memory = 0, ready = '') {
@@ -45,36 +46,50 @@ function assertExceeded({ error, tail }: Outcome, limit: string): void {
 }
 
 for (const maxLaunchers of [8, 0])
-  test(`each execution has one cgroup that ends with it, with ${maxLaunchers} launchers`, { skip }, async (t) => {
-    const { run, executor } = bench(t, { cgroups: tree, maxLaunchers });
-    const seen = new Set<string>();
-    for (const execution of [
-      command(`${GROUP}; ${GROUP}; ${DAEMON}`),
-      steps([GROUP, GROUP, DAEMON]),
-      withService(`${GROUP} > group; sleep 1000`, `cat group; ${GROUP}; ${DAEMON}`, 0, 'test -s group'),
-    ]) {
-      const { error, tail, cpuMs } = await run(execution);
-      assert.equal(error, null, tail);
-      const [first = '', second, daemon] = tail.split('\n');
-      assert.match(first, /\/skein-modules\/[^/]+$/);
-      assert.equal(second, first);
-      assert.equal(lives(Number(daemon)), false);
-      assert.notEqual(cpuMs, undefined);
-      assert.ok(await until(() => !existsSync(join(tree!.directory, basename(first)))));
-      seen.add(first);
-    }
-    assert.equal(seen.size, 3);
-    await new Promise<void>((resolve) => executor.stop(resolve));
-    assert.deepEqual(groups(), []);
-  });
+  test(
+    `each execution has one cgroup that ends with it, with ${maxLaunchers} launchers`,
+    { skip },
+    async (t) => {
+      const { run, executor } = bench(t, { cgroups: tree, maxLaunchers });
+      const seen = new Set<string>();
+      for (const execution of [
+        command(`${GROUP}; ${GROUP}; ${DAEMON}`),
+        steps([GROUP, GROUP, DAEMON]),
+        withService(
+          `${GROUP} > group; sleep 1000`,
+          `cat group; ${GROUP}; ${DAEMON}`,
+          0,
+          'test -s group',
+        ),
+      ]) {
+        const { error, tail, cpuMs } = await run(execution);
+        assert.equal(error, null, tail);
+        const [first = '', second, daemon] = tail.split('\n');
+        assert.match(first, /\/skein-modules\/[^/]+$/);
+        assert.equal(second, first);
+        assert.equal(lives(Number(daemon)), false);
+        assert.notEqual(cpuMs, undefined);
+        assert.ok(await until(() => !existsSync(join(tree!.directory, basename(first)))));
+        seen.add(first);
+      }
+      assert.equal(seen.size, 3);
+      await new Promise<void>((resolve) => executor.stop(resolve));
+      assert.deepEqual(groups(), []);
+    },
+  );
 
 test('small commands reuse a cgroup without inheriting its CPU time', { skip }, async (t) => {
   const { run } = bench(t, { cgroups: tree });
-  const busy = await run(command(`for i in {1..100}; do for j in {1..200}; do :; done; done; ${GROUP}`));
+  const busy = await run(
+    command(`for i in {1..100}; do for j in {1..200}; do :; done; done; ${GROUP}`),
+  );
   const quick = await run(command(GROUP));
   const failed = await run(command(`${GROUP}; false`));
   const next = await run(command(GROUP));
-  assert.deepEqual([quick, failed, next].map(({ tail }) => tail === busy.tail), [true, true, false]);
+  assert.deepEqual(
+    [quick, failed, next].map(({ tail }) => tail === busy.tail),
+    [true, true, false],
+  );
   assert.ok(quick.cpuMs! < busy.cpuMs! && failed.cpuMs! < busy.cpuMs!);
 });
 
@@ -95,44 +110,61 @@ test('the cgroups of a killed supervisor or node are killed and removed', { skip
   assert.deepEqual([await exited, groups()], [[null, 'SIGKILL'], []]);
 });
 
-test('a short spike is measured, and page cache is not', { skip: skip || (!tree!.hasPeak && 'needs memory.peak') }, async (t) => {
-  const { run } = bench(t, { cgroups: tree, workDir: temporaryFolder(t, '/var/tmp') });
-  const spike = await run(command(allocate(100)));
-  assert.equal(spike.memoryExact, true);
-  assert.ok(spike.memoryUsed! >= 100 * MIB && spike.memoryUsed! < 112 * MIB, `${spike.memoryUsed}`);
-  const writer = await run(command('dd if=/dev/zero of=file bs=1M count=100'));
-  assert.deepEqual([writer.error, writer.memoryExact], [null, undefined]);
-  assert.ok(writer.memoryUsed! < 20 * MIB, `${writer.memoryUsed}`);
-});
+test(
+  'a short spike is measured, and page cache is not',
+  { skip: skip || (!tree!.hasPeak && 'needs memory.peak') },
+  async (t) => {
+    const { run } = bench(t, { cgroups: tree, workDir: temporaryFolder(t, '/var/tmp') });
+    const spike = await run(command(allocate(100)));
+    assert.equal(spike.memoryExact, true);
+    assert.ok(
+      spike.memoryUsed! >= 100 * MIB && spike.memoryUsed! < 112 * MIB,
+      `${spike.memoryUsed}`,
+    );
+    const writer = await run(command('dd if=/dev/zero of=file bs=1M count=100'));
+    assert.deepEqual([writer.error, writer.memoryExact], [null, undefined]);
+    assert.ok(writer.memoryUsed! < 20 * MIB, `${writer.memoryUsed}`);
+  },
+);
 
-test('a command, a step or a service over its limit fails alone', { skip: cannotLimit }, async (t) => {
-  const { run } = limited(t);
-  const done = join(temporaryFolder(t), 'done');
-  const neighbour = run(command(`until test -e ${done}; do sleep 0.5; done`));
-  const memory = 32 * MIB;
-  assertExceeded(await run(command(`${allocate(64)} || true`, { memory })), '32 MiB');
-  assertExceeded(await run(steps(['true', allocate(64)], { memory })), '32 MiB');
-  const late = `until test -e go; do sleep 0.1; done; ${allocate(64)}`;
-  assertExceeded(await run(withService(late, 'touch go; sleep 1000', memory)), '32 MiB');
-  assertExceeded(await run(withService(allocate(64), 'true', memory, 'false')), '32 MiB');
-  assertExceeded(await run(command('true', { memory: 1 })), '1 bytes');
-  const bomb = await run(command(`exec perl -e 'while (1) { my $p = fork // exit 1; $p or sleep 1000 }'`));
-  assert.match(bomb.error!.message, /reached its limit of 50 processes and threads/);
-  const raised = await run(command(`${allocate(64)}; touch ${done}`, { memory: 96 * MIB }));
-  assert.deepEqual([raised.error, (await neighbour).error], [null, null]);
-});
+test(
+  'a command, a step or a service over its limit fails alone',
+  { skip: cannotLimit },
+  async (t) => {
+    const { run } = limited(t);
+    const done = join(temporaryFolder(t), 'done');
+    const neighbour = run(command(`until test -e ${done}; do sleep 0.5; done`));
+    const memory = 32 * MIB;
+    assertExceeded(await run(command(`${allocate(64)} || true`, { memory })), '32 MiB');
+    assertExceeded(await run(steps(['true', allocate(64)], { memory })), '32 MiB');
+    const late = `until test -e go; do sleep 0.1; done; ${allocate(64)}`;
+    assertExceeded(await run(withService(late, 'touch go; sleep 1000', memory)), '32 MiB');
+    assertExceeded(await run(withService(allocate(64), 'true', memory, 'false')), '32 MiB');
+    assertExceeded(await run(command('true', { memory: 1 })), '1 bytes');
+    const bomb = await run(
+      command(`exec perl -e 'while (1) { my $p = fork // exit 1; $p or sleep 1000 }'`),
+    );
+    assert.match(bomb.error!.message, /reached its limit of 50 processes and threads/);
+    const raised = await run(command(`${allocate(64)}; touch ${done}`, { memory: 96 * MIB }));
+    assert.deepEqual([raised.error, (await neighbour).error], [null, null]);
+  },
+);
 
-test('a function gets a process with its own limit', { skip: cannotLimit || lacksPython }, async (t) => {
-  const { run } = limited(t);
-  const script = 'export const fill = () => ({ size: Buffer.alloc(150 * 2 ** 20, 1).length });';
-  const code = 'def fill(context):\n    return {"size": len(b"x" * (150 << 20))}\n';
-  for (const call of [
-    (memory: number) => bundled(script, 'fill', { memory }),
-    (memory: number) => python(code, 'fill', { memory }),
-  ]) {
-    const fits = await run(call(400 * MIB));
-    assert.deepEqual(outputsOf(fits), { size: 150 * MIB });
-    assert.ok(fits.cpuMs! > 0 && (!tree!.hasPeak || fits.memoryUsed! >= 150 * MIB));
-    assertExceeded(await run(call(100 * MIB)), '100 MiB');
-  }
-});
+test(
+  'a function gets a process with its own limit',
+  { skip: cannotLimit || lacksPython },
+  async (t) => {
+    const { run } = limited(t);
+    const script = 'export const fill = () => ({ size: Buffer.alloc(150 * 2 ** 20, 1).length });';
+    const code = 'def fill(context):\n    return {"size": len(b"x" * (150 << 20))}\n';
+    for (const call of [
+      (memory: number) => bundled(script, 'fill', { memory }),
+      (memory: number) => python(code, 'fill', { memory }),
+    ]) {
+      const fits = await run(call(400 * MIB));
+      assert.deepEqual(outputsOf(fits), { size: 150 * MIB });
+      assert.ok(fits.cpuMs! > 0 && (!tree!.hasPeak || fits.memoryUsed! >= 150 * MIB));
+      assertExceeded(await run(call(100 * MIB)), '100 MiB');
+    }
+  },
+);
