@@ -8,7 +8,7 @@ import { Cli, runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
-import type { TestNode } from '../support/test-node.ts';
+import { script, type TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
 
 const level5 = released('e8a103da');
@@ -122,9 +122,19 @@ scenario(
         assert.match(await skein(cluster, alone, command, failing), /approvers/);
     });
 
+    await step('a newer node uses its tokens, but cannot make it store limits', async () => {
+      const newer = await cluster.launch('new', { program: script, args: ['--no-vote'] });
+      await until('it works', async () => (await newer.status()).node.phase === 'worker');
+      const token = await skein(cluster, newer, 'token create plain --role viewer');
+      assert.equal((await post(newer, token, 'session:link')).status, 200);
+      const body = { name: 'ci', role: 'runner', limits: { slots: 1 } };
+      const refused = await newer.ask('POST', '/api/v1/tokens', body);
+      assert.match(JSON.stringify(refused.body), /tokens with limits need protocol level 6/);
+    });
+
     await step('without a log, it gets no limited token from a newer leader', async () => {
-      await cluster.kill(alone);
-      const node = await cluster.launch('n0', { bootstrap: [] });
+      await cluster.kill(...cluster.alive);
+      const node = await cluster.launch('n0', { program: script, bootstrap: [] });
       await cluster.ready([node]);
       await addTrigger(cluster, node);
       const ada = await skein(cluster, node, 'token create ada --approve deploy');
