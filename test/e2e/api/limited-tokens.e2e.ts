@@ -94,7 +94,7 @@ scenario(
       await cluster.ready([restored]);
       assert.match(
         await skein(cluster, restored, 'token list'),
-        /ci +runner +start deploy; set version; 60 requests a minute; expires in/,
+        /ci +runner .* start deploy; set version; 60 requests a minute; expires in/,
       );
       assert.equal((await post(restored, ci, 'runs/latest:rerun')).status, 403);
       assert.equal((await post(restored, ci, 'triggers/deploy:run')).status, 202);

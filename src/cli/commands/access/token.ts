@@ -131,10 +131,10 @@ const list = defineCommand({
       columns: [
         { head: 'NAME', cell: ({ name }) => name },
         { head: 'ROLE', cell: ({ role }) => role },
-        { head: 'LIMITS', cell: ({ limits }) => limitsText(limits, io.now()) || '-' },
         { head: 'AGE', cell: ({ createdAt }) => ageCell(createdAt, io.now()) },
         { head: 'CREATED BY', cell: ({ createdBy }) => createdBy },
         { head: 'ID', cell: ({ id }) => id },
+        { head: 'LIMITS', cell: ({ limits }) => limitsText(limits, io.now()) || '-' },
       ],
       name: ({ name }) => name,
       empty: 'No tokens. Create one with `skein token create NAME --role ROLE`.',
