@@ -21,6 +21,7 @@ const layers = {
     'history',
     'images',
     'secrets',
+    'tokens',
     'cache',
     'notifications',
     'waits',

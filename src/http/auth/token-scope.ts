@@ -5,11 +5,16 @@
 import { SkeinError } from '../../errors.ts';
 import type { TokenScope } from '../../records/access.ts';
 import type { TriggerView } from '../../runtime/api.ts';
-import type { Operation } from '../server/route.ts';
-import type { Identity } from './roles.ts';
+import type { Identity, RequiredRole } from './roles.ts';
+
+/** What an operation declares about its callers. */
+interface Requirements {
+  readonly role: RequiredRole;
+  readonly scoped?: 'start' | 'approve';
+}
 
 /** @throws SkeinError UNAUTHORISED */
-export function checkScope({ name, limits }: Identity, { role, scoped }: Operation): void {
+export function checkScope({ name, limits }: Identity, { role, scoped }: Requirements): void {
   const scope = limits?.scope;
   if (scope === undefined || role === 'viewer') return;
   if (scoped === undefined || scope[scoped].length === 0) throw outOfScope(name, scope);

@@ -1,5 +1,6 @@
 /** Routes that approve or reject a module, and that send an event to a run. */
 import * as z from 'zod';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
@@ -86,5 +87,13 @@ function send(
   if (api.answer === undefined) throw notImplemented('This node does not take answers');
   const { actor, tokenId: id, limits } = callerOf(request);
   const token = id !== undefined && { token: { id, hasScope: limits?.scope !== undefined } };
-  return api.answer(params.run, { verb, name, values, by: actor.name, ...token }, write);
+  return api
+    .answer(params.run, { verb, name, values, by: actor.name, ...token }, write)
+    .catch((error: unknown) => {
+      if (!isSkeinError(error, 'UNAUTHORISED')) throw error;
+      // The usual hint recommends the node's own token, which is no approver either.
+      throw new SkeinError(error.code, error.message, {
+        hint: "Answer with an approver's token, which the CLI reads from SKEIN_HTTP_TOKEN if it connects with --api.",
+      });
+    });
 }
