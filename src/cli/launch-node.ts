@@ -11,7 +11,11 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
     const earlySearch = new EarlySearch();
     if (options.mdns) await earlySearch.query(options.clusterName);
     // The results are cached, so the node's own call returns them, or throws the same error.
-    const probed = probeCapabilities(options).catch(() => undefined);
+    // A module user's tools are probed later, as that user.
+    const probed =
+      options.moduleUser === undefined
+        ? probeCapabilities(options).catch(() => undefined)
+        : undefined;
     try {
       const { startNode } = await import('../io/start.ts');
       const beforeJoin = (): void => {
@@ -21,7 +25,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
         tuneGcForBuffers();
       };
-      return await startNode(options, { ...extras, earlySearch, beforeJoin });
+      return await startNode(options, { ...extras, earlySearch, beforeJoin, ownsProcess: true });
     } catch (error) {
       // A tool that hangs must be killed before this process exits.
       await Promise.all([probed, earlySearch.multicast.close()]);

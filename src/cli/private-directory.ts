@@ -9,17 +9,19 @@ const OTHERS_WRITE = 0o002;
 
 /**
  * Creates the directory if it is missing, and returns its path without symbolic links.
+ * @param isReadable Whether other users may read the directory.
  * @throws Error if it cannot be created, or if other users could replace its files
  */
-export function privateDirectory(directory: string): string {
+export function privateDirectory(directory: string, isReadable = false): string {
   // Check before creating anything, so that `sudo -E` leaves no files of root in a user's home.
   let existing = directory;
   while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing);
   checkWriters(realpathSync(existing));
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  mkdirSync(directory, { recursive: true, mode: isReadable ? 0o755 : 0o700 });
   const root = realpathSync(directory);
   checkWriters(root);
-  if (process.geteuid !== undefined && (statSync(root).mode & 0o077) !== 0)
+  const forbidden = isReadable ? GROUP_WRITE | OTHERS_WRITE : 0o077;
+  if (process.geteuid !== undefined && (statSync(root).mode & forbidden) !== 0)
     throw new Error(`${root} is accessible to other users; delete it`);
   return root;
 }

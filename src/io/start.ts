@@ -4,7 +4,7 @@
  * a later step fails.
  */
 import { availableParallelism, hostname } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { NODE_TOOL, nodeToolVersion, ON_BACKLOG_TOOL } from '../core/cell/spec/builtin-tools.ts';
 import { supports } from '../core/cell/spec/level.ts';
@@ -46,7 +46,7 @@ import { zstdCompressor } from './blobs/zstd.ts';
 import { httpAccess, type HttpAccess } from '../http/auth/access.ts';
 import { realImageEngine } from './images/image-engine.ts';
 import { openLogDirectory } from './log-directory/directories.ts';
-import { listenHttp, type HttpListener } from '../http/server/listen.ts';
+import { listenHttp } from '../http/server/listen.ts';
 import type { CertificateFiles } from '../http/tls/certificate-files.ts';
 import { loadNodeCertificate } from '../http/tls/node-certificate.ts';
 import { chooseKey } from './key/choose-key.ts';
@@ -55,7 +55,7 @@ import type { Keyring } from './key/keyring.ts';
 import { newKeyOf } from './key/new-key.ts';
 import { KeyRotator } from './key/rotation.ts';
 import { KeyringSealer } from './key/sealer.ts';
-import { secretReader, startWebhooks, type Webhooks } from './webhooks/start-webhooks.ts';
+import { secretReader, startWebhooks } from './webhooks/start-webhooks.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import type { EarlySearch } from './libp2p/discovery/early-search.ts';
@@ -67,7 +67,7 @@ import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 import { traceSettings, type TraceSettings } from './tracing/settings.ts';
-import type { Tracer } from './tracing/tracer.ts';
+import { closeAll, stopper, type Parts } from './shutdown.ts';
 import { Watches } from './watch/watches.ts';
 import { parseHeartbeatUrl } from '../options/heartbeat-url.ts';
 import { trustsLocalUsers } from '../options/isolation.ts';
@@ -78,8 +78,9 @@ import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
 import type { Confinement } from '../executor/shared/confinement.ts';
-import { confinementOf } from './isolation/confinement.ts';
-import { ownScratchDir } from './isolation/scratch-dir.ts';
+import type { CgroupTree } from '../executor/shared/messages.ts';
+import { cgroupsOf, confinementOf } from './isolation/confinement.ts';
+import { prepareWorkDir } from './isolation/work-dir.ts';
 import { libraryApi } from './submissions/library-api.ts';
 
 /**
@@ -112,6 +113,8 @@ export interface StartExtras {
   readonly isPrivate?: boolean;
   /** Whether to fail instead of becoming a second node on this host (`--first-node`). */
   readonly isFirstNode?: boolean;
+  /** Whether the process runs nothing but this node, which may then divide a delegated cgroup. */
+  readonly ownsProcess?: boolean;
   /** The search for other nodes, if it began before this file was loaded. */
   readonly earlySearch?: EarlySearch;
   /** Called before the node joins its cluster, while blocking the event loop is still harmless. */
@@ -154,6 +157,9 @@ interface Basis {
   readonly traces: TraceSettings | undefined;
   readonly elastic: ElasticInit | undefined;
   readonly confinement: Confinement;
+  readonly cgroups: CgroupTree | undefined;
+  /** The executor's directory. */
+  readonly workDir: string;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
 }
@@ -348,6 +354,13 @@ async function settle(
     extras.http === false ? undefined : await accessOf(options, key, dataDir, observer);
   const name =
     options.name !== '' ? options.name : `${hostname()}-${identity.nodeId.slice(-NAME_ID_LENGTH)}`;
+  const cgroups = cgroupsOf(confinement, extras.ownsProcess === true, observer);
+  const workDir = await prepareWorkDir(confinement, {
+    scratchDir: options.scratchDir,
+    dataDir: dataDir.path,
+    nodeId: identity.nodeId,
+    secretFiles: [key.path, access?.tokenFile ?? ''],
+  });
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
   if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
@@ -359,7 +372,10 @@ async function settle(
     (await probeCapabilities({
       skipsStandardTools: extras.isPrivate === true,
       slots,
-      memory: offered.memory,
+      memory: confinement.enforcesLimits
+        ? Math.min(offered.memory, cgroups!.total.memory)
+        : offered.memory,
+      user: confinement.user,
       labels: options.labels,
       tools: options.tools,
       gpus: options.gpus,
@@ -380,6 +396,7 @@ async function settle(
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
     ...(options.roaming === true && { roaming: true }),
+    ...(cgroups && { hasCgroups: true }),
     ...(confinement.enforcesLimits && { enforcesLimits: true }),
     ...(confinement.user && { moduleUser: confinement.user.name }),
     ...((!trustsLocalUsers(options) || options.httpToken !== '') && { noLocalTrust: true }),
@@ -402,6 +419,8 @@ async function settle(
     traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
     confinement,
+    cgroups,
+    workDir,
     opened,
   };
 }
@@ -419,6 +438,8 @@ async function openPorts(
     traces,
     isRehearsal,
     confinement,
+    cgroups,
+    workDir,
     opened,
   }: Basis,
   onClone: (address: string) => void,
@@ -453,20 +474,18 @@ async function openPorts(
     });
   opened.push(() => blobStore.close());
   const executor = createExecutor({
-    workDir:
-      options.scratchDir === undefined
-        ? join(dataDir.path, 'work')
-        : ownScratchDir(options.scratchDir, dataDir.path, nodeId),
+    workDir,
     nodeName: name,
     nodeId,
     observer,
     clock,
     registered,
     confinement,
+    cgroups,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
     traceRatio: traces?.ratio,
-    files: executorFileStore(blobStore),
+    files: executorFileStore(blobStore, { crossesMounts: dirname(workDir) !== dataDir.path }),
     maxPooled: pooledMax(slots),
     maxLaunchers: launchersAllowed(slots),
   });
@@ -487,8 +506,8 @@ function createRuntime(
     troubles,
     capabilities,
     elastic,
-    isRehearsal,
     confinement,
+    isRehearsal,
   }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
@@ -579,71 +598,6 @@ async function accessOf(
  */
 function pooledMax(slots: number): number {
   return Math.max(availableParallelism(), Math.min(slots, POOLED_MAX));
-}
-
-interface Parts {
-  readonly runtime: NodeRuntime;
-  readonly transport: Libp2pTransport;
-  readonly executor: ProcessExecutor;
-  readonly blobStore: DirectoryBlobStore;
-  readonly http: HttpListener | undefined;
-  readonly webhooks: Webhooks;
-  readonly submissions: SubmissionThreads;
-  readonly rotator: KeyRotator | undefined;
-  readonly watches: Watches;
-  readonly tracer: Tracer | undefined;
-  readonly dataDir: DataDir;
-}
-
-/**
- * Creates the `stop` method.
- * @param closed Resolves when the node has stopped for any reason; every call to `stop` waits for
- * it.
- */
-function stopper(
-  parts: Parts,
-  exited: (exit: NodeExit) => void,
-  closed: Promise<void>,
-): (mode: StopMode) => Promise<void> {
-  let asked: StopMode | undefined;
-  return async (mode) => {
-    if (asked === undefined || (asked === 'drain' && mode === 'now')) {
-      asked = mode;
-      parts.runtime.leave(
-        mode === 'now',
-        () => void closeAll(parts).then(() => exited({ code: 0 })),
-      );
-    }
-    await closed;
-  };
-}
-
-const closing = new WeakMap<Parts, Promise<void>>();
-
-/**
- * Shuts down all parts of the node. HTTP is closed first, so that no request reaches a stopped
- * node. The data directory's lock is released last.
- */
-function closeAll(parts: Parts): Promise<void> {
-  let under = closing.get(parts);
-  if (under === undefined) {
-    under = (async () => {
-      const tracesSent = parts.tracer?.stop();
-      parts.watches.stop();
-      parts.submissions.close();
-      await parts.webhooks.close();
-      await parts.http?.close();
-      parts.rotator?.stop();
-      parts.runtime.stop();
-      await parts.transport.stopped();
-      await new Promise<void>((resolve) => parts.executor.stop(resolve));
-      parts.blobStore.close();
-      parts.dataDir.release();
-      await tracesSent;
-    })();
-    closing.set(parts, under);
-  }
-  return under;
 }
 
 function joinLines(transport: Libp2pTransport, { key, options, isRehearsal }: Basis): JoinLine[] {

@@ -1,6 +1,6 @@
 /**
  * The entry point of the single executable that `.build/package.mjs` builds. It unpacks the program
- * into the user's cache directory, and runs it from there.
+ * into the user's cache directory, or into SKEIN_PROGRAM_DIR, and runs it from there.
  */
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { getRawAsset } from 'node:sea';
@@ -30,10 +30,15 @@ if (isAbsolute(first) && CHILD_PROGRAM.test(first)) runChildProgram(first, rest)
 else runCommandLine();
 
 function runCommandLine(): void {
-  const root = unpackOrExit(join(cacheRoot(), 'program', id));
+  // A module user must read the files. The name differs from `id`, so that its processes do not
+  // try to unpack them again.
+  const shared = process.env['SKEIN_PROGRAM_DIR'] ?? '';
+  const isReadable = shared !== '';
+  const place = isReadable ? join(shared, `program-${id}`) : join(cacheRoot(), 'program', id);
+  const root = unpackOrExit(place, isReadable);
   setInterval(() => {
     try {
-      unpack(root, files, contentOf);
+      unpack(root, files, contentOf, isReadable);
     } catch {
       // The next attempt may succeed, and whatever needs a missing file reports its own error.
     }
@@ -50,12 +55,12 @@ function runChildProgram(script: string, args: readonly string[]): void {
   void import(pathToFileURL(script).href);
 }
 
-function unpackOrExit(directory: string): string {
+function unpackOrExit(directory: string, isReadable = false): string {
   try {
-    return unpack(directory, files, contentOf);
+    return unpack(directory, files, contentOf, isReadable);
   } catch (error) {
     stderr.write(
-      `skein cannot unpack its files into ${directory}: ${(error as Error).message}\nSet XDG_CACHE_HOME to a directory that only this user can write to.\n`,
+      `skein cannot unpack its files into ${directory}: ${(error as Error).message}\nSet ${isReadable ? 'SKEIN_PROGRAM_DIR' : 'XDG_CACHE_HOME'} to a directory that only this user can write to.\n`,
     );
     return process.exit(USAGE_EXIT_CODE);
   }

@@ -17,6 +17,7 @@ export interface PackedFile {
 /**
  * Writes the files that are missing or have the wrong size. Each file appears atomically and is
  * the same for every writer, so concurrent calls need no lock.
+ * @param isReadable Whether other users may read the files.
  * @returns The directory's path without symbolic links, which is the one that was checked.
  * @throws Error if the directory cannot be written, or if other users could replace its files
  */
@@ -24,18 +25,20 @@ export function unpack(
   directory: string,
   files: readonly PackedFile[],
   contentOf: (path: string) => Uint8Array,
+  isReadable = false,
 ): string {
-  const root = privateDirectory(resolve(directory));
+  const root = privateDirectory(resolve(directory), isReadable);
+  const mode = isReadable ? 0o755 : 0o700;
   for (const { path, size, isExecutable } of files) {
     const target = join(root, path);
     const isPresent = (): boolean => statSync(target, { throwIfNoEntry: false })?.size === size;
     if (isPresent()) continue;
     const temporary = `${target}.${randomBytes(6).toString('hex')}.tmp`;
-    mkdirSync(dirname(target), { recursive: true, mode: 0o700 });
+    mkdirSync(dirname(target), { recursive: true, mode });
     try {
       // Without the flush, a power failure could leave a file of the right size without its content.
       writeFileSync(temporary, contentOf(path), {
-        mode: isExecutable ? 0o700 : 0o600,
+        mode: isExecutable ? mode : mode & 0o666,
         flush: true,
       });
       renameSync(temporary, target);

@@ -1,5 +1,7 @@
 /** Describes what restricts the modules of a node. */
-import type { Capabilities } from '../../records/capabilities.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
+
+type Capabilities = NodeJson['capabilities'];
 
 export function limitsText({ enforcesLimits, hasCgroups }: Capabilities): string {
   if (enforcesLimits) return 'memory, CPU shares and the number of processes are enforced';

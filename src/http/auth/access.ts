@@ -5,6 +5,8 @@ import { PeerUsers, trustedUsers } from '../../io/peer-user.ts';
 
 export interface HttpAccess {
   readonly token: string;
+  /** The file that holds the token, or '' if it came from the environment. */
+  readonly tokenFile: string;
   readonly isTrusted: (socket: Socket) => Promise<boolean>;
   /** Returns the uid of a local client, if the operating system reveals it. */
   readonly userOf: (socket: Socket) => Promise<number | undefined>;
@@ -34,6 +36,7 @@ export async function httpAccess(
     return {
       userOf,
       token: text,
+      tokenFile: path,
       isTrusted: async () => false,
       shown: 'clients with the token in SKEIN_HTTP_TOKEN',
     };
@@ -42,6 +45,7 @@ export async function httpAccess(
     return {
       userOf,
       token: text,
+      tokenFile: path,
       isTrusted: async () => false,
       shown: `clients with the token in ${path}; log in to the web UI with \`skein open\``,
     };
@@ -53,6 +57,7 @@ export async function httpAccess(
   const isNeeded = trusted.size === 0 || !isLoopbackHost(host);
   return {
     token: text,
+    tokenFile: path,
     isTrusted,
     userOf,
     shown:

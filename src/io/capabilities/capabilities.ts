@@ -2,6 +2,7 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { MUSL_TOOL, ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
+import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { usableCores } from '../../options/cgroup.ts';
 import { probeGpus } from './gpus/probe.ts';
 import { probeHardware } from './hardware.ts';
@@ -34,6 +35,8 @@ export interface CapabilityOptions {
    * @default none
    */
   readonly gpus?: readonly string[] | undefined;
+  /** The module user, whose tools count. */
+  readonly user?: ModuleUser | undefined;
 }
 
 /**
@@ -43,10 +46,13 @@ export interface CapabilityOptions {
  */
 export async function probeCapabilities(options: CapabilityOptions): Promise<Capabilities> {
   const failures: [string, string][] = [];
+  // The module user cannot reach Docker's daemon. The node's own access is probed as the engine.
+  const standard = standardTools.filter((name) => name !== 'docker' || options.user === undefined);
   const [tools, gpus] = await Promise.all([
     probeTools(
-      [...(options.skipsStandardTools === true ? [] : standardTools), ...(options.tools ?? [])],
+      [...(options.skipsStandardTools === true ? [] : standard), ...(options.tools ?? [])],
       (name, error) => failures.push([name, error]),
+      options.user,
     ),
     probeGpus(options.gpus, (error) => failures.unshift([GPU_PROBE, error])),
   ]);

@@ -36,7 +36,7 @@ export interface ToolFinderInit {
   readonly named: readonly string[];
   /** Returns monotonic time in ms. */
   readonly now: () => number;
-  /** A container engine that cannot apply these restrictions counts as missing. */
+  /** A container engine that cannot apply these restrictions counts as missing. Tools run as the module user. */
   readonly confinement?: Confinement;
 }
 
@@ -77,7 +77,8 @@ export class PathToolFinder implements ToolFinder {
       return engine !== undefined && problem === '' ? '' : undefined;
     }
     const path = this.#init.path();
-    if (name === SANDBOX_TOOL) return (await canSandbox(path, onError)) ? '' : undefined;
+    const user = this.#init.confinement?.user;
+    if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
     const file = findTool(name, path);
     const identity = file === undefined ? '' : identityOf(file);
     if (identity === '') return undefined;
@@ -93,7 +94,13 @@ export class PathToolFinder implements ToolFinder {
     const isNamed = this.#init.named.includes(name);
     if (!withVersion && !isNamed && !isKnownTool(name)) return '';
     let error: string | undefined;
-    const version = await probeToolVersion(name, path, isNamed, (text) => onError((error = text)));
+    const version = await probeToolVersion(
+      name,
+      path,
+      isNamed,
+      (text) => onError((error = text)),
+      user,
+    );
     if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
     this.#answers.set(name, { identity, version, error, askedAt: now });
     return version;

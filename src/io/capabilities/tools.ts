@@ -2,6 +2,8 @@
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { asUser } from '../../executor/process/module-spawner.ts';
+import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { baseEnvironment } from '../../executor/shared/environment.ts';
 import {
   invocationOf,
@@ -71,10 +73,14 @@ const probeErrors = new Map<string, string>();
 export async function probeTools(
   names: Iterable<string>,
   onError: (name: string, error: string) => void,
+  user?: ModuleUser,
 ): Promise<Record<string, string>> {
   const asked = [...new Set(names)].slice(0, TOOLS_MAX).sort();
-  const versions = await Promise.all(asked.map((name) => probeTool(name)));
-  for (const [name, error] of probeErrors) if (asked.includes(name)) onError(name, error);
+  const versions = await Promise.all(asked.map((name) => probeTool(name, user)));
+  for (const name of asked) {
+    const error = probeErrors.get(keyOf(name, user));
+    if (error !== undefined) onError(name, error);
+  }
   return Object.fromEntries(
     asked.flatMap((name, index) =>
       versions[index] === undefined ? [] : [[name, versions[index]]],
@@ -82,13 +88,17 @@ export async function probeTools(
   );
 }
 
-function probeTool(name: string): Promise<string | undefined> {
-  let answer = probed.get(name);
+function keyOf(name: string, user: ModuleUser | undefined): string {
+  return `${name} ${user?.uid ?? ''}`;
+}
+
+function probeTool(name: string, user: ModuleUser | undefined): Promise<string | undefined> {
+  const key = keyOf(name, user);
+  let answer = probed.get(key);
   if (answer === undefined) {
-    answer = probeToolVersion(name, process.env['PATH'] ?? '', true, (error) =>
-      probeErrors.set(name, error),
-    );
-    if (probed.size < TOOLS_MAX) probed.set(name, answer);
+    const record = (error: string): unknown => probeErrors.set(key, error);
+    answer = probeToolVersion(name, process.env['PATH'] ?? '', true, record, user);
+    if (probed.size < TOOLS_MAX) probed.set(key, answer);
   }
   return answer;
 }
@@ -97,6 +107,8 @@ function probeTool(name: string): Promise<string | undefined> {
  * Runs a tool to get its version.
  * @param path The search path, in the format of PATH.
  * @param isNamed Whether the tool was named with `--tool`.
+ * @param user The module user, who runs the tool. A pipeline chooses the tool, and modules can
+ * leave files that it would load.
  * @returns Undefined if the tool is not on the path, fails or times out.
  */
 export async function probeToolVersion(
@@ -104,6 +116,7 @@ export async function probeToolVersion(
   path: string,
   isNamed = true,
   onError?: OnProbeError,
+  user?: ModuleUser,
 ): Promise<string | undefined> {
   const file = findTool(name, path);
   if (file === undefined) return undefined;
@@ -121,7 +134,7 @@ export async function probeToolVersion(
     ...usualQuestions,
     ...(isNamed ? [['version']] : []),
   ]) {
-    const answer = await runProbe(file, question, PROBE_MS, (error) => errors.push(error));
+    const answer = await runProbe(file, question, PROBE_MS, (error) => errors.push(error), user);
     if (answer !== undefined) return parseVersion(answer);
   }
   // An unknown tool counts as available even if it has no version option.
@@ -171,13 +184,14 @@ export async function runProbe(
   args: readonly string[],
   timeoutMs = PROBE_MS,
   onError?: OnProbeError,
+  user?: ModuleUser,
 ): Promise<string | undefined> {
   const start = invocationOf(file, args);
   const result = await runProgram({
-    argv: [start.file, ...start.args],
+    argv: asUser(user, [start.file, ...start.args]),
     windowsVerbatimArguments: start.windowsVerbatimArguments,
-    cwd: tmpdir(),
-    env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
+    cwd: user === undefined ? tmpdir() : '/',
+    env: { ...baseEnvironment(process.env), ...(user && { HOME: user.home }), LC_ALL: 'C' },
     stdoutLengthMax: ANSWER_BYTES_MAX,
     timeoutMs,
   });

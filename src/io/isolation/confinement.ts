@@ -1,5 +1,9 @@
 /** Derives the restrictions of modules from a node's options, and refuses those that cannot hold. */
 import { usageError } from '../../errors.ts';
+import { claimCgroups } from '../../executor/process/cgroups/delegation.ts';
+import { moduleUserProblem } from '../../executor/process/module-spawner.ts';
+import type { CgroupTree } from '../../executor/shared/messages.ts';
+import type { Observer } from '../../ports/observer.ts';
 import type { Confinement, ModuleUser } from '../../executor/shared/confinement.ts';
 import {
   parseContainerOption,
@@ -45,6 +49,32 @@ export async function confinementOf(options: IsolationOptions): Promise<Confinem
 }
 
 /**
+ * Returns the cgroups for modules, if the node has any. A program that embeds a node keeps its
+ * cgroup as it is, unless it asks for limits.
+ * @throws SkeinError OPTION_INVALID if limits are required and cannot be enforced
+ */
+export function cgroupsOf(
+  { enforcesLimits }: Confinement,
+  ownsProcess: boolean,
+  observer: Observer,
+): CgroupTree | undefined {
+  if (process.platform !== 'linux' || !(ownsProcess || enforcesLimits)) return undefined;
+  const { tree, problem, limitsProblem } = claimCgroups({ enforcesLimits });
+  if (enforcesLimits && limitsProblem !== '')
+    throw usageError(
+      `Cannot enforce limits: ${limitsProblem}`,
+      'Run the node in a delegated cgroup v2, as `skein service install --system` does, or remove --enforce-limits.',
+    );
+  if (problem !== '')
+    observer.notify({
+      level: 'debug',
+      event: 'no-cgroups',
+      message: `modules get no cgroups: ${problem}`,
+    });
+  return tree;
+}
+
+/**
  * Looks up the module user, and refuses one who could act as the node.
  * @throws SkeinError OPTION_INVALID
  */
@@ -68,6 +98,12 @@ export async function checkModuleUser(
     throw usageError(
       `Cannot isolate modules as ${name}: its group ${privileged} would give modules the rights of root`,
       'Remove the user from that group. Containers still work, because the node starts them.',
+    );
+  const problem = moduleUserProblem(user);
+  if (problem !== '')
+    throw usageError(
+      `Cannot run modules as ${name}: ${problem}`,
+      'The host needs Perl, and the node the capabilities that `skein service install --system --isolate` grants.',
     );
   return user;
 }

@@ -15,7 +15,7 @@ const ISOLATION = [
   '# Modules cannot gain rights through programs such as sudo.',
   'NoNewPrivileges=yes',
   `StateDirectory=${basename(SCRATCH_DIR)}`,
-  'StateDirectoryMode=0711',
+  'StateDirectoryMode=0755',
 ];
 
 export function systemdUnit(

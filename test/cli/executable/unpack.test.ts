@@ -90,3 +90,17 @@ test(
     assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
   },
 );
+
+test(
+  'unpacks readable files for a module user, but only where no other user can write',
+  { skip },
+  (t) => {
+    const umask = process.umask(0o022);
+    t.after(() => process.umask(umask));
+    const root = unpack(join(scratch(t), 'program'), files, contentOf, true);
+    const modes = ['.', 'web', 'web/b.js'].map((path) => statSync(join(root, path)).mode & 0o777);
+    assert.deepEqual(modes, [0o755, 0o755, 0o644]);
+    chmodSync(root, 0o1777);
+    assert.throws(() => unpack(root, files, contentOf, true), /accessible to other users/);
+  },
+);

@@ -5,7 +5,7 @@ import { isSea } from 'node:sea';
 import { SkeinError, usageError } from '../../../errors.ts';
 import { firstDataDir, isDataRootShared } from '../../../io/data-dir/host-dirs.ts';
 import { isOnSharedFileSystem } from '../../../io/data-dir/lock-host.ts';
-import type { ServiceDefinition } from '../../../io/service/definition.ts';
+import { SCRATCH_DIR, type ServiceDefinition } from '../../../io/service/definition.ts';
 import { control, type Environment } from '../../../io/service/manager.ts';
 import { resolveOptions, type NodeOptions } from '../../../options.ts';
 import { isPathOption, loadConfig } from '../../../options/config-file.ts';
@@ -72,7 +72,10 @@ export async function planService(
   const program = isSea() ? [process.execPath] : [process.execPath, resolve(process.argv[1] ?? '')];
   return {
     command: [...program.map(stablePath), 'up', ...(isolation?.flags ?? []), ...place],
-    environment,
+    environment: {
+      ...environment,
+      ...(isolation && isSea() && { SKEIN_PROGRAM_DIR: SCRATCH_DIR }),
+    },
     ...(secretNames.length > 0 && { secrets: variablesOf(given, secretNames) }),
     ...(user !== undefined && { user }),
     isolates: isolation !== undefined,
