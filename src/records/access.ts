@@ -58,6 +58,11 @@ export const actor = struct({
   address: label,
   /** The name of the node that received the request. */
   node: label,
+  /**
+   * Set for a token with a slot limit. It travels with the request, because the token's row may be
+   * gone, or share its name with another, by the time the request is applied.
+   */
+  cap: added(6, struct({ tokenId: label, slots: whole(1, TOKEN_COUNT_MAX) })),
 });
 export type Actor = Infer<typeof actor>;
 

@@ -25,6 +25,26 @@ export const cellMutants = [
     breaks: 'An idle node does not take over the queued claims of a busy one.',
   },
   {
+    name: 'slot-limit-per-run',
+    rule: 'claims: users',
+    breaks: 'The slot limit of a token applies to each of its runs, and not to all together.',
+  },
+  {
+    name: 'shares-per-run',
+    rule: 'claims: users',
+    breaks: 'Slots are shared among runs, so a user with more runs gets more of them.',
+  },
+  {
+    name: 'aging-ignores-users',
+    rule: 'claims: users',
+    breaks: 'The waiting runs of a user who holds slots age past the runs of other users.',
+  },
+  {
+    name: 'queue-ignores-users',
+    rule: 'claims: users',
+    breaks: 'Queued claims do not yield to the waiting modules of another user.',
+  },
+  {
     name: 'queued-loss-counted',
     rule: 'claims: claims ahead',
     breaks: 'The loss of a node counts against the modules that only waited in its queue.',

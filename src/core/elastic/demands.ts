@@ -6,6 +6,7 @@ import { MILLI, type Requirement } from '../cell/spec/matching.ts';
 import { admissionProblem, runProblem } from '../cell/state/admission.ts';
 import { limitIsFull, limitsOf } from '../cell/state/permits.ts';
 import { countOf, isRunFinal, type CellState } from '../cell/state/state.ts';
+import { addMilliCpu, chargeOf, isOverSlotLimit } from '../cell/state/users/slots.ts';
 import { waitsForInputs } from '../plan/absent-inputs.ts';
 
 /** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
@@ -25,6 +26,7 @@ export interface Demand {
 export function demandsOf(state: CellState, now: number): Demand[] {
   const demands = new Map<string, { requirement: Requirement; count: number }>();
   const permits = new Map<string, number>();
+  const milliCpuByUser = new Map<string, number>();
   let left = MODULES_EXAMINED_MAX;
   for (const run of state.runs.values()) {
     if (isRunFinal(run.phase) || countOf(run, 'ready') === 0) continue;
@@ -35,10 +37,12 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (module.requirement.workerType !== '') continue;
       if (left-- <= 0) return [...demands.values()];
       if (admissionProblem(state, module) !== '' || waitsForInputs(state, module, now)) continue;
+      if (isOverSlotLimit(state, module, milliCpuByUser.get(run.user))) continue;
       const limits = limitsOf(module);
       if (limits.some((limit) => limitIsFull(state, limit, permits.get(limit.key)))) continue;
       for (const { key } of limits) permits.set(key, (permits.get(key) ?? 0) + 1);
       const { requirement } = module;
+      addMilliCpu(milliCpuByUser, run.user, chargeOf(run, requirement));
       const demand = demands.get(requirement.key) ?? { requirement, count: 0 };
       demands.set(requirement.key, demand);
       demand.count++;

@@ -117,7 +117,7 @@ export class Arrivals {
       slice: this.slice,
       isAlone: () => wasAlone && this.added === added,
     });
-    this.ready.add(run, remainingMs, averageMs);
+    this.ready.add(state, run, remainingMs, averageMs);
     let since = run.submittedAt;
     for (const module of modules) {
       if (module.startedAt > since) since = module.startedAt;

@@ -5,6 +5,7 @@
 import { newRun } from '../cell/state/run-record.ts';
 import { specProblem } from '../cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../cell/state/state.ts';
+import { setStarter } from '../cell/state/users/user.ts';
 import type { ClaimItem, Command } from '../cell/spec/types.ts';
 import { runOfEntry, type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
@@ -22,7 +23,7 @@ const FORESEEN_MODULES_MAX = 64;
  */
 export function predictedRun(
   state: CellState,
-  { spec, requestKey, now }: Extract<Command, { type: 'submit' }>,
+  { spec, requestKey, now, by }: Extract<Command, { type: 'submit' }>,
   index: LogIndex,
 ): RunRecord | undefined {
   if (
@@ -34,7 +35,9 @@ export function predictedRun(
   )
     return undefined;
   const number = runOfEntry(index);
-  return newRun({ cell: state.cellId, number }, number, spec, requestKey, now, index);
+  const run = newRun({ cell: state.cellId, number }, number, spec, requestKey, now, index);
+  if (by !== undefined) setStarter(run, by, '');
+  return run;
 }
 
 export interface FirstClaim {

@@ -103,6 +103,12 @@ export const SEARCH_STEPS_MAX = 2_000_000;
  */
 export const SEARCH_STEPS_PER_MS = 500;
 
+/**
+ * Maximum number of kinds of GPU requests, limits and HTTP workers for which the planner remembers
+ * when a user last held one. The least recently held are evicted.
+ */
+export const HELD_KINDS_MAX = 256;
+
 /** Earlier runs that `module explain` searches for a cached result to compare with. */
 export const CACHE_RUNS_COMPARED_MAX = 10;
 /** Changes that `module explain` lists for a cache miss, and files that it lists for each change. */

@@ -17,7 +17,7 @@ import { Arrivals } from './arrivals.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
-import { frontBefore, holdGpus, holdsBack, isStarving, type GpuHold } from './gpus/hold.ts';
+import { holdGpus, holdsBack, isStarving, type GpuHold } from './gpus/hold.ts';
 import { NodeRanks } from './node-ranks.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
@@ -31,10 +31,11 @@ import {
 } from './placement.ts';
 import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } from './placer.ts';
 import { Proposals, type Proposal } from './proposals.ts';
-import { pathBefore, type Bucket, type Queue } from './queues.ts';
+import type { Bucket, Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
+import { advanceFront, frontOf, slotOrder, type Front } from './users/fronts.ts';
 import { WORKER_SESSION } from '../lib/worker-ids.ts';
 import { takeForWorker, type WorkerOffer } from './worker-choice.ts';
 import { isForWorkers } from '../cell/state/accessors.ts';
@@ -57,27 +58,8 @@ interface Choice {
   readonly seen: PlanContext;
 }
 
-/**
- * A bucket (the queues that share a requirement and limits) and its best queue. `choices` holds the
- * candidate nodes and is computed lazily.
- */
-interface Front {
-  readonly bucket: Bucket;
-  queue: Queue;
-  choices: Choices | undefined;
-}
-
-/**
- * Whether the queues compete across runs or priorities, or for GPUs. Otherwise they all serve one
- * run, and aging would only start its short paths before its long ones.
- */
-function agingMatters(fronts: readonly Front[]): boolean {
-  return fronts.some(({ bucket, queue }) => {
-    const { run, priority } = fronts[0]!.queue;
-    if (bucket.queues.size > 1 || bucket.requirement.usesGpus) return true;
-    return queue.run !== run || queue.priority !== priority;
-  });
-}
+/** `choices` holds the candidate nodes of the bucket, and is computed lazily. */
+type PlacedFront = Front & { choices?: Choices };
 
 function newSharedState(): SharedState {
   const unapplied = new Unapplied();
@@ -184,13 +166,13 @@ export class Planner {
         case 'awaitingCopies': {
           const module = moduleAt(state, event.run, event.module);
           if (module !== undefined) this.foresight.freed(module);
-          this.ready.touch(event.run);
+          this.ready.touch(state, event.run);
           break;
         }
         case 'runSubmitted': {
           // A merge may have replaced the record of a live run.
           this.arrivals.drop(event.run);
-          this.ready.drop(event.run);
+          this.ready.drop(state, event.run);
           const run = state.runs.get(event.run);
           if (run !== undefined) this.arrivals.add(state, run);
           break;
@@ -202,11 +184,11 @@ export class Planner {
         }
         case 'runFinal':
           this.arrivals.drop(event.run);
-          this.ready.drop(event.run);
+          this.ready.drop(state, event.run);
           break;
         case 'runPaused':
         case 'runTurn':
-          this.ready.touch(event.run);
+          this.ready.touch(state, event.run);
           break;
         case 'sessionOpened':
           this.failing.opened(state, event.node);
@@ -250,7 +232,7 @@ export class Planner {
         !state.awaitingCopies.has(item.fence),
       ))
         this.ready.enqueue(state, child);
-      this.ready.touch(item.run);
+      this.ready.touch(state, item.run);
     }
   }
 
@@ -261,7 +243,7 @@ export class Planner {
       if (module !== undefined) this.placer.arriving.delete(module);
       if (module === undefined || mutant(state.hooks, 'foresight-kept')) continue;
       this.foresight.drop(module);
-      this.ready.touch(item.run);
+      this.ready.touch(state, item.run);
     }
   }
 
@@ -288,7 +270,7 @@ export class Planner {
     const scratch = new Planner(Infinity, { unapplied, foresight, failing, ranks });
     scratch.arrivals.add(state, run);
     const items = scratch.plan(state, submit.now, sessions, max);
-    scratch.ready.drop(run.number);
+    scratch.ready.drop(state, run.number);
     this.first.add(
       run.number,
       [...scratch.proposals.takePlanned()].map(({ item, holding }): FirstClaim => ({
@@ -384,8 +366,8 @@ export class Planner {
   /** Whether a module for HTTP workers is queued. Call it after `plan`. */
   hasWorkerModules(state: CellState, now: number): boolean {
     if (queueIsPaused(state)) return false;
-    for (const { requirement, queues } of this.ready.buckets(state, now))
-      if (requirement.workerType !== '' && queues.peek() !== undefined) return true;
+    for (const { requirement, users } of this.ready.buckets(state, now))
+      if (requirement.workerType !== '' && users.peek()?.rank.isCapped === false) return true;
     return false;
   }
 
@@ -418,7 +400,7 @@ export class Planner {
       this.first.end(item.run, (other) => other === item);
       // The proposal may have kept its run at the max-parallel limit, so recheck the run even if
       // the claim was refused.
-      this.ready.touch(item.run);
+      this.ready.touch(state, item.run);
       const proposal = this.proposals.takeItem(item);
       if (proposal !== undefined) this.takeBack(state, proposal);
       const hedge = this.stragglers.proposals.takeItem(item);
@@ -497,7 +479,7 @@ export class Planner {
     this.ahead.onModule(state, module);
     if (!mutant(state.hooks, 'foresight-kept')) this.foresight.drop(module);
     this.placer.arriving.delete(module);
-    this.ready.touch(event.run);
+    this.ready.touch(state, event.run);
     if (event.phase !== 'claimed') this.placer.ended(module);
     if (event.phase === 'ready') return this.ready.enqueue(state, module);
     if (event.phase !== 'claimed') return;
@@ -510,7 +492,7 @@ export class Planner {
 
   private onHedge(state: CellState, event: Extract<CellEvent, { type: 'hedge' }>): void {
     const module = moduleAt(state, event.run, event.module);
-    this.ready.touch(event.run);
+    this.ready.touch(state, event.run);
     if (module === undefined) return;
     const proposal = event.on ? this.stragglers.proposals.takeModule(module) : undefined;
     if (proposal !== undefined) this.unapplied.unclaim(proposal.holding);
@@ -539,7 +521,7 @@ export class Planner {
       for (let front = fronts.peek(); front !== undefined; front = fronts.peek()) {
         const { bucket } = front;
         const queue = this.ready.head(state, bucket, now);
-        if (queue !== undefined && queue !== front.queue) front.queue = queue;
+        if (queue !== undefined) advanceFront(front, queue);
         fronts.topChanged();
         if (fronts.peek() !== front) continue;
         if (queue === undefined || this.isFull(state, bucket)) {
@@ -554,7 +536,7 @@ export class Planner {
         // Only this pipeline avoids the free nodes. Skip its queue, because other runs in the
         // bucket can still use them.
         else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
-          this.ready.passOver(queue);
+          this.ready.passOver(queue, now);
         else {
           fronts.pop();
           if (!isStarving(queue) || mutant(state.hooks, 'gpus-not-held')) continue;
@@ -609,15 +591,14 @@ export class Planner {
   }
 
   /** Returns a heap with one entry per bucket that has a claimable module, best first. */
-  private fronts(state: CellState, now: number): Heap<Front> {
+  private fronts(state: CellState, now: number): Heap<PlacedFront> {
     const fronts: Front[] = [];
     for (const bucket of this.ready.buckets(state, now)) {
       if (bucket.requirement.workerType !== '') continue;
       const queue = this.isFull(state, bucket) ? undefined : this.ready.head(state, bucket, now);
-      if (queue !== undefined) fronts.push({ bucket, queue, choices: undefined });
+      if (queue !== undefined) fronts.push(frontOf(queue));
     }
-    const before = agingMatters(fronts) ? frontBefore : pathBefore;
-    return new Heap<Front>((a, b) => before(a.queue, b.queue), fronts);
+    return new Heap<PlacedFront>(slotOrder(fronts), fronts);
   }
 
   private isFull(state: CellState, { limits }: Bucket): boolean {
@@ -651,7 +632,7 @@ export class Planner {
       seen.narrowed.clear();
     }
     this.proposals.plan({ module, item, holding: this.unapplied.claim(module, session) });
-    this.ready.take(state, queue, now);
+    this.ready.take(state, queue, room.record, now);
     return item;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Queues of ready modules. Each combination of requirement and limits has its own bucket, so
  * modules that fit no node or wait for a limit do not block others. A bucket holds one queue per
- * run and priority, best first.
+ * run and priority, grouped by user, best first.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { specOf } from '../cell/state/accessors.ts';
@@ -13,12 +13,17 @@ import { Heap } from '../lib/collections/heap.ts';
 import { IndexedHeap, type Positioned } from '../lib/collections/indexed-heap.ts';
 import { levelOf, OVERDUE } from './aging.ts';
 import type { RunChange } from './unapplied.ts';
+import { kindOf } from './users/held-times.ts';
+import type { PlannedUser } from './users/planned-users.ts';
+import { groupBefore, newCounts, rankOf, type UserQueues } from './users/user-queues.ts';
 
 export interface Bucket {
   readonly key: string;
   readonly requirement: Requirement;
   readonly limits: readonly Limit[];
-  readonly queues: IndexedHeap<Queue>;
+  /** What the modules compete for besides slots (`kindOf`). */
+  readonly kind: string;
+  readonly users: IndexedHeap<UserQueues>;
 }
 
 /**
@@ -31,8 +36,8 @@ export interface Queue extends Positioned {
   readonly priority: number;
   /** Entries for modules that are no longer ready are dropped lazily, when they reach the top. */
   readonly modules: Heap<ModuleRecord>;
-  /** The bucket that holds this queue, or undefined while its run cannot claim modules. */
-  bucket: Bucket | undefined;
+  /** The queue's place in its bucket, or undefined while its run cannot claim modules. */
+  group: UserQueues | undefined;
   /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
   /**
@@ -51,6 +56,7 @@ export interface Queue extends Positioned {
 
 export interface PlannedRun {
   readonly record: RunRecord;
+  readonly user: PlannedUser;
   /**
    * How proposed entries that are not yet applied will change the run's claim count and CPU use.
    */
@@ -88,6 +94,7 @@ export interface PlannedRun {
 
 export function plannedRun(
   record: RunRecord,
+  user: PlannedUser,
   change: RunChange,
   remainingMs: Float64Array,
   averageMs: number,
@@ -98,6 +105,7 @@ export function plannedRun(
   };
   return {
     record,
+    user,
     change,
     remainingMs,
     averageMs,
@@ -168,7 +176,7 @@ export class Queues {
       run,
       priority,
       modules: new Heap(run.before),
-      bucket: undefined,
+      group: undefined,
       since: now,
       level: priority,
       share: 0,
@@ -182,7 +190,7 @@ export class Queues {
 
   /** Inserts a non-empty queue into its bucket, or updates its position there. */
   place(queue: Queue, now: number): void {
-    const { run, bucket } = queue;
+    const { run, group } = queue;
     const best = queue.modules.peek()!;
     const level = levelOf(queue.priority, queue.since, now);
     const share = shareOf(run);
@@ -196,39 +204,71 @@ export class Queues {
     queue.share = share;
     queue.pathMs = pathMs;
     queue.best = best.index;
-    if (bucket === undefined) {
-      queue.bucket = this.bucketOf(best);
-      queue.bucket.queues.push(queue);
-    } else if (!same) bucket.queues.changed(queue);
+    if (group === undefined) return this.insert(queue, this.bucketOf(best), now);
+    if (same) return;
+    group.queues.changed(queue);
+    this.rank(group, now);
   }
 
-  takeOut(queue: Queue): void {
-    const { bucket } = queue;
-    if (bucket === undefined) return;
-    bucket.queues.remove(queue);
-    queue.bucket = undefined;
-    if (bucket.queues.size === 0) this.buckets.delete(bucket.key);
+  /** Updates the position of a user's queues among the other users of their bucket. */
+  rank(group: UserQueues, now: number): void {
+    group.rank = rankOf(group, now);
+    group.bucket.users.changed(group);
+  }
+
+  takeOut(queue: Queue, now: number): void {
+    const { group } = queue;
+    if (group === undefined) return;
+    const { bucket, user, queues, counts } = group;
+    queues.remove(queue);
+    counts[queue.priority]!--;
+    queue.group = undefined;
+    if (queues.size > 0) return this.rank(group, now);
+    user.groups.delete(bucket.key);
+    bucket.users.remove(group);
+    if (bucket.users.size === 0) this.buckets.delete(bucket.key);
   }
 
   /**
    * Deletes an empty queue. If the queue is created again later, its waiting time starts from zero.
    */
-  drop(queue: Queue): void {
-    this.takeOut(queue);
+  drop(queue: Queue, now: number): void {
+    this.takeOut(queue, now);
     queue.run.queues.delete(queue.key);
   }
 
   /** Raises each queue's effective priority according to how long it has waited. */
   age(now: number): void {
-    for (const { queues } of this.buckets.values()) {
-      let changed = false;
-      for (const queue of queues.all()) {
-        const level = levelOf(queue.priority, queue.since, now);
-        changed ||= level !== queue.level;
-        queue.level = level;
+    for (const { users } of this.buckets.values()) {
+      for (const group of users.all()) {
+        let changed = false;
+        for (const queue of group.queues.all()) {
+          const level = levelOf(queue.priority, queue.since, now);
+          changed ||= level !== queue.level;
+          queue.level = level;
+        }
+        if (changed) group.queues.allChanged();
+        group.rank = rankOf(group, now);
       }
-      if (changed) queues.allChanged();
+      users.allChanged();
     }
+  }
+
+  private insert(queue: Queue, bucket: Bucket, now: number): void {
+    const { user } = queue.run;
+    const known = user.groups.get(bucket.key);
+    const queues = known?.queues ?? new IndexedHeap(queueBefore);
+    const counts = known?.counts ?? newCounts();
+    queues.push(queue);
+    counts[queue.priority]!++;
+    if (known !== undefined) {
+      queue.group = known;
+      return this.rank(known, now);
+    }
+    const rank = rankOf({ user, bucket, queues, counts }, now);
+    queue.group = { user, bucket, queues, counts, rank, position: -1 };
+    user.groups.set(bucket.key, queue.group);
+    bucket.users.push(queue.group);
   }
 
   private bucketOf(module: ModuleRecord): Bucket {
@@ -236,11 +276,11 @@ export class Queues {
     const limits = limitsOf(module);
     const key = bucketKey(requirement, limits);
     let bucket = this.buckets.get(key);
-    if (bucket === undefined)
-      this.buckets.set(
-        key,
-        (bucket = { key, requirement, limits, queues: new IndexedHeap(queueBefore) }),
-      );
+    if (bucket === undefined) {
+      const kind = kindOf(requirement, limits);
+      bucket = { key, requirement, limits, kind, users: new IndexedHeap(groupBefore) };
+      this.buckets.set(key, bucket);
+    }
     return bucket;
   }
 }

@@ -9,6 +9,7 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
+  type SessionRecord,
 } from '../cell/state/state.ts';
 import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/collections/heap.ts';
@@ -21,6 +22,8 @@ import type { PendingResults } from './pending-results.ts';
 import { INPUTS_RECHECK_MS } from './limits.ts';
 import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';
+import { PlannedUsers } from './users/planned-users.ts';
+import { isStale } from './users/user-queues.ts';
 
 /**
  * The queueing states of a module. IDLE: not queued. QUEUED: in a queue or waiting for a retry.
@@ -63,6 +66,7 @@ function growMarks(run: PlannedRun): void {
 export class ReadyModules {
   private readonly runs = new Map<RunNumber, PlannedRun>();
   private readonly queues = new Queues();
+  private readonly users: PlannedUsers;
   private retries = newRetries();
   private readonly uploads = new AwaitedUploads();
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
@@ -74,11 +78,13 @@ export class ReadyModules {
   constructor(unapplied: Unapplied, foresight: PendingResults) {
     this.unapplied = unapplied;
     this.foresight = foresight;
+    this.users = new PlannedUsers(unapplied);
   }
 
   clear(): void {
     this.runs.clear();
     this.queues.clear();
+    this.users.clear();
     this.touched.clear();
     this.uploads.clear();
     this.retries = newRetries();
@@ -96,12 +102,11 @@ export class ReadyModules {
    * Starts queueing the modules of a run. No module is claimed until `complete` is called.
    * Otherwise the modules enqueued first would start first, regardless of their rank.
    */
-  add(record: RunRecord, remainingMs: Float64Array, averageMs: number): void {
+  add(state: CellState, record: RunRecord, remainingMs: Float64Array, averageMs: number): void {
     assert(!this.runs.has(record.number), 'the run was already added to the planner');
-    this.runs.set(
-      record.number,
-      plannedRun(record, this.unapplied.changeOf(record.number), remainingMs, averageMs),
-    );
+    const user = this.users.join(state, record);
+    const change = this.unapplied.changeOf(record.number);
+    this.runs.set(record.number, plannedRun(record, user, change, remainingMs, averageMs));
   }
 
   /**
@@ -115,14 +120,17 @@ export class ReadyModules {
     this.review(state, run, state.now);
   }
 
-  drop(number: RunNumber): void {
+  drop(state: CellState, number: RunNumber): void {
+    const { now } = state;
+    this.touch(state, number);
     const run = this.runs.get(number);
     if (run === undefined) return;
+    this.users.leave(run.user);
     this.runs.delete(number);
     this.touched.delete(run);
     this.uploads.drop(number);
     this.unapplied.leave(run.change);
-    for (const queue of run.queues.values()) this.queues.takeOut(queue);
+    for (const queue of run.queues.values()) this.queues.takeOut(queue, now);
     if (run.queued > 0) this.retries.filter((retry) => retry.module.run.number !== number);
   }
 
@@ -130,9 +138,12 @@ export class ReadyModules {
    * Marks a run so that the next planner call rechecks its queue positions and whether it can claim
    * modules. Called after a claim, a result or a pause.
    */
-  touch(number: RunNumber): void {
+  touch(state: CellState, number: RunNumber): void {
     const run = this.runs.get(number);
     if (run !== undefined) this.touched.add(run);
+    // The claims of a run that is still being prepared count for its user too.
+    const record = run?.record ?? state.runs.get(number);
+    if (record !== undefined) this.users.touch(record.user);
   }
 
   /**
@@ -153,7 +164,7 @@ export class ReadyModules {
       if (!run.raises) continue;
       const before = [...run.queues.values()];
       const since = Math.min(now, ...before.map((queue) => queue.since));
-      for (const queue of before) this.queues.drop(queue);
+      for (const queue of before) this.queues.drop(queue, now);
       for (const { modules } of before)
         for (let module = modules.pop(); module !== undefined; module = modules.pop())
           this.file(run, module, now);
@@ -233,7 +244,10 @@ export class ReadyModules {
     for (const module of this.uploads.release(state)) this.refile(module, now);
     for (const run of this.touched) this.review(state, run, now);
     this.touched.clear();
+    for (const { groups } of this.users.takeTouched())
+      for (const group of groups.values()) if (isStale(group)) this.queues.rank(group, now);
     if (now - this.agedAt >= AGE_EVERY_MS) {
+      this.users.observe(state, now);
       this.queues.age(now);
       this.agedAt = now;
     }
@@ -243,9 +257,16 @@ export class ReadyModules {
   /**
    * Returns the bucket's best queue, first dropping any leading modules that are no longer ready. A
    * queue's rank only gets worse during a planner call, so only the top queue has to be rechecked.
+   * Users at their slot limit rank last, and have no best queue.
    */
   head(state: CellState, bucket: Bucket, now: number): Queue | undefined {
-    for (let queue = bucket.queues.peek(); queue !== undefined; queue = bucket.queues.peek()) {
+    for (let group = bucket.users.peek(); group !== undefined; group = bucket.users.peek()) {
+      if (isStale(group)) {
+        this.queues.rank(group, now);
+        continue;
+      }
+      if (group.rank.isCapped) return undefined;
+      const queue = group.queues.peek()!;
       if (shareOf(queue.run) !== queue.share) {
         this.queues.place(queue, now);
         continue;
@@ -269,7 +290,8 @@ export class ReadyModules {
   }
 
   /** Removes the first module of a queue and marks it as planned. */
-  take(state: CellState, queue: Queue, now: number): void {
+  take(state: CellState, queue: Queue, session: SessionRecord, now: number): void {
+    this.users.served(queue, session, now);
     const module = queue.modules.peek()!;
     const { run } = queue;
     run.marks[module.index] = PROPOSED;
@@ -295,13 +317,13 @@ export class ReadyModules {
     // preserved.
     run.queues.set(queue.key, queue);
     queue.modules.push(module);
-    if (queue.bucket === undefined) this.touched.add(run);
+    if (queue.group === undefined) this.touched.add(run);
     else if (queue.modules.peek() === module) this.queues.place(queue, now);
   }
 
   /** Skips this queue for the rest of the current plan. */
-  passOver(queue: Queue): void {
-    this.queues.takeOut(queue);
+  passOver(queue: Queue, now: number): void {
+    this.queues.takeOut(queue, now);
     this.touched.add(queue.run);
   }
 
@@ -325,8 +347,8 @@ export class ReadyModules {
   /** Removes the first module of a queue, then reorders or deletes the queue. */
   private shorten(queue: Queue, now: number): void {
     queue.modules.pop();
-    if (queue.modules.size === 0) this.queues.drop(queue);
-    else if (queue.bucket !== undefined) this.queues.place(queue, now);
+    if (queue.modules.size === 0) this.queues.drop(queue, now);
+    else if (queue.group !== undefined) this.queues.place(queue, now);
   }
 
   private file(run: PlannedRun, module: ModuleRecord, now: number): void {
@@ -334,7 +356,7 @@ export class ReadyModules {
     if (notBefore > now) return this.retries.push({ at: notBefore, module });
     const queue = this.queues.queueOf(run, module, now);
     queue.modules.push(module);
-    if (queue.bucket === undefined) this.touched.add(run);
+    if (queue.group === undefined) this.touched.add(run);
     else if (queue.modules.peek() === module) this.queues.place(queue, now);
   }
 
@@ -350,7 +372,7 @@ export class ReadyModules {
     if (!run.complete) return;
     if (this.mayNotClaim(state, run)) {
       run.parked = true;
-      for (const queue of run.queues.values()) this.queues.takeOut(queue);
+      for (const queue of run.queues.values()) this.queues.takeOut(queue, now);
       return;
     }
     for (const queue of run.queues.values()) {

@@ -2,6 +2,7 @@
  * Plans hedges for stragglers. A straggler is an execution that takes much longer than predicted
  * and whose module sets `hedge`. Each claim gets at most one hedge, even if that hedge fails.
  */
+import { isOverSlotLimit } from '../cell/state/users/slots.ts';
 import { runProblem } from '../cell/state/admission.ts';
 import { hedgeProblem, isHedgeable } from '../cell/rules/hedges.ts';
 import { specOf } from '../cell/state/accessors.ts';
@@ -162,6 +163,7 @@ export class Stragglers {
   ): NodeCapacity | undefined {
     if (
       this.foresight.isEnding(module) ||
+      isOverSlotLimit(state, module, this.unapplied.pendingMilliCpu(module.run.user)) ||
       runProblem(state, module.run, this.unapplied.pendingClaims(module.run.number)) !== ''
     )
       return undefined;

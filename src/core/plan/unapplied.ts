@@ -1,12 +1,13 @@
 /**
  * Accounts for proposed entries that are not yet applied. A proposed claim takes node capacity,
- * limit permits and part of its run's CPU share. A proposed result releases those resources. Each
+ * limit permits and part of the CPU share of its run and user. A proposed result releases those resources. Each
  * adjustment is removed once the state reflects it. The amounts are copied into `Holding` objects,
  * because a finished run drops most of its specification.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { limitsOf } from '../cell/state/permits.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
+import { addMilliCpu, chargeOf } from '../cell/state/users/slots.ts';
 import type { Limit } from '../cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { Reservations } from './reservations.ts';
@@ -28,6 +29,9 @@ export interface Holding {
   readonly change: RunChange;
   readonly requirement: Requirement;
   readonly limits: readonly Limit[];
+  readonly user: string;
+  /** What the claim adds to its user's total, in thousandths of a slot. */
+  readonly charge: number;
 }
 
 export class Unapplied {
@@ -35,6 +39,9 @@ export class Unapplied {
   readonly reserved = new Reservations();
   /** Capacity released by results that are not yet applied. */
   readonly freed = new Reservations();
+  /** The users whose pending CPU has changed since the planner last ranked them. */
+  readonly changedUsers = new Set<string>();
+  private readonly milliCpuByUser = new Map<string, number>();
   private readonly runs = new Map<RunNumber, RunChange>();
   private readonly seats = new Map<string, number>();
 
@@ -61,7 +68,14 @@ export class Unapplied {
     return this.seats.get(key) ?? 0;
   }
 
+  /** Returns the pending change to the CPU that a user holds, in thousandths of a slot. */
+  pendingMilliCpu(user: string): number {
+    return this.milliCpuByUser.get(user) ?? 0;
+  }
+
   clear(): void {
+    this.changedUsers.clear();
+    this.milliCpuByUser.clear();
     this.reserved.clear();
     this.freed.clear();
     this.runs.clear();
@@ -102,10 +116,14 @@ export class Unapplied {
       change: this.changeOf(module.run.number),
       requirement: module.requirement,
       limits: limitsOf(module),
+      user: module.run.user,
+      charge: chargeOf(module.run, module.requirement),
     };
   }
 
-  private count({ change, requirement, limits }: Holding, by: 1 | -1): void {
+  private count({ change, requirement, limits, user, charge }: Holding, by: 1 | -1): void {
+    addMilliCpu(this.milliCpuByUser, user, by * charge);
+    this.changedUsers.add(user);
     change.claims += by;
     change.milliCpu += by * requirement.milliCpu;
     for (const { key } of limits) {

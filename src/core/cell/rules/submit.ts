@@ -34,6 +34,10 @@ import type { CellEvent, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
+import { oversizedProblem } from '../state/users/slots.ts';
+import { setStarter } from '../state/users/user.ts';
+import { actor } from '../../../records/access.ts';
+import { fitOf } from '../spec/record-check.ts';
 import { tokenIdOf } from '../submitter.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
@@ -55,6 +59,8 @@ export type PreparedRun = RunRecord | SpecProblem;
 type Submit = CommandOf<'submit'>;
 type SubmitPart = CommandOf<'submitPart'>;
 type Rerun = CommandOf<'rerun'>;
+
+const isValidActor = fitOf(actor);
 
 function refused(reply: Reply): Applied {
   return { reply, events: [] };
@@ -170,6 +176,11 @@ export function submit(
         `concurrency group ${concurrency.group} has reached its limit of ${GROUP_WAITING_MAX} waiting runs`,
       ),
     );
+  // An actor that cannot be recorded is ignored below, which must not drop a slot limit.
+  if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
+    return refused(refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded'));
+  const oversized = oversizedProblem(run.spec, by);
+  if (oversized !== undefined) return refused(refuse('LIMIT_EXCEEDED', oversized));
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   if (supports(state.level, 'mergeFacts'))
@@ -186,10 +197,8 @@ export function submit(
     // After a split, two cells may give the same id to different runs.
     const id = new Hasher().text(run.runId).text(requestKey).hex();
     const change = { id, by, action, target: run.runId, isAdmin: false };
-    if (audit(state, [change]).reply.type === 'ok') {
-      writable.startedBy = by.name;
-      writable.tokenId = tokenIdOf(state, by.name);
-    }
+    if (audit(state, [change]).reply.type === 'ok')
+      setStarter(writable, by, tokenIdOf(state, by.name));
   }
   state.liveModules += run.modules.length;
   state.established = true;

@@ -11,6 +11,7 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
+import { userOf } from '../state/users/user.ts';
 import { readTable, encodeTable } from '../tables/snapshot.ts';
 import { encodePins, readPins } from '../images/encoding.ts';
 import { resultKey } from '../rules/foreign-results.ts';
@@ -23,11 +24,13 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
   const isMerged = run.hasFailed || run.spared.length > 0 || run.earlierRuns.length > 0;
-  if (isPlain && !isMerged && startedBy === '' && images.length === 0 && run.cancelCode === '')
+  const capped = run.slotsMax > 0 ? [run.slotsMax] : [];
+  const hasAll = isMerged || capped.length > 0;
+  if (isPlain && !hasAll && startedBy === '' && images.length === 0 && run.cancelCode === '')
     return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
   const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
-  if (isMerged)
+  if (hasAll)
     return [
       ...fields,
       startedBy,
@@ -37,6 +40,7 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
       run.hasFailed,
       run.spared,
       run.earlierRuns,
+      ...capped,
     ];
   if (run.cancelCode !== '')
     return [...fields, startedBy, encodePins(run), tokenId, run.cancelCode];
@@ -71,6 +75,8 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
       throw damaged(`run ${run.number} spares a module that does not exist`);
     run.earlierRuns = textsOf(reader.list());
   }
+  if (reader.remaining > 0) run.slotsMax = reader.count();
+  run.user = userOf(run);
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }

@@ -73,6 +73,7 @@ import { nextWave, restPhase } from '../state/waves.ts';
 import { isWorkerHolder } from '../../lib/worker-ids.ts';
 import { sessionById } from '../state/accessors.ts';
 import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
+import { chargeUser } from '../state/users/slots.ts';
 import { codesOfOldNote } from '../state/note-codes.ts';
 
 /**
@@ -790,5 +791,6 @@ function deriveClaim(
   holder.milliCpuUsed += module.requirement.milliCpu;
   holder.memoryUsed += module.requirement.memory;
   (module.run as Writable<RunRecord>).milliCpuUsed += module.requirement.milliCpu;
+  chargeUser(state, module, 1);
   takePermits(state, module, id, fence);
 }

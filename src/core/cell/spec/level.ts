@@ -45,6 +45,7 @@
  *    - Modules keep their names of level 4 in `legacyName` and `legacyItemNames`, and a resume
  *      records that it matches modules by them.
  *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
+ *    - An actor has the `cap` of its token, and runs keep it as `slotsMax`.
  *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
  *    - Runs have `cancelCode` and `earlierRuns`, and there are the tables `runCancels`, `runPauses` and `runReruns`.
  *    - The table `triggerHolds` and the `fileTimes` of `fire` hold effects after a restore.
@@ -217,6 +218,8 @@ export const featureLevels = {
   tokenIds: 6,
   /** Tokens may have limits, and answers name their token. */
   tokenLimits: 6,
+  /** An actor may have a `cap`, which its runs keep as `slotsMax`. */
+  slotLimits: 6,
   /** A leader answers the query `dryRun`. */
   dryRun: 6,
   /** Nodes queue claims that are granted ahead of a free slot. */

@@ -1,6 +1,6 @@
 /**
- * The node-independent checks that can block a ready module: pauses, the limits of its run, and its
- * own limits.
+ * The node-independent checks that can block a ready module: pauses, the limits of its run and
+ * its token, and its own limits.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { liveClaims } from './accessors.ts';
@@ -11,6 +11,7 @@ import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 import { awaitsCancelledRun } from './requests/facts.ts';
 import { queuedBehind } from './trigger-runs.ts';
+import { isOverSlotLimit } from './users/slots.ts';
 import { arrivalOf } from './requests/uploads.ts';
 
 /** Whether the queue is paused, so that no module may be claimed. */
@@ -48,6 +49,7 @@ export function admissionProblem(state: CellState, module: ModuleRecord): string
   const problem = runProblem(state, module.run);
   if (problem !== '') return problem;
   if (arrivalOf(state, module) !== 'arrived') return 'its files have not been uploaded';
+  if (isOverSlotLimit(state, module)) return 'its token has reached its slot limit';
   const full = fullLimit(state, module);
   return full === undefined ? '' : `limit ${full.key} is full`;
 }

@@ -32,6 +32,7 @@ import {
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
 import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
+import { chargeUser } from './users/slots.ts';
 import { wasQueued } from './ahead/queued.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
@@ -124,16 +125,13 @@ export function keepPast(
 }
 
 /** Reserves (`by` is 1) or releases (`by` is -1) the CPU and memory of a claim. */
-function reserve(
-  state: CellState,
-  { run, requirement }: ModuleRecord,
-  session: SessionRecord,
-  by: 1 | -1,
-): void {
+function reserve(state: CellState, module: ModuleRecord, session: SessionRecord, by: 1 | -1): void {
+  const { run, requirement } = module;
   const holder = editSession(state, session);
   holder.milliCpuUsed += by * requirement.milliCpu;
   holder.memoryUsed += by * requirement.memory;
   editRun(state, run).milliCpuUsed += by * requirement.milliCpu;
+  chargeUser(state, module, by);
 }
 
 /** Registers a claim with its session, and takes its resources and permits. */

@@ -15,6 +15,7 @@ import {
 } from './state.ts';
 import { modulePhases } from '../spec/events.ts';
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
+import { userOf } from './users/user.ts';
 import { newWavesInSlices } from './waves.ts';
 
 /** Building the record of one module costs this many `Slice` steps. */
@@ -78,6 +79,8 @@ export function* newRunInSlices(
     legacyKeyPrefix: '',
     startedBy: '',
     tokenId: '',
+    slotsMax: 0,
+    user: userOf({ startedBy: '', tokenId: '', slotsMax: 0, spec }),
     cancelCode: '',
     earlierRuns: [],
     images: [],

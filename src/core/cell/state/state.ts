@@ -428,6 +428,13 @@ export interface RunRecord {
    */
   readonly tokenId: string;
   /**
+   * How many slots all runs of that token may hold together, or 0 for no limit. The run keeps this
+   * copy, so that revoking the token does not lift the limit.
+   */
+  readonly slotsMax: number;
+  /** Derived: whose slots the run uses (`users/user.ts`). */
+  readonly user: string;
+  /**
    * The container images that the run has resolved. A name occurs twice for one architecture only
    * if both sides of a partition have results from different images; the first is in effect.
    */
@@ -608,6 +615,8 @@ export interface CellState {
   readonly awaitingCopies: Set<Fence>;
   /** Derived: the permits of live and stopping claims, by limit key and fence. */
   readonly permits: Map<string, Map<Fence, Permit>>;
+  /** Derived: the CPU that each user's live claims hold, in thousandths of a slot. */
+  readonly milliCpuByUser: Map<string, number>;
   /** Derived: the concurrency groups of live runs, by key. */
   readonly groups: Map<string, Group>;
   /**
@@ -744,6 +753,7 @@ export function createCell(hooks: CellHooks): CellState {
     ending: new Map(),
     awaitingCopies: new Set(),
     permits: new Map(),
+    milliCpuByUser: new Map(),
     groups: new Map(),
     nodeNames: new Map(),
     runs: new Map(),

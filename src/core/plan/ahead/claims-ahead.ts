@@ -17,6 +17,7 @@ import { hasCapacity, type NodeCapacity } from '../placement.ts';
 import type { PlanContext, Placer } from '../placer.ts';
 import { queueBefore, type Bucket, type Queue } from '../queues.ts';
 import type { ReadyModules } from '../ready.ts';
+import { advanceFront, frontOf, userOrder, type Front } from '../users/fronts.ts';
 import { NodeQueues, type Waiter } from './node-queues.ts';
 import { ShortModules } from './short-modules.ts';
 
@@ -100,7 +101,7 @@ export class ClaimsAhead {
     if (!adds && !checks) return [];
     const seen = call.look();
     const queues = new NodeQueues({ state, now, short: this.short, isEnding });
-    queues.waiters.push(...this.waiters(state, heads));
+    queues.waiters.push(...this.waiters(state, heads), ...buckets.flatMap(leadingUsers));
     if (checks) this.checkAt = now + Math.floor(this.queued.size / RECALL_CHECKS_PER_MS);
     const recalls = checks ? this.recalls(seen, queues) : [];
     if (adds && recalls.length === 0) this.add(call, seen, queues, heads);
@@ -114,17 +115,19 @@ export class ClaimsAhead {
 
   /** @param heads The best queue of each bucket. */
   private waiters(state: CellState, heads: readonly Queue[]): Waiter[] {
-    return heads.flatMap(({ bucket, level }): Waiter[] => {
-      const { requirement, queues } = bucket!;
+    return heads.flatMap(({ group, level, run: { record } }): Waiter[] => {
+      const { bucket, queues } = group!;
+      const { requirement } = bucket;
+      const { user } = record;
       if (queues.size > AHEAD_QUEUES_MAX)
-        return [{ requirement, level, needsSlot: true, run: undefined }];
+        return [{ requirement, level, needsSlot: true, run: undefined, user }];
       // The best queue stands for those that can be claimed ahead, and one waiter for the rest.
       const [first, ...others] = queues.all().filter((queue) => !this.isQueueable(state, queue));
-      const best = { requirement, level, needsSlot: false, run: undefined };
+      const best = { requirement, level, needsSlot: false, run: undefined, user };
       if (first === undefined) return [best];
       const highest = Math.max(first.level, ...others.map((queue) => queue.level));
       const run = others.length === 0 ? first.run.record : undefined;
-      return [best, { requirement, level: highest, needsSlot: true, run }];
+      return [best, { requirement, level: highest, needsSlot: true, run, user }];
     });
   }
 
@@ -136,14 +139,15 @@ export class ClaimsAhead {
       ({ hasQueue, isAvoided, record }) =>
         hasQueue && !isAvoided && !this.restsUntil.has(record.nodeId),
     );
-    const fronts = new Heap<{ bucket: Bucket; queue: Queue; rooms?: Heap<NodeCapacity> }>(
-      (a, b) => queueBefore(a.queue, b.queue),
-      heads.map((queue) => ({ bucket: queue.bucket!, queue })),
+    const all = heads.map(frontOf);
+    const fronts = new Heap<Front & { rooms?: Heap<NodeCapacity> }>(
+      userOrder(all, queueBefore),
+      all,
     );
     for (let front = fronts.peek(); front !== undefined; front = fronts.peek()) {
       const { bucket } = front;
       const queue = this.init.ready.head(state, bucket, now);
-      if (queue !== undefined) front.queue = queue;
+      if (queue !== undefined) advanceFront(front, queue);
       fronts.topChanged();
       if (fronts.peek() !== front) continue;
       if (queue === undefined || !call.isOpen(bucket)) {
@@ -152,7 +156,9 @@ export class ClaimsAhead {
       }
       if (!this.isQueueable(state, queue)) {
         const { requirement } = bucket;
-        queues.waiters.push({ requirement, level: queue.level, needsSlot: true, run: undefined });
+        const { user } = queue.run.record;
+        const { level } = queue;
+        queues.waiters.push({ requirement, level, needsSlot: true, run: undefined, user });
         fronts.pop();
         continue;
       }
@@ -183,7 +189,7 @@ export class ClaimsAhead {
     for (let room = rooms.peek(); room !== undefined; room = rooms.peek()) {
       if (
         queues.hasSpace(room, module.requirement, durationMs) &&
-        queues.delayedBy(room, priority).length === 0 &&
+        queues.delayedBy(room, priority, module.run).length === 0 &&
         !avoids(seen, room, module) &&
         this.init.placer.isNearest(seen, module, room)
       )
@@ -236,7 +242,7 @@ export class ClaimsAhead {
       avoids(seen, room, module) ||
       queues.isStuck(room, requirement) ||
       // Within a run and a priority, the queued modules were first in the planner's order.
-      queues.delayedBy(room, priority).some((one) => one.run !== run || one.level > priority)
+      queues.delayedBy(room, priority, run).some((one) => one.run !== run || one.level > priority)
     );
   }
 
@@ -266,6 +272,21 @@ export class ClaimsAhead {
     reserve(room, module, -1);
     return true;
   }
+}
+
+/**
+ * Returns waiters for the users at the top of a bucket's heap. They include the two best, so every
+ * user meets the best of the others. A user at its slot limit counts too, because it needs a free
+ * slot as soon as one of its modules ends.
+ */
+function leadingUsers({ requirement, users }: Bucket): Waiter[] {
+  return users
+    .all()
+    .slice(0, 3)
+    .map(({ rank: { level }, queues }) => {
+      const { user } = queues.peek()!.run.record;
+      return { requirement, level, needsSlot: false, run: undefined, user };
+    });
 }
 
 function isEmptier(a: NodeCapacity, b: NodeCapacity): boolean {

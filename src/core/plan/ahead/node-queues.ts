@@ -24,6 +24,8 @@ export interface Waiter {
   readonly needsSlot: boolean;
   /** It is undefined for a waiter that stands for many runs. */
   readonly run: RunRecord | undefined;
+  /** Queues of the same priority yield to another user, or they would take that user's slots. */
+  readonly user: string;
 }
 
 /** The resources of a node that long modules hold. They will not serve its queue. */
@@ -69,12 +71,15 @@ export class NodeQueues {
     return this.servingCpu(room, requirement) === 0;
   }
 
-  /** Returns the waiters that a module of this priority would delay on the node. */
-  delayedBy(room: NodeCapacity, priority: number): Waiter[] {
-    if (mutant(this.init.state.hooks, 'queue-ignores-priority')) return [];
+  /** Returns the waiters that a module of this priority and run would delay on the node. */
+  delayedBy(room: NodeCapacity, priority: number, run: RunRecord): Waiter[] {
+    const { hooks } = this.init.state;
+    if (mutant(hooks, 'queue-ignores-priority')) return [];
+    const isOther = (user: string): boolean =>
+      user !== run.user && !mutant(hooks, 'queue-ignores-users');
     return this.waiters.filter(
-      ({ requirement, level, needsSlot }) =>
-        (level > priority || (needsSlot && level === priority)) &&
+      ({ requirement, level, needsSlot, user }) =>
+        (level > priority || (level === priority && (needsSlot || isOther(user)))) &&
         sessionFits(room.record, requirement) &&
         (!requirement.usesGpus || hasFreeGpus(room, requirement)),
     );

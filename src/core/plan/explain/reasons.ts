@@ -45,6 +45,8 @@ import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
 import { isOpen, mayDecide } from '../../cell/waits/status.ts';
 import { runWaitText, waitText } from './waits.ts';
+import { MILLI } from '../../cell/spec/matching.ts';
+import { chargeOf, isOverSlotLimit } from '../../cell/state/users/slots.ts';
 import { isQueued } from '../../cell/state/ahead/queued.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
@@ -85,6 +87,7 @@ export function admissionReasons(
     ...groupReason(state, module.run),
     ...pauseReasons(state, module.run, now),
     ...parallelReason(module.run),
+    ...slotLimitReason(state, module),
     ...apartReasons(state, module, now, isRejectedBy),
     ...limitReasons(state, module, now),
   ];
@@ -296,6 +299,22 @@ function parallelReason(run: RunRecord): Reason[] {
   if (parallelMax === 0 || liveClaims(run) < parallelMax) return [];
   return [
     { code: 'parallel', text: `the run has reached its max-parallel limit of ${parallelMax}` },
+  ];
+}
+
+/** Returns the reason for a module that waits because of the slot limit of its run's token. */
+export function slotLimitReason(state: CellState, module: ModuleRecord): Reason[] {
+  if (!isOverSlotLimit(state, module)) return [];
+  const { startedBy, slotsMax, user } = module.run;
+  const held = (state.milliCpuByUser.get(user) ?? 0) / MILLI;
+  const needed = chargeOf(module.run, module.requirement) / MILLI;
+  const more = held < slotsMax ? `, and the next module needs ${needed}` : '';
+  return [
+    {
+      code: 'limit',
+      text: `token ${startedBy} is limited to ${formatCount(slotsMax, 'slot')}; its runs hold ${held}${more}`,
+      awaits: `a slot of token ${startedBy}`,
+    },
   ];
 }
 

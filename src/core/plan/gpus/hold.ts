@@ -27,8 +27,8 @@ export function holdsBack(hold: GpuHold, { requirement }: ModuleRecord): boolean
 }
 
 /** Whether a queue needs GPUs and has gone unserved for at least one aging step. */
-export function isStarving({ bucket, level, priority }: Queue): boolean {
-  return level > priority && bucket?.requirement.usesGpus === true;
+export function isStarving({ group, level, priority }: Queue): boolean {
+  return level > priority && group?.bucket.requirement.usesGpus === true;
 }
 
 /**

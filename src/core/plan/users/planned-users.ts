@@ -1,0 +1,97 @@
+/** The users who have planned runs, and what each of them holds. */
+import { limitsOf } from '../../cell/state/permits.ts';
+import type { CellState, RunRecord, SessionRecord } from '../../cell/state/state.ts';
+import { mutant } from '../../lib/mutants.ts';
+import type { Queue } from '../queues.ts';
+import type { Unapplied } from '../unapplied.ts';
+import { HeldTimes, kindOf } from './held-times.ts';
+import type { UserQueues } from './user-queues.ts';
+
+export interface PlannedUser {
+  readonly key: string;
+  /** The slot limit of the user's token, or 0. */
+  readonly slotsMax: number;
+  /** Returns the CPU that the user holds with its proposed entries, in thousandths of a slot. */
+  readonly share: () => number;
+  /** The user's queues, by the key of their bucket. */
+  readonly groups: Map<string, UserQueues>;
+  /** It is undefined only for a mutant. */
+  readonly held: HeldTimes | undefined;
+  /** Orders the users by their latest claim, or else by their arrival. */
+  turn: number;
+  /** The priority of the user's latest claim, or 0. */
+  priority: number;
+  /** The number of the user's planned runs. */
+  runs: number;
+}
+
+export class PlannedUsers {
+  private readonly users = new Map<string, PlannedUser>();
+  private readonly unapplied: Unapplied;
+  private turns = 0;
+
+  constructor(unapplied: Unapplied) {
+    this.unapplied = unapplied;
+  }
+
+  clear(): void {
+    this.users.clear();
+  }
+
+  /** Returns the user of a run. The caller must release it with `leave`. */
+  join({ milliCpuByUser, hooks }: CellState, run: RunRecord): PlannedUser {
+    const key = mutant(hooks, 'shares-per-run') && run.slotsMax === 0 ? '' : run.user;
+    let user = this.users.get(key);
+    if (user === undefined) {
+      const ignoresLimit = mutant(hooks, 'slot-limit-per-run');
+      user = {
+        key,
+        slotsMax: ignoresLimit ? 0 : run.slotsMax,
+        share: () => (milliCpuByUser.get(key) ?? 0) + this.unapplied.pendingMilliCpu(key),
+        groups: new Map(),
+        held: mutant(hooks, 'aging-ignores-users') ? undefined : new HeldTimes(),
+        turn: ++this.turns,
+        priority: 0,
+        runs: 0,
+      };
+      this.users.set(key, user);
+    }
+    user.runs++;
+    return user;
+  }
+
+  leave(user: PlannedUser): void {
+    if (--user.runs === 0) this.users.delete(user.key);
+  }
+
+  /** Marks a user whose claims have changed, so that the next planner call ranks it again. */
+  touch(key: string): void {
+    this.unapplied.changedUsers.add(key);
+  }
+
+  /** Returns the marked users, and removes their marks. */
+  takeTouched(): PlannedUser[] {
+    const { changedUsers } = this.unapplied;
+    if (changedUsers.size === 0) return [];
+    const users = [...changedUsers].flatMap((key) => this.users.get(key) ?? []);
+    changedUsers.clear();
+    return users;
+  }
+
+  /** Records that a queue gets a claim on this session. */
+  served({ run: { user }, group, priority }: Queue, session: SessionRecord, now: number): void {
+    user.turn = ++this.turns;
+    user.priority = priority;
+    user.held?.add(group!.bucket.kind, session, now);
+  }
+
+  /** Records that the users still hold their live claims. */
+  observe(state: CellState, now: number): void {
+    for (const { held } of this.users.values()) held?.dropClosedSessions(state);
+    for (const session of [...state.sessions.values(), state.workerSession])
+      for (const module of session.claims.values()) {
+        const held = this.users.get(module.run.user)?.held;
+        held?.add(kindOf(module.requirement, limitsOf(module)), session, now);
+      }
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The queues of one user in one bucket. The planner first chooses a user by its rank, and then that
+ * user's best queue, so the number of a user's runs does not affect its share.
+ */
+import { PRIORITY_MAX } from '../../cell/spec/policy.ts';
+import { exceedsSlots } from '../../cell/state/users/slots.ts';
+import type { IndexedHeap, Positioned } from '../../lib/collections/indexed-heap.ts';
+import { levelOf, OVERDUE } from '../aging.ts';
+import type { Bucket, Queue } from '../queues.ts';
+import type { PlannedUser } from './planned-users.ts';
+
+/** The sort keys of a user's queues against those of other users. */
+export interface UserRank {
+  /** Whether the slot limit of the user's token leaves no room for a module of the bucket. */
+  readonly isCapped: boolean;
+  /** The highest priority of the queues, after aging. */
+  readonly level: number;
+  /**
+   * Wall-clock ms since which the user has waited, if that decides within the level: the queues
+   * are overdue, or starve for GPUs. Otherwise it is Infinity.
+   */
+  readonly since: number;
+  /** The user's `share` and `turn` at the time of ranking. */
+  readonly share: number;
+  readonly turn: number;
+}
+
+export interface UserQueues extends Positioned {
+  readonly user: PlannedUser;
+  readonly bucket: Bucket;
+  readonly queues: IndexedHeap<Queue>;
+  /** The number of queues of each priority. */
+  readonly counts: number[];
+  rank: UserRank;
+}
+
+const NO_QUEUES: readonly number[] = Array.from({ length: PRIORITY_MAX + 1 }, () => 0);
+
+export function newCounts(): number[] {
+  return NO_QUEUES.slice();
+}
+
+/** Ranks a user's queues, of which there must be at least one. */
+export function rankOf(group: Omit<UserQueues, 'rank' | 'position'>, now: number): UserRank {
+  const { user, bucket, queues, counts } = group;
+  const { requirement, kind } = bucket;
+  const best = queues.peek()!;
+  const share = user.share();
+  let priority = PRIORITY_MAX;
+  while (counts[priority] === 0) priority--;
+  let level = priority;
+  let since = Infinity;
+  if (best.level > priority) {
+    const waitsSince = Math.max(best.since, user.held?.lastAt(kind, requirement) ?? 0);
+    const aged = levelOf(best.priority, waitsSince, now);
+    // An aged queue may also take a turn that the user would have had at a higher priority.
+    level = Math.max(priority, aged, Math.min(best.level, user.priority));
+    if (aged === OVERDUE || (aged > priority && requirement.usesGpus)) since = waitsSince;
+  }
+  return { isCapped: exceedsSlots(user, share, requirement), level, since, share, turn: user.turn };
+}
+
+/** Whether the user has had a claim, or its share has changed, since its queues were ranked. */
+export function isStale({ user, rank }: UserQueues): boolean {
+  return rank.turn !== user.turn || rank.share !== user.share();
+}
+
+/**
+ * Orders users by level, then longest wait, least CPU held and least recent claim. The result is
+ * negative if `a` goes first, and 0 only for two ranks of one user.
+ */
+export function compareRanks(a: UserRank, b: UserRank): number {
+  if (a.isCapped !== b.isCapped) return a.isCapped ? 1 : -1;
+  if (a.level !== b.level) return b.level - a.level;
+  if (a.since !== b.since) return a.since < b.since ? -1 : 1;
+  return a.share - b.share || a.turn - b.turn;
+}
+
+export function groupBefore(a: UserQueues, b: UserQueues): boolean {
+  return compareRanks(a.rank, b.rank) < 0;
+}
