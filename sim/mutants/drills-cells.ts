@@ -74,6 +74,7 @@ import type { Drill } from './drill.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';
 import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
 import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
+import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
@@ -153,6 +154,7 @@ export const cellDrills = {
   pinsApart,
   gpusApart,
   claimsAhead,
+  usersShareSlots,
   rowsWithoutRuns,
   filesApart,
   restoredTriggers,

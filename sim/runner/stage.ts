@@ -3,6 +3,7 @@
  * exact moment. A drill is a minimal script that tests one protocol rule. Scenarios use the larger
  * set of helpers in scenarios/scene.ts.
  */
+import type { Actor } from '../../src/records/access.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { ModuleSpec, RunPolicy, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { MemberId, NodeId } from '../../src/core/lib/ids.ts';
@@ -59,6 +60,7 @@ export interface Submission {
   readonly key?: string;
   readonly node?: SimNode;
   readonly policy?: RunPolicy;
+  readonly by?: Actor | undefined;
 }
 
 /**
@@ -277,7 +279,7 @@ export class Stage {
    */
   submit(
     modules: readonly ModuleSpec[],
-    { key = this.#newKey(), node = this.leader, policy }: Submission = {},
+    { key = this.#newKey(), node = this.leader, policy, by }: Submission = {},
   ): string {
     return this.submitRun(
       {
@@ -288,18 +290,23 @@ export class Stage {
         bundles: {},
         ...(policy === undefined ? {} : { policy }),
       },
-      { key, node },
+      { key, node, by },
     );
   }
 
   submitRun(
     spec: RunSpec,
-    { key = this.#newKey(), node = this.leader }: Omit<Submission, 'policy'> = {},
+    { key = this.#newKey(), node = this.leader, by }: Omit<Submission, 'policy'> = {},
   ): string {
     node.incarnation?.process.run(() =>
-      node.runtime?.submit(spec, key, (_error, value) => {
-        if (value !== undefined) this.cluster.checkers.requests.answered(key, value.runId);
-      }),
+      node.runtime?.submit(
+        spec,
+        key,
+        (_error, value) => {
+          if (value !== undefined) this.cluster.checkers.requests.answered(key, value.runId);
+        },
+        by,
+      ),
     );
     return key;
   }

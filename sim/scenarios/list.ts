@@ -150,6 +150,7 @@ import { tokensApart } from './automation/tokens-apart.ts';
 import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
 import { largeResultsApart } from './merged-runs/large-results-apart.ts';
+import { usersShareSlots } from './scheduling/users-share-slots.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
 import { historyApart } from './history/history-apart.ts';
 import { historySurvives } from './history/history-survives.ts';
@@ -287,6 +288,7 @@ export const scenarios: readonly Scenario[] = [
   capabilitySelection,
   queueAtHolder,
   claimsAhead,
+  usersShareSlots,
   busyMachines,
   clonedDirectory,
   largeSnapshot,

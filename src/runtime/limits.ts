@@ -2,6 +2,8 @@
 
 /** The maximum number of limit keys listed in the queue view. The rest are only counted. */
 export const LIMITS_SHOWN_MAX = 100;
+/** The maximum number of users listed in the queue view. */
+export const USERS_SHOWN_MAX = 100;
 /**
  * The maximum number of executions that the queue view lists as holding one limit or mutex. The
  * rest are only counted.

@@ -31,6 +31,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'backfill-repair-apart',
   'busy-machines',
   'claims-ahead',
+  'users-share-slots',
   'clean-shutdown',
   'computing-function',
   'damaged-log',

@@ -151,6 +151,13 @@ const waitingColumns: Column<NonNullable<QueueJson['waitingRuns']>[number]>[] = 
   { head: 'WAITS', cell: ({ waits }) => oneLine(waits).replace(/^waits /, '') },
 ];
 
+const userColumns: Column<NonNullable<QueueJson['users']>[number]>[] = [
+  { head: 'USER', cell: ({ kind, name }) => oneLine(`${kind} ${name}`).trimEnd() },
+  { head: 'SLOTS', cell: ({ slots, slotsMax }) => `${slots}${slotsMax ? `/${slotsMax}` : ''}` },
+  { head: 'RUNS', cell: ({ runs }) => String(runs) },
+  { head: 'READY', cell: ({ ready }) => String(ready) },
+];
+
 const limitColumns: Column<QueueJson['limits'][number]>[] = [
   { head: 'LIMIT', cell: (row) => oneLine(row.key) },
   { head: 'HELD', cell: (row) => (row.max === 0 ? String(row.held) : `${row.held}/${row.max}`) },
@@ -194,6 +201,7 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
   const { waitingRuns = [] } = queue;
   if (waitingRuns.length > 0) blocks.push(table(waitingRuns, waitingColumns, false));
   if (queue.priorities.length > 0) blocks.push(table(queue.priorities, priorityColumns, false));
+  if (queue.users !== undefined) blocks.push(table(queue.users, userColumns, false));
   if (queue.limits.length > 0) blocks.push(table(queue.limits, limitColumns, false));
   return blocks.join('\n\n');
 }

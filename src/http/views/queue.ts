@@ -217,6 +217,22 @@ const queueShape = {
       ),
     }),
   ),
+  users: z
+    .array(
+      z.strictObject({
+        kind: z.enum(['token', 'owner', 'trigger', 'anonymous']),
+        name: z.string(),
+        runs: count,
+        ready: count,
+        slots: z.number().meta({ description: 'Slots that its running and queued modules hold' }),
+        slotsMax: count.exactOptional().meta({ description: 'The slot limit of a token' }),
+      }),
+    )
+    .exactOptional()
+    .meta({
+      description:
+        'The users with unfinished runs who hold the most slots; absent unless there are several, or one has a slot limit',
+    }),
 };
 const changed = z
   .boolean()

@@ -185,4 +185,19 @@ export interface QueueView {
    * total.
    */
   readonly limits: readonly LimitView[];
+  /**
+   * The users with unfinished runs who hold the most slots. It is present only if there are several
+   * users, or one with a slot limit.
+   */
+  readonly users?: readonly {
+    readonly kind: 'token' | 'owner' | 'trigger' | 'anonymous';
+    readonly name: string;
+    readonly runs: number;
+    /** The number of ready modules. */
+    readonly ready: number;
+    /** The slots that the user's running and queued modules hold. */
+    readonly slots: number;
+    /** The slot limit of a token. */
+    readonly slotsMax?: number;
+  }[];
 }

@@ -103,6 +103,7 @@ export function runEtaMs(
   const etaMs = Math.max(
     paths.reduce((most, ms) => Math.max(most, ms), 0),
     sharedMs(workMs, milliSlots),
+    sharedMs(workMs, 1000 * run.slotsMax),
     sharedMs(gpuMs, gpus),
     sharedMs(
       total.reduce((sum, ms) => sum + ms, 0),

@@ -303,7 +303,7 @@ function parallelReason(run: RunRecord): Reason[] {
 }
 
 /** Returns the reason for a module that waits because of the slot limit of its run's token. */
-export function slotLimitReason(state: CellState, module: ModuleRecord): Reason[] {
+function slotLimitReason(state: CellState, module: ModuleRecord): Reason[] {
   if (!isOverSlotLimit(state, module)) return [];
   const { startedBy, slotsMax, user } = module.run;
   const held = (state.milliCpuByUser.get(user) ?? 0) / MILLI;

@@ -23,6 +23,7 @@ import {
   LIMIT_HOLDERS_SHOWN_MAX,
   LIMITS_SHOWN_MAX,
   RUNS_IN_QUEUE_SHOWN_MAX,
+  USERS_SHOWN_MAX,
 } from '../../limits.ts';
 import { nodeName, shownCount } from './views.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
@@ -31,6 +32,7 @@ import { publicIdOf } from '../../../core/cell/state/lineage.ts';
 import { queuedBehind } from '../../../core/cell/state/trigger-runs.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
+import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/ahead/queued.ts';
 
 /**
@@ -77,7 +79,24 @@ export function queueView(state: CellState, now: number): QueueView {
     oldest: oldestReady(runs),
     slots: slots(state),
     ...limits(state, Math.max(now, state.now)),
+    ...users(state, runs),
   };
+}
+
+function users(state: CellState, runs: readonly RunRecord[]): Pick<QueueView, 'users'> {
+  const byUser = Map.groupBy(runs, ({ user }) => user);
+  if (byUser.size < 2 && !runs[0]?.slotsMax) return {};
+  const all = Array.from(byUser, ([user, own]) => {
+    const first = own[0]!;
+    return {
+      ...describeUser(first),
+      runs: own.length,
+      ready: own.reduce((sum, run) => sum + shownCount(run, 'ready'), 0),
+      slots: (state.milliCpuByUser.get(user) ?? 0) / MILLI,
+      ...(first.slotsMax > 0 && { slotsMax: first.slotsMax }),
+    };
+  });
+  return { users: all.sort((a, b) => b.slots - a.slots).slice(0, USERS_SHOWN_MAX) };
 }
 
 function waitingCause(state: CellState, run: RunRecord): Pick<WaitingRun, 'behind' | 'wait'> {

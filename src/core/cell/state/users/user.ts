@@ -4,17 +4,31 @@ import type { RunRecord, Writable } from '../state.ts';
 
 type Starter = Pick<RunRecord, 'startedBy' | 'tokenId' | 'slotsMax' | 'spec'>;
 
+interface User {
+  readonly kind: 'token' | 'owner' | 'trigger' | 'anonymous';
+  readonly name: string;
+}
+
 /**
- * Returns the value of `RunRecord.user`. A user is a token, a login name on any node, or a trigger
- * that fires by itself. All other runs belong to one anonymous user.
+ * Returns the user of a run: a token, a login name on any node, or a trigger that fires by itself.
+ * All other runs belong to one anonymous user.
  */
-export function userOf({ startedBy, tokenId, slotsMax, spec: { trigger } }: Starter): string {
-  if (slotsMax > 0) return `capped ${tokenId}`;
+export function describeUser({ startedBy, slotsMax, spec: { trigger } }: Starter): User {
+  if (slotsMax > 0) return { kind: 'token', name: startedBy };
   const isWebhook = startedBy === 'webhook' && trigger?.kind === 'webhook';
-  if (startedBy === '' || isWebhook) return trigger === undefined ? '' : `trigger ${trigger.name}`;
+  if (startedBy === '' || isWebhook)
+    return trigger ? { kind: 'trigger', name: trigger.name } : { kind: 'anonymous', name: '' };
   // The owner of a node is `USER@NODE`, and the name of a token cannot contain `@`.
   const at = startedBy.lastIndexOf('@');
-  return at === -1 ? `token ${startedBy}` : `owner ${startedBy.slice(0, at)}`;
+  if (at === -1) return { kind: 'token', name: startedBy };
+  return { kind: 'owner', name: startedBy.slice(0, at) };
+}
+
+/** Returns the value of `RunRecord.user`. Two tokens of one name do not share a slot limit. */
+export function userOf(run: Starter): string {
+  if (run.slotsMax > 0) return `capped ${run.tokenId}`;
+  const { kind, name } = describeUser(run);
+  return name === '' ? '' : `${kind} ${name}`;
 }
 
 /**
