@@ -29,6 +29,7 @@ export class UserChecker implements Checker {
     if (command?.type === 'submit' && command.by) this.#actors.set(command.requestKey, command.by);
     if (command?.type !== 'claimBatch' || reply?.type !== 'claims') return;
     const held = this.#slotsHeld(state);
+    const waiting = this.#waiting(state);
     for (const [position, { run }] of command.claims.entries()) {
       const actor = reply.fences[position] ? this.#actorOf(state.runs.get(run)!) : undefined;
       if (actor === undefined) continue;
@@ -36,7 +37,7 @@ export class UserChecker implements Checker {
       const own = held.get(name)!;
       if (cap !== undefined && own > cap.slots)
         this.#report('S170', `${name} holds ${own} slots, but is limited to ${cap.slots}`);
-      for (const other of this.#waiting(state)) {
+      for (const other of waiting) {
         const theirs = held.get(other.name) ?? 0;
         if (own > theirs + 1 && theirs < (other.cap?.slots ?? Infinity))
           this.#report('S171', `${name} got slot ${own} while ${other.name} waits with ${theirs}`);

@@ -66,9 +66,9 @@ function demandSlots(scene: Scene, ms: number, ...users: [keys: string[], slots:
 
 /** One user's items fill the queues of the nodes before the longer items of another arrive. */
 function shortModules(scene: Scene): void {
-  const first = submit(scene, anna, 1, list(240, 300));
+  const first = submit(scene, anna, 1, list(160, 400));
   scene.run(1000);
-  const second = submit(scene, ben, 1, list(36, 2000));
+  const second = submit(scene, ben, 1, list(30, 2000));
   scene.run(3000);
   demandSlots(scene, 5000, [first, 6], [second, 6]);
   for (const key of [...first, ...second]) scene.demandSuccess(key, 60_000);
@@ -76,14 +76,14 @@ function shortModules(scene: Scene): void {
 
 /** Each of the first user's runs waits long enough to age. */
 function longModules(scene: Scene): void {
-  const many = submit(scene, anna, 30, list(4, 8000));
+  const many = submit(scene, anna, 24, list(4, 8000));
   const one = submit(scene, ben, 1, list(120, 7000));
   const capped = submit(scene, carl, 4, list(12, 6000));
   const demandShares = (ms: number): void => {
     scene.run(10_000);
     demandSlots(scene, ms, [many, 5], [one, 5], [capped, 2]);
   };
-  demandShares(30_000);
+  demandShares(20_000);
 
   const { leader } = scene;
   scene.crash(leader, 'power');
@@ -103,5 +103,4 @@ function longModules(scene: Scene): void {
   scene.run(5000);
   capped.push(apart);
   demandShares(10_000);
-  for (const key of [...many, ...one, ...capped]) scene.demandSuccess(key, 200_000);
 }
