@@ -11,13 +11,15 @@ import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/ce
 import type { Actor } from '../../../src/records/access.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 
-/** A module that has been ready for less than this may be newer than the plan. */
+/** A plan may be this much older than its entry, and cannot know what has changed since. */
 const PLAN_AGE_MS = 1000;
 
 export class UserChecker implements Checker {
   readonly #report: Report;
   /** Who submitted each request key. */
   readonly #actors = new Map<string, Actor>();
+  /** The log time of the latest entry that can end claims which the planner did not expect to end. */
+  #releasedAt = 0;
 
   constructor(report: Report) {
     this.#report = report;
@@ -27,9 +29,11 @@ export class UserChecker implements Checker {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     if (command?.type === 'submit' && command.by) this.#actors.set(command.requestKey, command.by);
+    if (command?.type === 'release' || command?.type === 'sessionExpire')
+      this.#releasedAt = state.now;
     if (command?.type !== 'claimBatch' || reply?.type !== 'claims') return;
     const held = this.#slotsHeld(state);
-    const waiting = this.#waiting(state);
+    const waiting = state.now > this.#releasedAt + PLAN_AGE_MS ? this.#waiting(state) : [];
     for (const [position, { run }] of command.claims.entries()) {
       const actor = reply.fences[position] ? this.#actorOf(state.runs.get(run)!) : undefined;
       if (actor === undefined) continue;
