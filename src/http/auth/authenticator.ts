@@ -48,9 +48,13 @@ export class Authenticator {
   async callerOf(request: FastifyRequest): Promise<Caller | undefined> {
     const identity = await this.#identify(request);
     if (identity === undefined) return undefined;
-    const { name } = identity;
+    const { name, tokenId, limits } = identity;
     const actor = { name, address: this.#addressOf(request), node: label(this.#init.node) };
-    return { ...identity, actor };
+    const slots = limits?.slots ?? 0;
+    return {
+      ...identity,
+      actor: slots === 0 ? actor : { ...actor, cap: { tokenId: tokenId!, slots } },
+    };
   }
 
   async #identify(request: FastifyRequest): Promise<Identity | undefined> {

@@ -48,6 +48,19 @@ export function checkStart(
     );
 }
 
+/**
+ * Refuses a token with a slot limit an action whose runs would belong to a trigger.
+ * @throws SkeinError UNAUTHORISED
+ */
+export function checkNoSlotLimit({ name, limits }: Identity, action: string): void {
+  if ((limits?.slots ?? 0) === 0) return;
+  throw new SkeinError(
+    'UNAUTHORISED',
+    `The token ${name} may not ${action}, because those runs would not count towards its slot limit`,
+    { hint: 'Ask an administrator to do this, or for a token without `--slots`.' },
+  );
+}
+
 function outOfScope(name: string, { start, approve }: TokenScope): SkeinError {
   const rights = [
     'read',

@@ -5,6 +5,7 @@ import { BACKFILL_PARALLEL_MAX } from '../../records/automation/trigger-limits.t
 import type { Period } from '../../runtime/triggers/backfill-api.ts';
 import type { BackfillView } from '../../runtime/triggers/backfill-views.ts';
 import { callerOf } from '../auth/guard.ts';
+import { checkNoSlotLimit } from '../auth/token-scope.ts';
 import { operation } from '../server/operation.ts';
 import { count, timeText, warningShape } from '../views/common.ts';
 import { readOptions, readQuerySchema } from './triggers.ts';
@@ -116,6 +117,7 @@ export const backfillOperations = [
     answer: backfillSchema,
     status: 202,
     handle: async ({ api }, { params, body, request, write }) => {
+      checkNoSlotLimit(callerOf(request), 'start a backfill');
       const { parallel = 1, onlyFailed = false, includeUnknown = false } = body;
       const by = callerOf(request).name;
       const options = { ...write, ...periodOf(body), parallel, onlyFailed, includeUnknown, by };

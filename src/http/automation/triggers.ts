@@ -14,7 +14,7 @@ import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
 import type { Changes } from '../../io/automation/recompile.ts';
 import { callerOf } from '../auth/guard.ts';
-import { checkStart } from '../auth/token-scope.ts';
+import { checkNoSlotLimit, checkStart } from '../auth/token-scope.ts';
 import { authoredView, textOfRun } from '../routes/run-origin.ts';
 import { accepted } from '../routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
@@ -234,6 +234,7 @@ export const triggerOperations = [
     body: addBodySchema,
     answer: triggerSchema,
     handle: async ({ api, secretOf }, { body, request, write }) => {
+      checkNoSlotLimit(callerOf(request), 'add or change a trigger');
       const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
       const { placeholders = [], sourceSecret, given, path } = body;
       // The reducer checks the secrets of the modules.

@@ -6,6 +6,7 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { userOf } from '../../../src/core/cell/state/users/user.ts';
+import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { demandsOf } from '../../../src/core/elastic/demands.ts';
 import { explain } from '../../../src/core/plan/explain/explain.ts';
 import type { Actor } from '../../../src/records/access.ts';
@@ -234,6 +235,33 @@ test('first claims, claims ahead and hedges count towards the slot limit', () =>
     claims: [0, 1].map((index) => ({ run, module: index, session })),
   });
   assert.deepEqual(reply.type === 'claims' && reply.fences.map(Boolean), [true, false]);
+});
+
+test('the modules of HTTP workers are shared among users, and count towards the slot limit', () => {
+  const cell = new SharedCell(8);
+  const settings = { types: [], labels: {}, slots: 9, cpu: 0, memory: 0, silenceMs: 5000 };
+  const rest = { sendsNoFence: false, metadata: 'null', owner: '', registeredAt: 0 };
+  const value = encodeValue('workers', { ...settings, ...rest });
+  cell.apply({ type: 'put', table: 'workers', key: 'w', row: '', value });
+  const mail = { action: { type: 'worker', workerType: 'mail', with: 'null' } } as const;
+  const claim = (run: number, index: number): boolean => {
+    cell.apply({ type: 'workerClaim', run, module: index, worker: 'w', key: `${run} ${index}` });
+    return cell.module(run, index).phase === 'claimed';
+  };
+  const capped = cell.start(actor('ci', 1), 5, mail);
+  for (const by of [anna, anna, anna, ben]) cell.start(by, 5, mail);
+  cell.fill();
+  const served = Array.from({ length: 7 }, () => {
+    const offer = { fits: () => true, isBarred: () => false };
+    const item = cell.planner.planForWorker(cell.state, cell.now, offer)!;
+    cell.planner.proposed([item]);
+    assert.ok(claim(item.run, item.module));
+    return cell.state.runs.get(item.run)!.startedBy;
+  });
+  assert.equal(served.join(' '), 'ci anna ben anna ben anna ben');
+  assert.equal(claim(capped, 1), false);
+  cell.start(actor('ci', 1), 1);
+  assert.deepEqual(cell.fill(), {});
 });
 
 test('a run with a module that is larger than the slot limit is refused, also as a rerun', () => {
