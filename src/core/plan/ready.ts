@@ -20,10 +20,11 @@ import { specOf } from '../cell/state/accessors.ts';
 import { assumedDurationMs, knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';
 import { INPUTS_RECHECK_MS } from './limits.ts';
-import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
+import { plannedRun, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';
+import { Buckets } from './users/buckets.ts';
 import { PlannedUsers } from './users/planned-users.ts';
-import { isStale } from './users/user-queues.ts';
+import { isStale } from './users/ranks.ts';
 
 /**
  * The queueing states of a module. IDLE: not queued. QUEUED: in a queue or waiting for a retry.
@@ -65,7 +66,7 @@ function growMarks(run: PlannedRun): void {
 
 export class ReadyModules {
   private readonly runs = new Map<RunNumber, PlannedRun>();
-  private readonly queues = new Queues();
+  private readonly queues = new Buckets();
   private readonly users: PlannedUsers;
   private retries = newRetries();
   private readonly uploads = new AwaitedUploads();

@@ -1,7 +1,7 @@
 /** Orders the best queues of several buckets. */
 import { frontBefore } from '../gpus/hold.ts';
-import { pathBefore, type Bucket, type Queue } from '../queues.ts';
-import { compareRanks, type UserRank } from './user-queues.ts';
+import { pathBefore, type Bucket, type Queue, type UserRank } from '../queues.ts';
+import { compareRanks } from './ranks.ts';
 
 /** A bucket, its best queue, and the rank of that queue's user when the queue was chosen. */
 export interface Front {

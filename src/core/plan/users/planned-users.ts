@@ -2,28 +2,9 @@
 import { limitsOf } from '../../cell/state/permits.ts';
 import type { CellState, RunRecord, SessionRecord } from '../../cell/state/state.ts';
 import { mutant } from '../../lib/mutants.ts';
-import type { Queue } from '../queues.ts';
+import type { PlannedUser, Queue } from '../queues.ts';
 import type { Unapplied } from '../unapplied.ts';
 import { HeldTimes, kindOf } from './held-times.ts';
-import type { UserQueues } from './user-queues.ts';
-
-export interface PlannedUser {
-  readonly key: string;
-  /** The slot limit of the user's token, or 0. */
-  readonly slotsMax: number;
-  /** Returns the CPU that the user holds with its proposed entries, in thousandths of a slot. */
-  readonly share: () => number;
-  /** The user's queues, by the key of their bucket. */
-  readonly groups: Map<string, UserQueues>;
-  /** It is undefined only for a mutant. */
-  readonly held: HeldTimes | undefined;
-  /** Orders the users by their latest claim, or else by their arrival. */
-  turn: number;
-  /** The priority of the user's latest claim, or 0. */
-  priority: number;
-  /** The number of the user's planned runs. */
-  runs: number;
-}
 
 export class PlannedUsers {
   private readonly users = new Map<string, PlannedUser>();

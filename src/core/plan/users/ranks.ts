@@ -1,38 +1,11 @@
 /**
- * The queues of one user in one bucket. The planner first chooses a user by its rank, and then that
+ * Ranks the users of a bucket. The planner first chooses a user by its rank, and then that
  * user's best queue, so the number of a user's runs does not affect its share.
  */
 import { PRIORITY_MAX } from '../../cell/spec/policy.ts';
 import { exceedsSlots } from '../../cell/state/users/slots.ts';
-import type { IndexedHeap, Positioned } from '../../lib/collections/indexed-heap.ts';
 import { levelOf, OVERDUE } from '../aging.ts';
-import type { Bucket, Queue } from '../queues.ts';
-import type { PlannedUser } from './planned-users.ts';
-
-/** The sort keys of a user's queues against those of other users. */
-export interface UserRank {
-  /** Whether the slot limit of the user's token leaves no room for a module of the bucket. */
-  readonly isCapped: boolean;
-  /** The highest priority of the queues, after aging. */
-  readonly level: number;
-  /**
-   * Wall-clock ms since which the user has waited, if that decides within the level: the queues
-   * are overdue, or starve for GPUs. Otherwise it is Infinity.
-   */
-  readonly since: number;
-  /** The user's `share` and `turn` at the time of ranking. */
-  readonly share: number;
-  readonly turn: number;
-}
-
-export interface UserQueues extends Positioned {
-  readonly user: PlannedUser;
-  readonly bucket: Bucket;
-  readonly queues: IndexedHeap<Queue>;
-  /** The number of queues of each priority. */
-  readonly counts: number[];
-  rank: UserRank;
-}
+import type { UserQueues, UserRank } from '../queues.ts';
 
 const NO_QUEUES: readonly number[] = Array.from({ length: PRIORITY_MAX + 1 }, () => 0);
 

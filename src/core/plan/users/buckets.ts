@@ -1,0 +1,163 @@
+/** Keeps the queues in their buckets: a heap of users, each with a heap of its queues. */
+import type { Requirement } from '../../cell/spec/matching.ts';
+import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
+import type { Limit } from '../../cell/spec/types.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import { limitsOf } from '../../cell/state/permits.ts';
+import type { ModuleRecord } from '../../cell/state/state.ts';
+import { Heap } from '../../lib/collections/heap.ts';
+import { IndexedHeap } from '../../lib/collections/indexed-heap.ts';
+import { levelOf, OVERDUE } from '../aging.ts';
+import {
+  queueBefore,
+  shareOf,
+  type Bucket,
+  type PlannedRun,
+  type Queue,
+  type UserQueues,
+} from '../queues.ts';
+import { kindOf } from './held-times.ts';
+import { groupBefore, newCounts, rankOf } from './ranks.ts';
+
+function bucketKey({ key }: Requirement, limits: readonly Limit[]): string {
+  return limits.length === 0
+    ? key
+    : JSON.stringify([key, ...limits.flatMap((limit) => [limit.key, limit.max])]);
+}
+
+export class Buckets {
+  private readonly buckets = new Map<string, Bucket>();
+
+  clear(): void {
+    this.buckets.clear();
+  }
+
+  all(): Iterable<Bucket> {
+    return this.buckets.values();
+  }
+
+  /**
+   * Returns the queue for a module, creating it if necessary. A new queue starts aging at `now`.
+   */
+  queueOf(run: PlannedRun, module: ModuleRecord, now: number): Queue {
+    const { priority: own } = modulePolicy(specOf(module));
+    const limits = limitsOf(module);
+    const runs = runPolicy(run.record.spec).priority;
+    const bucket = bucketKey(module.requirement, limits);
+    const key = own === 0 || own === runs ? bucket : `${own} ${bucket}`;
+    const known = run.queues.get(key);
+    if (known !== undefined) return known;
+    const priority = own === 0 ? runs : own;
+    const queue: Queue = {
+      key,
+      run,
+      priority,
+      modules: new Heap(run.before),
+      group: undefined,
+      since: now,
+      level: priority,
+      share: 0,
+      pathMs: 0,
+      best: -1,
+      position: -1,
+    };
+    run.queues.set(key, queue);
+    return queue;
+  }
+
+  /** Inserts a non-empty queue into its bucket, or updates its position there. */
+  place(queue: Queue, now: number): void {
+    const { run, group } = queue;
+    const best = queue.modules.peek()!;
+    const level = levelOf(queue.priority, queue.since, now);
+    const share = shareOf(run);
+    const pathMs = run.remainingMs[best.template]!;
+    const same =
+      queue.level === level &&
+      queue.share === share &&
+      queue.best === best.index &&
+      level !== OVERDUE;
+    queue.level = level;
+    queue.share = share;
+    queue.pathMs = pathMs;
+    queue.best = best.index;
+    if (group === undefined) return this.insert(queue, this.bucketOf(best), now);
+    if (same) return;
+    group.queues.changed(queue);
+    this.rank(group, now);
+  }
+
+  /** Updates the position of a user's queues among the other users of their bucket. */
+  rank(group: UserQueues, now: number): void {
+    group.rank = rankOf(group, now);
+    group.bucket.users.changed(group);
+  }
+
+  takeOut(queue: Queue, now: number): void {
+    const { group } = queue;
+    if (group === undefined) return;
+    const { bucket, user, queues, counts } = group;
+    queues.remove(queue);
+    counts[queue.priority]!--;
+    queue.group = undefined;
+    if (queues.size > 0) return this.rank(group, now);
+    user.groups.delete(bucket.key);
+    bucket.users.remove(group);
+    if (bucket.users.size === 0) this.buckets.delete(bucket.key);
+  }
+
+  /**
+   * Deletes an empty queue. If the queue is created again later, its waiting time starts from zero.
+   */
+  drop(queue: Queue, now: number): void {
+    this.takeOut(queue, now);
+    queue.run.queues.delete(queue.key);
+  }
+
+  /** Raises each queue's effective priority according to how long it has waited. */
+  age(now: number): void {
+    for (const { users } of this.buckets.values()) {
+      for (const group of users.all()) {
+        let changed = false;
+        for (const queue of group.queues.all()) {
+          const level = levelOf(queue.priority, queue.since, now);
+          changed ||= level !== queue.level;
+          queue.level = level;
+        }
+        if (changed) group.queues.allChanged();
+        group.rank = rankOf(group, now);
+      }
+      users.allChanged();
+    }
+  }
+
+  private insert(queue: Queue, bucket: Bucket, now: number): void {
+    const { user } = queue.run;
+    const known = user.groups.get(bucket.key);
+    const queues = known?.queues ?? new IndexedHeap(queueBefore);
+    const counts = known?.counts ?? newCounts();
+    queues.push(queue);
+    counts[queue.priority]!++;
+    if (known !== undefined) {
+      queue.group = known;
+      return this.rank(known, now);
+    }
+    const rank = rankOf({ user, bucket, queues, counts }, now);
+    queue.group = { user, bucket, queues, counts, rank, position: -1 };
+    user.groups.set(bucket.key, queue.group);
+    bucket.users.push(queue.group);
+  }
+
+  private bucketOf(module: ModuleRecord): Bucket {
+    const { requirement } = module;
+    const limits = limitsOf(module);
+    const key = bucketKey(requirement, limits);
+    let bucket = this.buckets.get(key);
+    if (bucket === undefined) {
+      const kind = kindOf(requirement, limits);
+      bucket = { key, requirement, limits, kind, users: new IndexedHeap(groupBefore) };
+      this.buckets.set(key, bucket);
+    }
+    return bucket;
+  }
+}
