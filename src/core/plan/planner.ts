@@ -195,6 +195,9 @@ export class Planner {
           this.ready.sortAgain(state.now);
           break;
         case 'sessionClosed':
+          this.ready.dropSession(event.session);
+          this.ready.sortAgain(state.now);
+          break;
         case 'nodeDrain':
           this.ready.sortAgain(state.now);
           break;

@@ -63,6 +63,8 @@ export interface UserRank {
   /** The user's `share` and `turn` at the time of ranking. */
   readonly share: number;
   readonly turn: number;
+  /** Wall-clock ms at which aging can next change the rank, unless a queue's level changes first. */
+  readonly agesAt: number;
 }
 
 /** The queues of one user in one bucket. */
@@ -89,6 +91,8 @@ export interface PlannedUser {
   turn: number;
   /** The priority of the user's latest claim, or 0. */
   priority: number;
+  /** Wall-clock ms at which the user was last seen to hold a claim. */
+  seenAt: number;
   /** The number of the user's planned runs. */
   runs: number;
 }

@@ -13,7 +13,7 @@ import {
 } from '../cell/state/state.ts';
 import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/collections/heap.ts';
-import type { RunNumber } from '../lib/ids.ts';
+import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
 import { AwaitedUploads } from './awaited-uploads.ts';
 import { specOf } from '../cell/state/accessors.ts';
@@ -153,6 +153,11 @@ export class ReadyModules {
    */
   touchAll(): void {
     for (const run of this.runs.values()) this.touched.add(run);
+  }
+
+  /** Forgets what the users held on a session that has closed. */
+  dropSession(session: SessionId): void {
+    this.users.dropSession(session);
   }
 
   /**

@@ -117,6 +117,7 @@ export class Buckets {
   /** Raises each queue's effective priority according to how long it has waited. */
   age(now: number): void {
     for (const { users } of this.buckets.values()) {
+      const due: UserQueues[] = [];
       for (const group of users.all()) {
         let changed = false;
         for (const queue of group.queues.all()) {
@@ -125,9 +126,9 @@ export class Buckets {
           queue.level = level;
         }
         if (changed) group.queues.allChanged();
-        group.rank = rankOf(group, now);
+        if (changed || now >= group.rank.agesAt || group.user.seenAt === now) due.push(group);
       }
-      users.allChanged();
+      for (const group of due) this.rank(group, now);
     }
   }
 

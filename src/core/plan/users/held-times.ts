@@ -7,8 +7,9 @@ import type { Requirement } from '../../cell/spec/matching.ts';
 import { isOwnKey } from '../../cell/spec/policy.ts';
 import type { Limit } from '../../cell/spec/types.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
-import type { CellState, SessionRecord } from '../../cell/state/state.ts';
+import type { SessionRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
+import type { SessionId } from '../../lib/ids.ts';
 import { HELD_KINDS_MAX } from '../limits.ts';
 
 /**
@@ -29,10 +30,10 @@ export class HeldTimes {
 
   add(kind: string, session: SessionRecord, now: number): void {
     if (kind !== '') this.add('', session, now);
-    let times = this.times.get(kind);
-    if (times === undefined) times = new Map();
-    else if (kind !== '') this.times.delete(kind);
-    this.times.set(kind, times.set(session, now));
+    const times = this.times.get(kind);
+    if (times?.get(session) === now) return;
+    this.times.delete(kind);
+    this.times.set(kind, (times ?? new Map<SessionRecord, number>()).set(session, now));
     trimOldest(this.times, HELD_KINDS_MAX);
   }
 
@@ -45,9 +46,8 @@ export class HeldTimes {
     return last;
   }
 
-  dropClosedSessions({ sessions, workerSession }: CellState): void {
+  drop(id: SessionId): void {
     for (const times of this.times.values())
-      for (const session of times.keys())
-        if (session !== workerSession && !sessions.has(session.id)) times.delete(session);
+      for (const session of times.keys()) if (session.id === id) times.delete(session);
   }
 }

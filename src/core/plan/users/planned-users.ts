@@ -1,6 +1,7 @@
 /** The users who have planned runs, and what each of them holds. */
 import { limitsOf } from '../../cell/state/permits.ts';
 import type { CellState, RunRecord, SessionRecord } from '../../cell/state/state.ts';
+import type { SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { PlannedUser, Queue } from '../queues.ts';
 import type { Unapplied } from '../unapplied.ts';
@@ -33,6 +34,7 @@ export class PlannedUsers {
         held: mutant(hooks, 'aging-ignores-users') ? undefined : new HeldTimes(),
         turn: ++this.turns,
         priority: 0,
+        seenAt: 0,
         runs: 0,
       };
       this.users.set(key, user);
@@ -54,7 +56,11 @@ export class PlannedUsers {
   takeTouched(): PlannedUser[] {
     const { changedUsers } = this.unapplied;
     if (changedUsers.size === 0) return [];
-    const users = [...changedUsers].flatMap((key) => this.users.get(key) ?? []);
+    const users: PlannedUser[] = [];
+    for (const key of changedUsers) {
+      const user = this.users.get(key);
+      if (user !== undefined) users.push(user);
+    }
     changedUsers.clear();
     return users;
   }
@@ -68,11 +74,16 @@ export class PlannedUsers {
 
   /** Records that the users still hold their live claims. */
   observe(state: CellState, now: number): void {
-    for (const { held } of this.users.values()) held?.dropClosedSessions(state);
     for (const session of [...state.sessions.values(), state.workerSession])
       for (const module of session.claims.values()) {
-        const held = this.users.get(module.run.user)?.held;
-        held?.add(kindOf(module.requirement, limitsOf(module)), session, now);
+        const user = this.users.get(module.run.user);
+        if (user === undefined) continue;
+        user.seenAt = now;
+        user.held?.add(kindOf(module.requirement, limitsOf(module)), session, now);
       }
+  }
+
+  dropSession(session: SessionId): void {
+    for (const { held } of this.users.values()) held?.drop(session);
   }
 }

@@ -4,7 +4,7 @@
  */
 import { PRIORITY_MAX } from '../../cell/spec/policy.ts';
 import { exceedsSlots } from '../../cell/state/users/slots.ts';
-import { levelOf, OVERDUE } from '../aging.ts';
+import { AGING_STEP_MS, levelOf, OVERDUE } from '../aging.ts';
 import type { UserQueues, UserRank } from '../queues.ts';
 
 const NO_QUEUES: readonly number[] = Array.from({ length: PRIORITY_MAX + 1 }, () => 0);
@@ -23,14 +23,23 @@ export function rankOf(group: Omit<UserQueues, 'rank' | 'position'>, now: number
   while (counts[priority] === 0) priority--;
   let level = priority;
   let since = Infinity;
+  let agesAt = Infinity;
   if (best.level > priority) {
     const waitsSince = Math.max(best.since, user.held?.lastAt(kind, requirement) ?? 0);
     const aged = levelOf(best.priority, waitsSince, now);
+    if (aged < OVERDUE) agesAt = waitsSince + (aged - best.priority + 1) * AGING_STEP_MS;
     // An aged queue may also take a turn that the user would have had at a higher priority.
     level = Math.max(priority, aged, Math.min(best.level, user.priority));
     if (aged === OVERDUE || (aged > priority && requirement.usesGpus)) since = waitsSince;
   }
-  return { isCapped: exceedsSlots(user, share, requirement), level, since, share, turn: user.turn };
+  return {
+    isCapped: exceedsSlots(user, share, requirement),
+    level,
+    since,
+    share,
+    turn: user.turn,
+    agesAt,
+  };
 }
 
 /** Whether the user has had a claim, or its share has changed, since its queues were ranked. */
