@@ -13,6 +13,8 @@ const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: stri
   ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine|GPUs|groups'],
   ['rootless', 'containers/executor.ts', 'owner|groups'],
   ['docker', 'containers/node.ts'],
+  ['docker', 'containers/confined.ts'],
+  ['podman', 'containers/confined.ts', 'module user'],
 ];
 
 for (const [engine, file, pattern = '.'] of boxes)

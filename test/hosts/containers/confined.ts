@@ -7,6 +7,7 @@ import { chmodSync, existsSync, mkdirSync, statSync, symlinkSync } from 'node:fs
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
+import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { PathToolFinder } from '../../../src/io/capabilities/tool-finder.ts';
 import { findEngine } from '../../../src/io/containers/engine.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
@@ -14,6 +15,7 @@ import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { ENGINE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { bench, execution, temporaryFolder } from '../../executor/harness.ts';
+import { testBlobs } from '../../support/node-blobs.ts';
 import { TEST_IMAGE } from '../support/engine-box.ts';
 
 const user = { name: 'job', uid: 4300, gid: 4301, groups: [4301], home: '/nonexistent' };
@@ -35,8 +37,14 @@ test('containers run as the module user, and get only what the operator allows',
   mkdirSync(open);
   chmodSync(open, 0o777);
   symlinkSync('/etc', join(open, 'link'));
-  const confinement = { enforcesLimits: false, user, allowedOptions: [], allowedVolumes: [open] };
-  const run = runner(t, { confinement });
+  const confinement = {
+    enforcesLimits: false,
+    user,
+    allowedOptions: ['--user=root'],
+    allowedVolumes: [open],
+  };
+  const files = executorFileStore(testBlobs(join(shared, 'blobs')).store);
+  const run = runner(t, { confinement, files });
   const container = { image: TEST_IMAGE, volumes: [`${open}:/open`], options: '-e A=1' };
 
   const { tail, values } = await run({
@@ -50,6 +58,16 @@ test('containers run as the module user, and get only what the operator allows',
   assert.match(tail, /^1 4300 4301 CapEff: 0+ CapBnd: 0+ NoNewPrivs: 1$/m);
   assert.deepEqual(values, { wrote: 'yes' });
   assert.equal(statSync(join(open, 'helper')).uid, user.uid);
+
+  const asRoot = await run({
+    container: { image: TEST_IMAGE, options: '--user root' },
+    steps: [{ run: 'id -u | tee made' }],
+    outputs: { made: 'made' },
+  });
+  assert.deepEqual(
+    [asRoot.error, asRoot.tail, Object.keys(asRoot.files!)],
+    [null, '0\n', ['made']],
+  );
 
   for (const [change, message] of [
     [{ options: '--privileged' }, /--allow-container-option privileged`/],

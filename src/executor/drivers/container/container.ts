@@ -2,7 +2,6 @@
  * The container of one module or service. Its main program only keeps it alive (`scripts.ts`), and
  * every shell is started in it separately, so that all steps of a module share it.
  */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import { optionValue } from '../../../core/lib/container-arguments.ts';
@@ -13,6 +12,7 @@ import type { Usage } from '../../process/cgroups/cgroup.ts';
 import { baseEnvironment } from '../../shared/environment.ts';
 import { withGpus } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
+import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import {
   startOf,
@@ -143,7 +143,7 @@ export class Container implements Enclosure {
     );
     const record = { mark, path: engine.path, restoresOwner };
     const home = join(folder.path, 'home');
-    if (sharesFiles) mkdirSync(home, { recursive: true });
+    if (sharesFiles) makeModuleDirectory(home);
     recordContainer(tools.init.workDir, record);
     const ready = Promise.withResolvers<void>();
     const client = new Client(engine, args, (bytes) => {
