@@ -24,7 +24,6 @@ import {
   type StartRequest,
 } from './start-program.ts';
 
-const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 const STARTER_NAME = 'skein-starter';
 const PROBE_MS = 30_000;
 
@@ -43,7 +42,7 @@ export class ModuleSpawner {
   readonly #killer: ProcessKiller;
   readonly #path: string;
   readonly #user: ModuleUser | undefined;
-  readonly #ownScore = Number(textOf(OOM_SCORE_FILE));
+  readonly #ownScore = Number(textOf('/proc/self/oom_score_adj'));
 
   /** @param path The node's PATH. */
   constructor(killer: ProcessKiller, path: string, user?: ModuleUser) {
@@ -97,8 +96,10 @@ export class ModuleSpawner {
   }
 }
 
-function setOomScore(score: number): void {
-  if (process.platform === 'linux') tryOr(() => writeFileSync(OOM_SCORE_FILE, `${score}`), null);
+/** Sets a process's `oom_score_adj`, if the system allows it. */
+export function setOomScore(score: number, pid: number | 'self' = 'self'): void {
+  if (process.platform === 'linux')
+    tryOr(() => writeFileSync(`/proc/${pid}/oom_score_adj`, `${score}`), null);
 }
 
 /** Returns the starter, or the reason why this system cannot run it. */

@@ -18,6 +18,7 @@ import { LineReader, LineWriter } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import { CallMeter } from './call-meter.ts';
+import { IdleVictim } from './idle-victim.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
@@ -65,6 +66,7 @@ export class PooledHost implements JobHost {
   #tree: TreeQuery;
   #cgroup: Cgroup | undefined;
   #meter: CallMeter | undefined;
+  #victim: IdleVictim | undefined;
   #job: CallJob | undefined;
   /** Whether the process has reported that it must not run another function. */
   #spent = false;
@@ -181,6 +183,7 @@ export class PooledHost implements JobHost {
     if (child.pid !== undefined) {
       this.#tree = treeOf(child.pid, this.#mark);
       this.#meter = new CallMeter(this.#tools.memory, child.pid, this.#cgroup);
+      if (this.#cgroup?.limits?.isDeclared === true) this.#victim = new IdleVictim(child.pid);
     }
     // If file descriptors have run out, `spawn` creates neither a process nor a socket. The child
     // emits `error` shortly afterwards.
@@ -203,6 +206,7 @@ export class PooledHost implements JobHost {
     this.executions++;
     this.busySince = performance.now();
     this.#isTouched = false;
+    this.#victim?.onBusy();
     this.#childWaits.watch((message) =>
       this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
     );
@@ -348,7 +352,9 @@ export class PooledHost implements JobHost {
       return void (this.#killed?.then(end) ?? end());
     }
     job.returned(line.head, line.body, this.#isTouched);
-    if (this.usable) this.#events.free(this);
+    if (!this.usable) return;
+    this.#victim?.onIdle();
+    this.#events.free(this);
   }
 
   #misbehaved(why: string): void {
@@ -358,6 +364,7 @@ export class PooledHost implements JobHost {
 
   #onExit(code: number | null, signal: NodeJS.Signals | null): void {
     this.#meter?.end(signal === 'SIGKILL' && this.#killed === undefined);
+    this.#victim?.stop();
     this.#killed ??= this.#killTree();
     this.#dying = true;
     // Wait until the function's child processes are gone before ending the job, because the module

@@ -31,7 +31,7 @@ export const NODE_CPU_WEIGHT = 1000;
  * without a reservation therefore dies before one that is within its own.
  */
 const OOM_SCORES = { unlimited: 500, declared: 50, undeclared: 1000 };
-const OOM_SCORE_MAX = 1000;
+export const OOM_SCORE_MAX = 1000;
 
 /** What all modules of a node may use together. */
 export interface TotalLimits {
