@@ -2,11 +2,12 @@
  * Creates the processes of modules. Before any user code runs, a process joins its cgroup, becomes
  * a preferred victim of the OOM killer, and switches to the module user (`start-program.ts`).
  */
-import { spawnSync, type ChildProcess, type IOType } from 'node:child_process';
+import type { ChildProcess, IOType } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tryOr } from '../../errors.ts';
 import { textOf } from '../../io/process-limits.ts';
+import { runProgramSync } from '../../process/run-program.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { MARKER_VARIABLE } from '../shared/messages.ts';
 import type { Cgroup } from './cgroups/cgroup.ts';
@@ -25,7 +26,6 @@ import {
 } from './start-program.ts';
 
 const STARTER_NAME = 'skein-starter';
-const PROBE_MS = 30_000;
 
 export interface ModuleProgram extends Pick<StartRequest, 'argv' | 'env' | 'cwd'> {
   readonly cgroup?: Cgroup | undefined;
@@ -150,18 +150,12 @@ open(my $status, '<', '/proc/self/status') or give_up('read /proc');
 syswrite(STDOUT, join('', <$status>));
 my $failed = confine('', 0, '${idsOf(user)}');
 give_up($failed) if $failed;`;
-  const { status, stdout, stderr, error } = spawnSync(starter.perl, ['-e', program], {
-    cwd: '/',
-    env: {},
-    encoding: 'utf8',
-    timeout: PROBE_MS,
-  });
-  if (error !== undefined) return `Perl could not be run: ${error.message}`;
+  const { ok, stdout, stderr } = runProgramSync(starter.perl, '-e', program);
   const effective = /^CapEff:\s*(\w+)$/m.exec(stdout)?.[1];
   if (effective === undefined) return `${starter.perl} does not work on this system`;
   const missing = Object.entries(CAPABILITIES)
     .filter(([, bit]) => ((BigInt(`0x${effective}`) >> BigInt(bit)) & 1n) === 0n)
     .map(([name]) => name);
   if (missing.length > 0) return `the node lacks the capabilities ${missing.join(', ')}`;
-  return status === 0 ? '' : `the node ${stderr.trim().replace(/^skein: /, '')}`;
+  return ok ? '' : `the node ${stderr.trim().replace(/^.*skein: /s, '')}`;
 }
