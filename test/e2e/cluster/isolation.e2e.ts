@@ -35,9 +35,14 @@ function host(t: TestContext) {
   fs.chownSync(home, NODE_ID, NODE_ID);
   const options = { cwd: home, env: { HOME: home, PATH: `${bin}:/usr/bin:/bin` } };
   const argv = (capabilities: string, args: readonly string[]): string[] => [
-    ...[`--reuid=${NODE_ID}`, `--regid=${NODE_ID}`, '--clear-groups'],
-    ...[`--inh-caps=${capabilities}`, `--ambient-caps=${capabilities}`],
-    ...[process.execPath, PROGRAM, ...args],
+    `--reuid=${NODE_ID}`,
+    `--regid=${NODE_ID}`,
+    '--clear-groups',
+    `--inh-caps=${capabilities}`,
+    `--ambient-caps=${capabilities}`,
+    process.execPath,
+    PROGRAM,
+    ...args,
   ];
   const run = (capabilities: string, args: readonly string[]) =>
     spawnSync('setpriv', argv(capabilities, args), {
@@ -56,7 +61,7 @@ function host(t: TestContext) {
     bin,
     skein: (...args: string[]) => run('-all', args),
     privileged: (...args: string[]) => run(CAPABILITIES, args),
-    async start(...flags: string[]): Promise<void> {
+    start: async (...flags: string[]): Promise<void> => {
       const node = spawn('setpriv', argv(CAPABILITIES, [...UP, ...flags]), options);
       const exited = once(node, 'exit');
       stop = () => (node.kill(), exited);

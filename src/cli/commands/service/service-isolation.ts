@@ -1,11 +1,9 @@
 /** Plans and prepares what `skein service install --isolate` needs on the host. */
 import { chmodSync, existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isSea } from 'node:sea';
 import { SkeinError, usageError } from '../../../errors.ts';
-import { asUser } from '../../../executor/process/module-spawner.ts';
-import type { ModuleUser } from '../../../executor/shared/confinement.ts';
 import { checkModuleUser } from '../../../io/isolation/confinement.ts';
+import { checkProgram } from '../../../io/isolation/program-access.ts';
 import { findUser } from '../../../io/isolation/users.ts';
 import { defaultKeyFile } from '../../../io/key/cluster-key.ts';
 import { HTTP_TOKEN_FILE } from '../../../io/key/http-token.ts';
@@ -14,14 +12,11 @@ import { control, type Environment } from '../../../io/service/manager.ts';
 import type { NodeOptions } from '../../../options.ts';
 import { configPath } from '../../../options/config-file.ts';
 import { parseUser } from '../../../options/isolation.ts';
-import { runProgram } from '../../../process/run-program.ts';
-import { programPath } from '../../../programs.ts';
 import { line, type CliIo } from '../../io.ts';
 import type { InstallFlags } from './flags.ts';
 
 const MODULE_USER_DEFAULT = 'skein-module';
 const OTHERS = 0o007;
-const CHECK_MS = 30_000;
 
 export interface Isolation {
   readonly moduleUser: string;
@@ -61,7 +56,10 @@ export function planIsolation(
   return {
     moduleUser,
     flags: [
-      ...['--module-user', moduleUser, '--enforce-limits', '--no-local-trust'],
+      '--module-user',
+      moduleUser,
+      '--enforce-limits',
+      '--no-local-trust',
       ...(options.scratchDir === undefined ? ['--scratch-dir', SCRATCH_DIR] : []),
     ],
     privateFiles: [
@@ -97,18 +95,6 @@ export async function prepareIsolation(
     if (found === undefined || found.isCharacterDevice() || (found.mode & OTHERS) === 0) continue;
     chmodSync(path, found.mode & 0o7777 & ~OTHERS);
     line(io.stdout, `Closed ${path} to other users`);
-  }
-}
-
-/** Functions run in Node.js with a script of Skein, so the module user must reach both. */
-async function checkProgram(user: ModuleUser): Promise<void> {
-  // The single executable unpacks its scripts again when the service starts.
-  for (const file of [process.execPath, ...(isSea() ? [] : [programPath('host')])]) {
-    const argv = asUser(user, ['test', '-r', file]);
-    if (!(await runProgram({ argv, cwd: '/', timeoutMs: CHECK_MS })).ok)
-      throw new SkeinError('SERVICE_FAILED', `The module user ${user.name} cannot read ${file}`, {
-        hint: 'The service was not changed. Install Node.js and Skein where every user can read them, such as /usr/local.',
-      });
   }
 }
 
