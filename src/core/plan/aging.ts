@@ -21,3 +21,8 @@ export const OVERDUE = PRIORITY_MAX + 1;
 export function levelOf(priority: number, since: number, now: number): number {
   return Math.min(OVERDUE, priority + Math.max(0, Math.floor((now - since) / AGING_STEP_MS)));
 }
+
+/** Returns the time at which work that has waited since `since` rises above `level`. */
+export function risesAt(priority: number, since: number, level: number): number {
+  return level === OVERDUE ? Infinity : since + (level - priority + 1) * AGING_STEP_MS;
+}

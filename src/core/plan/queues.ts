@@ -65,6 +65,8 @@ export interface UserRank {
   readonly turn: number;
   /** Wall-clock ms at which aging can next change the rank, unless a queue's level changes first. */
   readonly agesAt: number;
+  /** Whether the level rests on the user's wait, which ends when the user holds a claim. */
+  readonly isAged: boolean;
 }
 
 /** The queues of one user in one bucket. */
@@ -75,6 +77,8 @@ export interface UserQueues extends Positioned {
   /** The number of queues of each priority. */
   readonly counts: number[];
   rank: UserRank;
+  /** Wall-clock ms before which no queue's level rises. */
+  risesAt: number;
 }
 
 export interface PlannedUser {

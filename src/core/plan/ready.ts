@@ -75,6 +75,7 @@ export class ReadyModules {
   private readonly unapplied: Unapplied;
   private readonly foresight: PendingResults;
   private agedAt = -Infinity;
+  private observedAt = -Infinity;
 
   constructor(unapplied: Unapplied, foresight: PendingResults) {
     this.unapplied = unapplied;
@@ -90,6 +91,7 @@ export class ReadyModules {
     this.uploads.clear();
     this.retries = newRetries();
     this.agedAt = -Infinity;
+    this.observedAt = -Infinity;
   }
 
   /** Number of ready modules in the queues. Stale entries may be included. */
@@ -252,8 +254,12 @@ export class ReadyModules {
     this.touched.clear();
     for (const { groups } of this.users.takeTouched())
       for (const group of groups.values()) if (isStale(group)) this.queues.rank(group, now);
-    if (now - this.agedAt >= AGE_EVERY_MS) {
+    const observes = this.users.areSeveral && now - this.observedAt >= AGE_EVERY_MS;
+    if (observes) {
       this.users.observe(state, now);
+      this.observedAt = now;
+    }
+    if (observes || now - this.agedAt >= AGE_EVERY_MS) {
       this.queues.age(now);
       this.agedAt = now;
     }

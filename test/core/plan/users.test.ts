@@ -114,6 +114,18 @@ for (const stepMs of [100, 600_000])
     assert.equal(turns.join(' '), 'anna ben carl '.repeat(4).trim());
   });
 
+test('a new user gets the next slots from one whose many runs are overdue', () => {
+  const cell = new SharedCell(4);
+  for (let run = 0; run < 20; run++) cell.start(anna, 3);
+  cell.fill();
+  cell.now += 600_000;
+  cell.apply({ type: 'release', reason: 'declined', claims: [] });
+  cell.fill();
+  cell.start(ben, 10);
+  for (const one of cell.running.slice(0, 2)) cell.finish(one);
+  assert.deepEqual(cell.fill(), { anna: 2, ben: 2 });
+});
+
 test('the share that a user does not need goes to the others', () => {
   const cell = new SharedCell(9);
   cell.start(anna, 20);

@@ -7,7 +7,7 @@ import { limitsOf } from '../../cell/state/permits.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import { IndexedHeap } from '../../lib/collections/indexed-heap.ts';
-import { levelOf, OVERDUE } from '../aging.ts';
+import { levelOf, OVERDUE, risesAt } from '../aging.ts';
 import {
   queueBefore,
   shareOf,
@@ -82,6 +82,7 @@ export class Buckets {
     queue.pathMs = pathMs;
     queue.best = best.index;
     if (group === undefined) return this.insert(queue, this.bucketOf(best), now);
+    group.risesAt = Math.min(group.risesAt, nextRise(queue));
     if (same) return;
     group.queues.changed(queue);
     this.rank(group, now);
@@ -119,14 +120,9 @@ export class Buckets {
     for (const { users } of this.buckets.values()) {
       const due: UserQueues[] = [];
       for (const group of users.all()) {
-        let changed = false;
-        for (const queue of group.queues.all()) {
-          const level = levelOf(queue.priority, queue.since, now);
-          changed ||= level !== queue.level;
-          queue.level = level;
-        }
-        if (changed) group.queues.allChanged();
-        if (changed || now >= group.rank.agesAt || group.user.seenAt === now) due.push(group);
+        const { rank, user } = group;
+        const hasRisen = now >= group.risesAt && raiseLevels(group, now);
+        if (hasRisen || now >= rank.agesAt || (rank.isAged && user.seenAt === now)) due.push(group);
       }
       for (const group of due) this.rank(group, now);
     }
@@ -141,10 +137,11 @@ export class Buckets {
     counts[queue.priority]!++;
     if (known !== undefined) {
       queue.group = known;
+      known.risesAt = Math.min(known.risesAt, nextRise(queue));
       return this.rank(known, now);
     }
     const rank = rankOf({ user, bucket, queues, counts }, now);
-    queue.group = { user, bucket, queues, counts, rank, position: -1 };
+    queue.group = { user, bucket, queues, counts, rank, risesAt: nextRise(queue), position: -1 };
     user.groups.set(bucket.key, queue.group);
     bucket.users.push(queue.group);
   }
@@ -161,4 +158,22 @@ export class Buckets {
     }
     return bucket;
   }
+}
+
+function nextRise({ priority, since, level }: Queue): number {
+  return risesAt(priority, since, level);
+}
+
+/** Updates the levels of a user's queues, and returns whether any has changed. */
+function raiseLevels(group: UserQueues, now: number): boolean {
+  let changed = false;
+  group.risesAt = Infinity;
+  for (const queue of group.queues.all()) {
+    const level = levelOf(queue.priority, queue.since, now);
+    changed ||= level !== queue.level;
+    queue.level = level;
+    group.risesAt = Math.min(group.risesAt, nextRise(queue));
+  }
+  if (changed) group.queues.allChanged();
+  return changed;
 }

@@ -16,6 +16,11 @@ export class PlannedUsers {
     this.unapplied = unapplied;
   }
 
+  /** Whether several users have planned runs. Otherwise their ranks decide nothing. */
+  get areSeveral(): boolean {
+    return this.users.size > 1;
+  }
+
   clear(): void {
     this.users.clear();
   }

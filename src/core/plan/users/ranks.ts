@@ -4,7 +4,7 @@
  */
 import { PRIORITY_MAX } from '../../cell/spec/policy.ts';
 import { exceedsSlots } from '../../cell/state/users/slots.ts';
-import { AGING_STEP_MS, levelOf, OVERDUE } from '../aging.ts';
+import { levelOf, OVERDUE, risesAt } from '../aging.ts';
 import type { UserQueues, UserRank } from '../queues.ts';
 
 const NO_QUEUES: readonly number[] = Array.from({ length: PRIORITY_MAX + 1 }, () => 0);
@@ -14,7 +14,10 @@ export function newCounts(): number[] {
 }
 
 /** Ranks a user's queues, of which there must be at least one. */
-export function rankOf(group: Omit<UserQueues, 'rank' | 'position'>, now: number): UserRank {
+export function rankOf(
+  group: Omit<UserQueues, 'rank' | 'position' | 'risesAt'>,
+  now: number,
+): UserRank {
   const { user, bucket, queues, counts } = group;
   const { requirement, kind } = bucket;
   const best = queues.peek()!;
@@ -24,13 +27,15 @@ export function rankOf(group: Omit<UserQueues, 'rank' | 'position'>, now: number
   let level = priority;
   let since = Infinity;
   let agesAt = Infinity;
+  let isAged = false;
   if (best.level > priority) {
     const waitsSince = Math.max(best.since, user.held?.lastAt(kind, requirement) ?? 0);
     const aged = levelOf(best.priority, waitsSince, now);
-    if (aged < OVERDUE) agesAt = waitsSince + (aged - best.priority + 1) * AGING_STEP_MS;
+    agesAt = risesAt(best.priority, waitsSince, aged);
+    isAged = aged > priority;
     // An aged queue may also take a turn that the user would have had at a higher priority.
     level = Math.max(priority, aged, Math.min(best.level, user.priority));
-    if (aged === OVERDUE || (aged > priority && requirement.usesGpus)) since = waitsSince;
+    if (aged === OVERDUE || (isAged && requirement.usesGpus)) since = waitsSince;
   }
   return {
     isCapped: exceedsSlots(user, share, requirement),
@@ -39,6 +44,7 @@ export function rankOf(group: Omit<UserQueues, 'rank' | 'position'>, now: number
     share,
     turn: user.turn,
     agesAt,
+    isAged,
   };
 }
 
