@@ -8,7 +8,7 @@ import { access, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promi
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
-import { errorMessage } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
@@ -96,8 +96,14 @@ export class Checkpoints {
    * the abort reason of `over`.
    */
   async start(over: AbortSignal): Promise<void> {
-    const { files, everyMs } = this.#init.head;
+    const { folder, files, everyMs } = this.#init.head;
     over.throwIfAborted();
+    // A client can submit a compiled pipeline, whose paths no compiler has checked.
+    if (isIsolated() && !isWithin(this.#init.work, this.folder))
+      throw new SkeinError(
+        'MODULE_INPUT',
+        `the checkpoint directory ${JSON.stringify(folder)} is outside the working directory`,
+      );
     refuseSymlinks([this.folder]);
     await checkNames('checkpoint', this.folder, files);
     // Never hard-link to the blob store, because the module writes to these files.

@@ -1,6 +1,7 @@
 /** Checks, before a node starts, that its module user can work and cannot become the node. */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { isSea } from 'node:sea';
 import { errorMessage, usageError } from '../../errors.ts';
 import { textOf } from '../../io/process-limits.ts';
 import { programPath } from '../../programs.ts';
@@ -43,6 +44,11 @@ export async function checkIsolation({
   const who = `the module user ${user.name}`;
   if (user.uid === 0 || user.uid === process.getuid?.())
     throw usageError(`${who} is root or the node's own user`, 'Create a user for modules only.');
+  if (isSea())
+    throw usageError(
+      '--module-user does not work with the single executable, which keeps its scripts in a private directory',
+      'Install Skein with npm, where every user can read it.',
+    );
   checkCapabilities();
   mkdirSync(workDir, { recursive: true, mode: 0o700 });
   if (statSync(workDir).uid !== process.getuid?.())

@@ -3,8 +3,9 @@
  * for both, but a function's code is a copy. An output that it writes there would otherwise be
  * collected as the old source file of that name.
  */
-import { existsSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { tryOr } from '../../../errors.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import type { PlacedFile } from '../../shared/messages.ts';
 import { digestOf, moveFiles, type FileMove } from '../../workdir/move-files.ts';
@@ -56,9 +57,13 @@ export async function adoptWrittenFiles(
 /** Returns the directory of the function's file. The source may be a subdirectory of the pipeline's. */
 function directoryAmongSources(sourceName: string, work: string): string {
   const parts = posix.normalize(sourceName).split('/').slice(0, -1);
-  while (parts.length > 0 && (parts[0] === '..' || !existsSync(join(work, ...parts))))
-    parts.shift();
+  while (parts.length > 0 && (parts[0] === '..' || !exists(join(work, ...parts)))) parts.shift();
   return posix.join('.', ...parts);
+}
+
+/** Unlike `existsSync`, this uses the capabilities of a node that is not root. */
+function exists(path: string): boolean {
+  return tryOr(() => statSync(path), undefined) !== undefined;
 }
 
 async function placedOf(original: PlacedFile | undefined): Promise<FileMove['placed']> {

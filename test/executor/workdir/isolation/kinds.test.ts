@@ -147,7 +147,7 @@ test('saves a checkpoint while the module runs, and restores it [full]', { skip 
   one.executor.cancel(first.fence, 'now', 'NODE_STOPPING');
   await ended;
   const checkpoint = await one.filesOf(kept[0]);
-  assert.equal(fs.statSync(one.pathOf(checkpoint[0]!.cid)).uid, 0);
+  assert.equal(fs.statSync(one.pathOf(checkpoint[0]!.cid)).uid, process.getuid?.());
   const second = command('echo 2 >> state/d/n; cat state/d/n', { spec, checkpoint });
   assert.equal((await one.run(second)).tail, '1\n2\n');
   assert.deepEqual(one.notes, []);

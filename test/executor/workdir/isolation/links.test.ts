@@ -91,6 +91,13 @@ test("writes through no link in an execution's directory [full]", { skip }, asyn
   one.assertDataIntact();
 });
 
+test('refuses a checkpoint directory outside the working directory [full]', { skip }, async (t) => {
+  const one = lab(t);
+  const spec = { checkpoint: { folder: '../../../../data/made', everyMs: 60_000 } };
+  assertRefused(await one.run(command('true', { spec })), /is outside the working directory/);
+  one.assertDataIntact();
+});
+
 test('follows no link when it saves or restores a cache [full]', { skip }, async (t) => {
   const one = lab(t);
   for (const [path, problem] of [
@@ -140,7 +147,7 @@ test('a module cannot change a blob through an input or an output [full]', { ski
   const write = `chmod u+w "$${variable}"; echo >> "$${variable}"`;
   await one.run(command(`wc -c "$${variable}"; set +e; ${write}`, { inputs }));
   const { uid, size } = fs.statSync(one.pathOf(pickle.cid));
-  assert.deepEqual([uid, size], [0, pickle.size]);
+  assert.deepEqual([uid, size], [process.getuid?.(), pickle.size]);
   // A pooled process outlives its call, and keeps the output open.
   const code = `import fs from 'node:fs';
     let fd;
@@ -149,7 +156,7 @@ test('a module cannot change a blob through an input or an output [full]', { ski
   const first = await one.run(bundled(code, 'first', withOutput('a')));
   outputsOf(await one.run(bundled(code, 'second')));
   assert.deepEqual(await one.read(first.files?.['out']), { a: 'good' });
-  assert.equal(fs.statSync(one.pathOf(first.files!['out']!.cid)).uid, 0);
+  assert.equal(fs.statSync(one.pathOf(first.files!['out']!.cid)).uid, process.getuid?.());
 });
 
 test('a neighbour that swaps links cannot redirect the node [full]', { skip }, async (t) => {
