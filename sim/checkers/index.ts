@@ -45,6 +45,7 @@ import { RetryChecker } from './scheduling/retries.ts';
 import { ReservationChecker } from './scheduling/reservations.ts';
 import { PinChecker } from './files/pins.ts';
 import { GpuChecker } from './scheduling/gpus.ts';
+import { SecretLimitChecker } from './automation/secret-limits.ts';
 import { SecretChecker } from './automation/secrets.ts';
 import { StabilityChecker } from './consensus/stability.ts';
 import { StateChecker } from './state.ts';
@@ -201,6 +202,7 @@ export class Checkers {
     this.secrets = new SecretChecker(report, ledger);
     this.httpWorkers = new HttpWorkerChecker(report, ledger);
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
+    this.#all.push(new SecretLimitChecker(report, ledger));
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);

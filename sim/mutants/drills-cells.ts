@@ -48,6 +48,7 @@ import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
 import { pinsApart } from '../scenarios/merged-runs/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/gpus-apart.ts';
+import { secretLimitsApart } from '../scenarios/automation/secret-limits-apart.ts';
 import { secretsApart } from '../scenarios/automation/secrets-apart.ts';
 import { idleCluster } from '../scenarios/membership/idle-cluster.ts';
 import { everyNode } from '../scenarios/scheduling/every-node.ts';
@@ -151,6 +152,7 @@ export const cellDrills = {
   replacedKey,
   resumeApart,
   secretsApart,
+  secretLimitsApart,
   pinsApart,
   gpusApart,
   claimsAhead,

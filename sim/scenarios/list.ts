@@ -63,6 +63,7 @@ import { pinsApart } from './merged-runs/pins-apart.ts';
 import { gpusApart } from './merged-runs/gpus-apart.ts';
 import { everyNode } from './scheduling/every-node.ts';
 import { everyNodeApart } from './merged-runs/every-node-apart.ts';
+import { secretLimitsApart } from './automation/secret-limits-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
 import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
@@ -204,6 +205,7 @@ export const scenarios: readonly Scenario[] = [
   twoApart,
   resumeApart,
   secretsApart,
+  secretLimitsApart,
   placementApart,
   pinsApart,
   gpusApart,

@@ -24,6 +24,8 @@ export interface Execution {
   readonly runName: string;
   /** Identifies who started the run. Functions share a process only if this is equal. */
   readonly submitter?: string;
+  /** The trigger whose limited secrets the run may use. Its runs have dependency caches of their own. */
+  readonly trustedTrigger?: string;
   /** Position of the module in its run. */
   readonly module: number;
   readonly spec: ModuleSpec;

@@ -46,6 +46,7 @@ import type {
 import type { DryRun } from './api/dry-run.ts';
 import type { LogEvent, LogOptions } from './api/logs.ts';
 import type { NotificationsApi } from './api/notifications.ts';
+import type { SecretsApi } from './api/secrets.ts';
 import type { TriggerApi } from './api/triggers.ts';
 import type { AnswerRequest, AnswerResult } from './waits/api.ts';
 
@@ -57,6 +58,7 @@ export type * from './api/notifications.ts';
 export type * from './api/queue.ts';
 export type * from './api/requests.ts';
 export type * from './api/runs.ts';
+export type * from './api/secrets.ts';
 export type * from './api/triggers.ts';
 
 /**
@@ -67,6 +69,8 @@ export type * from './api/triggers.ts';
 export interface NodeApi {
   /** Manages and fires triggers. */
   readonly triggers?: TriggerApi;
+  /** Manages secrets, and the triggers that they are limited to. */
+  readonly secrets?: SecretsApi;
   /** Manages the receivers of notifications. */
   readonly notifications?: NotificationsApi;
   /** Returns the state of the cluster, as seen by this node. */

@@ -10,6 +10,7 @@ import { queueApi } from './resources/queue.ts';
 import { retentionApi } from './resources/retention.ts';
 import { runReadsApi } from './resources/run-reads.ts';
 import { runWritesApi } from './resources/run-writes.ts';
+import { secretsApi } from './resources/secrets.ts';
 import { streamsApi } from './resources/streams.ts';
 import { submissionsApi } from './resources/submissions.ts';
 import { tablesApi } from './resources/tables.ts';
@@ -31,6 +32,7 @@ function resources(runtime: NodeRuntime) {
     ...nodesApi(client, runtime),
     ...clusterApi(client, runtime),
     triggers,
+    secrets: secretsApi(client, runtime),
     backfills: new BackfillApi(runtime, client, triggers),
     notifications: new ReceiversApi(runtime),
   };

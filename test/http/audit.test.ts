@@ -125,6 +125,7 @@ test('every audited route commits its entry together with its write [full]', asy
   await check('POST /api/v1/tokens', 'tokens.create ci', { name: 'ci', role: 'viewer' });
   await check('DELETE /api/v1/tokens/{token=ci}', 'tokens.revoke ci');
   await check('PUT /api/v1/secrets/{secret=A}', 'secrets.set A', { value: 'A=1' });
+  await check('PUT /api/v1/secrets/{secret=A}/limit', 'secrets.limit A', { triggers: ['t'] });
   await check('DELETE /api/v1/secrets/{secret=A}', 'secrets.remove A');
 
   await check('POST /api/v1/workers', 'workers.register v', { workerId: 'v' });

@@ -87,6 +87,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'resume-apart',
   'retry-elsewhere',
   'roaming-laptop',
+  'secret-limits-apart',
   'sleep-apart',
   'slow-follower',
   'slow-link',

@@ -120,6 +120,21 @@ export const cellMutants = [
     breaks: 'A cached result is reused after a secret of its module has changed.',
   },
   {
+    name: 'runner-trigger-trusted',
+    rule: 'secrets',
+    breaks: 'A trigger that a runner has written gets limited secrets.',
+  },
+  {
+    name: 'claimed-trigger-trusted',
+    rule: 'secrets',
+    breaks: 'A submitted spec that claims to come from a trigger gets its limited secrets.',
+  },
+  {
+    name: 'merge-loosens-secret-limit',
+    rule: 'secrets',
+    breaks: 'The limit of a secret is lost to a concurrent change that wins the merge.',
+  },
+  {
     name: 'reseal-counts-as-write',
     rule: 'secrets',
     breaks: 'Resealing counts as a write, so an old value can replace a newer one.',

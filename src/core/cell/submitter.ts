@@ -1,5 +1,6 @@
 /** Identifies who started a run, so that nodes keep the processes of different submitters apart. */
 import { Hasher } from '../lib/hash.ts';
+import { trustedTriggerOf } from './secrets/trust.ts';
 import { supports } from './spec/level.ts';
 import { originOf } from './state/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
@@ -24,6 +25,8 @@ export function submitterOf(state: CellState, run: RunRecord): string {
     .text(startedBy)
     .text(tokenId)
     .text(spec.trigger?.name ?? '');
+  // Anybody can submit a spec that names a trigger.
+  if (trustedTriggerOf(spec) !== undefined) hasher.text('trusted');
   // Names are unique only within one cell. The runs of a trigger have a home cell of their own.
   if (tokenId === '' || isWebhook) hasher.text(home.cell);
   if (!isKnown) hasher.number(home.number).text(run.requestKey);

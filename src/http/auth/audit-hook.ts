@@ -8,7 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Change } from '../../records/access.ts';
 import { digestOf } from '../../io/key/cluster-token.ts';
-import type { WriteOptions } from '../../runtime/api.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import type { DeclaredOperation } from '../server/route.ts';
 import { label } from './authenticator.ts';
@@ -32,10 +31,14 @@ export function auditChanges(
   app: FastifyInstance,
   access: Pick<ClusterAccess, 'record' | 'auditsWrites'>,
 ): void {
+  app.decorateRequest('audit');
   app.addHook('onRequest', (request, _reply, done) => {
     const declared = request.routeOptions.config.operationOf?.(request);
-    if (declared !== undefined && isAudited(declared))
-      audits.set(request, { nonce: randomUUID(), wasAtomic: access.auditsWrites });
+    if (declared !== undefined && isAudited(declared)) {
+      const audit: RequestAudit = { nonce: randomUUID(), wasAtomic: access.auditsWrites };
+      audits.set(request, audit);
+      request.audit = (target) => (audit.sent = changeOf(request, audit, target));
+    }
     done();
   });
   app.addHook('onSend', async (request, reply, payload) => {
@@ -48,12 +51,6 @@ export function auditChanges(
     const recorded = access.record(audit.sent ?? changeOf(request, audit, nameIn(parsed(payload))));
     await Promise.race([recorded, sleep(RECORD_WAIT_MS, undefined, { ref: false })]);
   });
-}
-
-/** Returns the `audit` option for the write of a request, or undefined if it is not audited. */
-export function auditOf(request: FastifyRequest): WriteOptions['audit'] {
-  const audit = audits.get(request);
-  return audit && ((target) => (audit.sent = changeOf(request, audit, target)));
 }
 
 export function isAudited({ method, operation }: DeclaredOperation): boolean {

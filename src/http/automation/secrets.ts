@@ -1,12 +1,12 @@
-/** Routes to set, list and remove secrets. No route returns a value. */
+/** Routes to set, limit, list and remove secrets. No route returns a value. */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import { SECRET_BYTES_MAX } from '../../records/automation/secret.ts';
-import type { NodeApi } from '../../runtime/api.ts';
+import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../pipeline/compile/trigger-name.ts';
+import { SECRET_BYTES_MAX, SECRET_TRIGGERS_MAX } from '../../records/automation/secret.ts';
+import type { NodeApi, SecretVersion } from '../../runtime/api.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
-import type { SecretVersion } from '../../runtime/secrets/list-secrets.ts';
 import { triggersBySecret, triggersUsing } from '../../io/automation/secret-users.ts';
-import { checkSecretName, checkSecretValue } from '../../io/key/secret-checks.ts';
+import { checkSecretName } from '../../core/cell/secrets/checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { count, time, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
@@ -17,6 +17,11 @@ import type { View } from '../../api/view.ts';
 const NO_SECRETS = 'This server has no secrets';
 
 const versionShape = { updatedAt: time, updatedBy: z.string() };
+
+const currentLimit = z
+  .array(z.string())
+  .exactOptional()
+  .meta({ description: 'The only triggers that may use the secret. Absent if any run may' });
 
 const secretListSchema = z
   .strictObject({
@@ -40,15 +45,30 @@ const secretListSchema = z
           .array(z.string())
           .exactOptional()
           .meta({ description: 'The triggers that use the secret, if there are any' }),
+        triggers: currentLimit,
       }),
     ),
   })
   .meta({ id: 'SecretList' });
 export type SecretListJson = z.infer<typeof secretListSchema>;
 
+const newLimit = z
+  .array(z.string().regex(TRIGGER_NAME, `must be ${TRIGGER_NAME_FORM}`))
+  .min(1)
+  .max(SECRET_TRIGGERS_MAX)
+  .nullable();
+const LIMIT_HELP = 'The only triggers that may use the secret, or null to remove its limit';
+
+const limitBodySchema = z
+  .strictObject({ triggers: newLimit.meta({ description: LIMIT_HELP }) })
+  .meta({ examples: [{ triggers: ['deploy'] }] });
+
 const setBodySchema = z
   .strictObject({
     value: z.string().meta({ description: `Text of 1 to ${SECRET_BYTES_MAX} bytes` }),
+    triggers: newLimit
+      .exactOptional()
+      .meta({ description: `${LIMIT_HELP}. By default, the secret keeps its limit` }),
   })
   .meta({ examples: [{ value: 'correct horse battery staple' }] });
 
@@ -63,9 +83,15 @@ const changedSchema = z
       .array(z.string())
       .exactOptional()
       .meta({ description: 'The triggers that still use a removed secret, if there are any' }),
+    triggers: currentLimit,
+    untrusted: z.array(z.string()).exactOptional().meta({
+      description:
+        'Those of the `triggers` that an admin must add again before they get the secret',
+    }),
     ...warningShape,
   })
   .meta({ id: 'SecretChanged' });
+export type SecretChangedJson = z.infer<typeof changedSchema>;
 
 export const secretOperations = [
   operation('GET /api/v1/secrets', {
@@ -84,17 +110,25 @@ export const secretOperations = [
     isBodySecret: true,
     answer: changedSchema,
     handle: async ({ api, secrets }, { params: { secret: name }, body, request, write }) => {
-      checkSecretName(name);
-      checkSecretValue(body.value);
       const { requestKey = randomUUID() } = write;
-      await required(secrets, NO_SECRETS).set(
-        name,
-        body.value,
-        callerOf(request).name,
-        requestKey,
-        write,
-      );
-      return changed(api, name);
+      const store = required(secrets, NO_SECRETS);
+      const options = { ...write, triggers: body.triggers };
+      await store.set(name, body.value, callerOf(request).name, requestKey, options);
+      return { ...changed(api, name), ...(await presentLimit(store, api, name)) };
+    },
+  }),
+  operation('PUT /api/v1/secrets/{secret}/limit', {
+    summary: 'Limit a secret to triggers, or remove its limit',
+    role: 'admin',
+    action: 'secrets.limit',
+    description: 'Only an admin may then change those triggers. The value stays as it is.',
+    isWrite: true,
+    body: limitBodySchema,
+    answer: changedSchema,
+    handle: async ({ api, secrets }, { params: { secret: name }, body, write }) => {
+      const store = required(secrets, NO_SECRETS);
+      await store.limit(name, body.triggers, write.requestKey ?? randomUUID(), write);
+      return { ...changed(api, name), ...(await presentLimit(store, api, name)) };
     },
   }),
   operation('DELETE /api/v1/secrets/{secret}', {
@@ -127,6 +161,20 @@ function changed(api: NodeApi, name: string): View<typeof changedSchema> {
   return { name, ...unreachableWarning(api, describe) };
 }
 
+async function presentLimit(
+  store: ClusterSecrets,
+  api: NodeApi,
+  name: string,
+): Promise<Pick<SecretChangedJson, 'triggers' | 'untrusted'>> {
+  const limit = await store.limitOf(name);
+  if (limit === undefined) return {};
+  const all = (await api.triggers?.list()) ?? [];
+  const untrusted = limit.filter((one) =>
+    all.some((trigger) => trigger.name === one && trigger.byAdmin !== true),
+  );
+  return { triggers: [...limit], ...(untrusted.length > 0 && { untrusted }) };
+}
+
 async function presentSecrets(
   store: ClusterSecrets,
   { triggers }: NodeApi,
@@ -138,7 +186,7 @@ async function presentSecrets(
       : undefined;
   const byName = Map.groupBy(all, ({ name }) => name);
   const secrets = all.map((secret): View<typeof secretListSchema>['secrets'][number] => {
-    const { name, id, keyId: key, conflicts } = secret;
+    const { name, id, keyId: key, conflicts, triggers: limit } = secret;
     const usable = conflicts.length === 0 ? 'ok' : 'conflict';
     const state =
       byName.get(name)!.length > 1 ? 'duplicate' : store.hasKey(key) ? usable : 'unreadable';
@@ -151,6 +199,7 @@ async function presentSecrets(
       key,
       conflicts: conflicts.map(present),
       ...(usedBy && { usedBy: [...usedBy] }),
+      ...(limit && { triggers: [...limit] }),
     };
   });
   return { count: secrets.length, secrets };

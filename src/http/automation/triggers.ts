@@ -12,7 +12,6 @@ import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
-import type { Changes } from '../../io/automation/recompile.ts';
 import { callerOf } from '../auth/guard.ts';
 import { checkNoSlotLimit, checkStart } from '../auth/token-scope.ts';
 import { authoredView, textOfRun } from '../routes/run-origin.ts';
@@ -203,16 +202,13 @@ export const triggerOperations = [
       const { requestKey = randomUUID(), isAbandoned } = write;
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
-      const fetch: Changes['fetch'] = async ({ secret }) => ({
-        credentials: secret === undefined ? undefined : await secretOf?.(secret),
-      });
       const { expectedVersion, ...changes } = body ?? {};
       const answer = await fireTrigger(
         triggers,
         blobs,
         trigger,
         { occasion, by, isAbandoned, expectedVersion },
-        { ...changes, plainParams: plainParamsOf(request), fetch },
+        { ...changes, plainParams: plainParamsOf(request), secretOf },
       );
       if (answer.outcome === 'skipped')
         throw new SkeinError(
@@ -233,13 +229,14 @@ export const triggerOperations = [
     isWrite: true,
     body: addBodySchema,
     answer: triggerSchema,
-    handle: async ({ api, secretOf }, { body, request, write }) => {
+    handle: async ({ api, secrets, secretOf }, { body, request, write }) => {
       checkNoSlotLimit(callerOf(request), 'add or change a trigger');
       const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
       const { placeholders = [], sourceSecret, given, path } = body;
-      // The reducer checks the secrets of the modules.
+      // The reducer checks the secrets of the modules, and those that are limited.
       for (const secret of [on.webhook?.secret, sourceSecret])
-        if (secret !== undefined) await secretOf?.(secret);
+        if (secret !== undefined && (await secrets?.limitOf(secret)) === undefined)
+          await secretOf?.(secret);
       const definition = {
         spec,
         on,

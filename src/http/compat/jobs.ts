@@ -138,9 +138,7 @@ async function submitJob(
     {
       params: parameters,
       job,
-      fetch: async ({ secret }) => ({
-        credentials: secret === undefined ? undefined : await services.secretOf?.(secret),
-      }),
+      secretOf: services.secretOf,
     },
   );
   if (answer.outcome !== 'skipped') return answer.runId;

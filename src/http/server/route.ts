@@ -5,7 +5,7 @@ import type { z } from 'zod';
 import { splitName, type PathParams } from '../../api/target.ts';
 import type { WriteOptions } from '../../runtime/api.ts';
 import { SkeinError } from '../../errors.ts';
-import { auditOf } from '../auth/audit-hook.ts';
+import { callerOf } from '../auth/guard.ts';
 import type { RequiredRole } from '../auth/roles.ts';
 import { checked } from './problem.ts';
 
@@ -81,6 +81,11 @@ export interface DeclaredOperation {
 }
 
 declare module 'fastify' {
+  interface FastifyRequest {
+    /** Makes the audit entry for the write of an audited request (`auth/audit-hook.ts`). */
+    audit?: WriteOptions['audit'];
+  }
+
   interface FastifyContextConfig {
     /**
      * The operations of this fastify route. There can be several, because fastify treats
@@ -210,7 +215,8 @@ function callOf(operation: Operation, params: Call['params'], reply: FastifyRepl
   const write = {
     ...(typeof key === 'string' && { requestKey: key.replaceAll('"', '') }),
     isAbandoned: () => socket.destroyed,
-    audit: auditOf(request),
+    audit: request.audit,
+    isAdmin: operation.role !== 'anyone' && callerOf(request).role === 'admin',
   };
   return { params, query, headers, body: bodyOf(operation, request.body), write, request, reply };
 }

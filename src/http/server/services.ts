@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import type { Observer } from '../../ports/observer.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
+import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';
 import type { ServedApi } from '../../runtime/node-api.ts';
@@ -141,7 +142,7 @@ export interface HttpInit {
    */
   readonly webhooks?: WebhookReceiver;
   /** Reads a secret that the node itself needs. The value must never reach a response. */
-  readonly secretOf?: (name: string) => Promise<string>;
+  readonly secretOf?: SecretReader;
   /**
    * Returns the URL of the HTTP server, for the status response.
    * @default ''

@@ -2,7 +2,6 @@
 import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
 import type { Done, HttpWorkersApi } from '../../runtime/http-workers/api.ts';
-import { auditOf } from '../auth/audit-hook.ts';
 import { callerOf } from '../auth/guard.ts';
 
 type Calls = {
@@ -27,7 +26,7 @@ export function callerApi(all: HttpWorkersApi | undefined, request: FastifyReque
     throw new SkeinError('REQUEST_INVALID', 'This server has no HTTP workers', { status: 404 });
   const { role, name } = callerOf(request);
   const owner = role === 'worker' ? name : '';
-  const api = all.as(owner, { audit: auditOf(request) });
+  const api = all.as(owner, { audit: request.audit });
   const call: CallerApi['call'] = (method, ...args) =>
     new Promise((resolve, reject) => {
       const done: Done<never> = (error, value) =>

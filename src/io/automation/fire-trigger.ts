@@ -8,6 +8,7 @@ import type {
   TriggerApi,
   TriggerView,
 } from '../../runtime/api.ts';
+import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
 
@@ -17,6 +18,11 @@ const RETRIES_MAX = 2;
 interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'> {
   /** The version of the trigger that the user has seen. By default, the current one runs. */
   readonly expectedVersion?: string | undefined;
+}
+
+interface Occasional extends Omit<Changes, 'fetch'>, Pick<RunSpec, 'job'> {
+  /** Reads the credentials for a remote `source`. */
+  readonly secretOf?: SecretReader | undefined;
 }
 
 export function triggersOf({ triggers }: NodeApi): TriggerApi {
@@ -35,7 +41,7 @@ export async function fireTrigger(
   blobs: NodeBlobs,
   first: TriggerView,
   { expectedVersion, ...request }: Request,
-  changes: Changes & Pick<RunSpec, 'job'> = {},
+  { secretOf, ...changes }: Occasional = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {
     const { name, id, version, spec, placeholders = [] } = trigger;
@@ -47,7 +53,11 @@ export async function fireTrigger(
       });
     const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
     const { job } = changes;
-    const run = isChanged ? await recompile(trigger, changes, blobs) : spec;
+    const fetch: Changes['fetch'] = async ({ secret }) => ({
+      credentials:
+        secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
+    });
+    const run = isChanged ? await recompile(trigger, { ...changes, fetch }, blobs) : spec;
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WebhookSettings } from '../../records/automation/webhook.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
+import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import type { Delivery } from './delivery.ts';
 import { DELIVERY_AGE_MS_MAX } from './limits.ts';
 import { verify } from './signatures.ts';
@@ -10,7 +11,7 @@ import { verify } from './signatures.ts';
 export interface AuthenticateInit {
   readonly triggers: TriggerApi;
   /** @throws SkeinError SECRET_UNAVAILABLE */
-  readonly secretOf: (name: string) => Promise<string>;
+  readonly secretOf: SecretReader;
   /** Receives a problem that only the node's operator may see. */
   readonly onProblem: (message: string) => void;
   /** Receives the verdict on a signature that was checked against the trigger's own secret. */
@@ -40,7 +41,7 @@ export async function authenticate(
   });
   const settings = trigger?.on.webhook;
   // An unknown name goes through the same steps, so that it takes about as long.
-  const secret = await secretOf(settings?.secret ?? '').catch((error: unknown) => {
+  const secret = await secretOf(settings?.secret ?? '', trigger).catch((error: unknown) => {
     if (!isSkeinError(error, 'SECRET_UNAVAILABLE')) throw error;
     if (settings !== undefined) onProblem(`trigger ${name}: ${error.message}`);
     return undefined;

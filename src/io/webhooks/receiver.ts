@@ -7,6 +7,7 @@ import { errorMessage, isSkeinError, SkeinError, type ErrorCode } from '../../er
 import type { Observer } from '../../ports/observer.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
+import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import {
@@ -27,7 +28,7 @@ export interface ReceiverInit {
   /** The name of this node. */
   readonly node: string;
   /** @throws SkeinError SECRET_UNAVAILABLE */
-  readonly secretOf: (name: string) => Promise<string>;
+  readonly secretOf: SecretReader;
 }
 
 export type DeliveryAnswer =
@@ -172,7 +173,8 @@ export class WebhookReceiver {
     if (placeholders.length + Object.keys(params).length === 0) return undefined;
     const fetch = async ({ secret }: { readonly secret?: string }) => ({
       ...push,
-      credentials: secret === undefined ? undefined : await this.#retried(() => secretOf(secret)),
+      credentials:
+        secret === undefined ? undefined : await this.#retried(() => secretOf(secret, trigger)),
       signal: this.#closing.signal,
     });
     return recompile(trigger, { params, plainParams, fetch }, blobs);

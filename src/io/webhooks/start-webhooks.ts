@@ -3,6 +3,7 @@ import { SkeinError } from '../../errors.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { readSecret } from '../../runtime/secrets/open-secret.ts';
+import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import { listenForHooks } from '../../http/automation/hook-port.ts';
 import type { CertificateFiles } from '../../http/tls/certificate-files.ts';
 import { WebhookReceiver, type ReceiverInit } from './receiver.ts';
@@ -36,10 +37,10 @@ export async function startWebhooks(
 }
 
 /** Returns a function that reads the current value of a secret through this node. */
-export function secretReader(runtime: NodeRuntime): (name: string) => Promise<string> {
-  return (name) =>
+export function secretReader(runtime: NodeRuntime): SecretReader {
+  return (name, trigger = { name: '', id: '', version: '' }) =>
     new Promise((resolve, reject) =>
-      readSecret(runtime, name, true, (result) =>
+      readSecret(runtime, name, trigger, (result) =>
         result instanceof SkeinError ? reject(result) : resolve(result.value),
       ),
     );

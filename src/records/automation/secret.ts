@@ -1,6 +1,7 @@
 /** Declares the records of secrets. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
-import { struct, text, whole, type TextShape } from '../shape.ts';
+import { NAME_LENGTH_MAX } from '../limits.ts';
+import { added, struct, text, values, whole, type TextShape } from '../shape.ts';
 
 /** Number of secrets. @limit cluster */
 export const SECRETS_MAX = 1000;
@@ -10,6 +11,9 @@ export const SECRET_BYTES_MAX = 32 * 1024;
 export const SECRET_NAME_LENGTH_MAX = 100;
 /** Number of secrets that one module can use. @limit pipeline */
 export const SECRETS_PER_MODULE_MAX = 32;
+
+/** Number of triggers that one secret can be limited to. @limit cluster */
+export const SECRET_TRIGGERS_MAX = 50;
 
 export const SECRET_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
@@ -22,6 +26,9 @@ export function sealedText(bytesMax: number): TextShape {
   return text(Math.ceil((bytesMax * 4) / 3) + 200);
 }
 
+/** The names of the triggers that a secret is limited to. */
+export const secretTriggers = values(text(NAME_LENGTH_MAX, 1), SECRET_TRIGGERS_MAX);
+
 /** A row of the table `secrets`. */
 export const secretValue = struct({
   sealed: sealedText(SECRET_BYTES_MAX),
@@ -29,4 +36,6 @@ export const secretValue = struct({
   by: text(AUDIT_TEXT_LENGTH_MAX),
   /** When the value was set, in Unix milliseconds. It is only displayed. */
   at: whole(0, Number.MAX_SAFE_INTEGER),
+  /** Absent if any run may use the secret. It is empty if a merge found limits that do not overlap. */
+  triggers: added(6, secretTriggers),
 });

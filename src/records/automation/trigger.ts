@@ -81,6 +81,8 @@ export const triggerValue = struct({
   given: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
   /** The path of the pipeline file on its author's host. It is only shown. */
   path: added(6, text(TRIGGER_PATH_LENGTH_MAX)),
+  /** Set if an admin wrote this version. Only such a version can use limited secrets. */
+  byAdmin: added(6, flag),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
@@ -232,6 +234,8 @@ export const runOccasion = struct({
   queued: flag,
   /** The ID of the run that this one reruns or resumes, or '' if none is known. */
   rerunOf: name,
+  /** The version of the trigger, if the run is trusted with its secrets (`core/cell/secrets/trust.ts`). */
+  trustedVersion: added(6, name),
 });
 export type RunOccasion = Infer<typeof runOccasion>;
 

@@ -35,6 +35,12 @@ export interface WriteOptions {
    * @default the write is not audited
    */
   readonly audit?: ((target?: string) => Change) | undefined;
+  /**
+   * Whether the write is made for an admin. Only an admin may change a trigger that a secret is
+   * limited to, and only a trigger that an admin has added gets such a secret.
+   * @default true
+   */
+  readonly isAdmin?: boolean;
 }
 
 /**

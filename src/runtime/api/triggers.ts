@@ -15,7 +15,7 @@ import type {
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
 
 /** What a user defines about a trigger. `by` names that user. */
-export type TriggerDefinition = Omit<TriggerValue, 'spec'> & { readonly spec: RunSpec };
+export type TriggerDefinition = Omit<TriggerValue, 'spec' | 'byAdmin'> & { readonly spec: RunSpec };
 
 export interface TriggerOccasion extends Occasion {
   /** Says why the occasion was skipped, as one clause. It is '' if the occasion fired. */

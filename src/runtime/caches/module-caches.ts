@@ -3,7 +3,7 @@
  * reports on them in its outcome.
  */
 import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
-import type { Capabilities, ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
@@ -36,7 +36,9 @@ export function* restoreCaches(
   execution: Execution,
   fetch: FetchCache,
 ): Flow<RestoredCaches> {
-  const { spec } = execution;
+  const { spec, trustedTrigger } = execution;
+  // An archive is a blob, which any viewer can download, and tools write credentials into caches.
+  const mayLeak = trustedTrigger !== undefined && spec.secrets !== undefined;
   const own = spec.caches ?? [];
   const remarks = new Set<string>();
   const keys =
@@ -48,7 +50,7 @@ export function* restoreCaches(
   const told: string[] = [];
   for (const [at, cache] of own.entries()) {
     const key = keys[at]![0]!;
-    const { scope, about } = scopeOf(context.capabilities, spec, cache, image);
+    const { scope, about } = scopeOf(context.capabilities, execution, cache, image);
     const askedAt = context.now();
     const found =
       cache.policy === 'push'
@@ -56,13 +58,17 @@ export function* restoreCaches(
         : yield* wait<ChosenCache | undefined>((done) => caches.find(scope, keys[at]!, done));
     const isHere = found !== undefined && (yield* fetch(found.cache.cid, found.holders));
     if (isHere) caches.keep(entryOf(found));
-    told.push(`cache ${foundText(key, cache, found, isHere)}`);
+    const refusal =
+      mayLeak && cache.policy !== 'pull'
+        ? '; not saved, because the module may have limited secrets'
+        : '';
+    told.push(`cache ${foundText(key, cache, found, isHere)}${refusal}`);
     taken.push({
       paths: cache.paths,
       ...(at === 0 && remarks.size > 0 && { remarks: [...remarks] }),
       archive: isHere ? found.cache.cid : undefined,
       hit: isHere && found.hit,
-      keep: cache.policy === 'pull' ? undefined : cache.when,
+      keep: mayLeak || cache.policy === 'pull' ? undefined : cache.when,
       kept: (archive, isSubstitute) => {
         const role =
           isSubstitute === true && found !== undefined
@@ -118,11 +124,12 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
 
 /**
  * Returns the scope of a cache. Caches may contain binaries, so each platform, each version of a
- * required tool and each image name has its own scope.
+ * required tool and each image name has its own scope. So has each trigger with limited secrets,
+ * whose modules must not run what another user has put into a cache.
  */
 function scopeOf(
   capabilities: Capabilities,
-  { requires }: ModuleSpec,
+  { spec: { requires }, trustedTrigger }: Execution,
   { paths }: KeyedCache,
   image: string | undefined,
 ): { readonly scope: string; readonly about: string } {
@@ -135,8 +142,11 @@ function scopeOf(
     .map((tool) => ` ${tool} ${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   const platform = `${system}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
   const named = paths.toSorted().join(', ');
+  const hasher = new Hasher().text(platform).text(named);
+  if (trustedTrigger !== undefined) hasher.text(trustedTrigger);
+  const owner = trustedTrigger === undefined ? '' : `trigger ${trustedTrigger}, `;
   return {
-    scope: new Hasher().text(platform).text(named).hex(),
-    about: `${platform}: ${named}`.slice(0, CACHE_DESCRIPTION_LENGTH_MAX).toWellFormed(),
+    scope: hasher.hex(),
+    about: `${owner}${platform}: ${named}`.slice(0, CACHE_DESCRIPTION_LENGTH_MAX).toWellFormed(),
   };
 }

@@ -4,7 +4,6 @@
  */
 import { pinnedImages } from '../../core/cell/images/pins.ts';
 import { type CarriedClaim, placeClaims } from '../../core/cell/rules/carried-claims.ts';
-import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
@@ -24,6 +23,7 @@ import { withExpiredRuns } from '../history/search.ts';
 import { imageHistory } from '../images/history.ts';
 import { listReceivers } from '../notifications/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
+import { triggerSecret, unlimitedSecret } from '../secrets/trigger-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { listBackfills, statusesOfTimes } from '../triggers/backfill-views.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
@@ -104,7 +104,11 @@ const queries = {
   tokensWithLimits: query(textOrNull, listTokens, { since: 'access' }),
   audit: query(fields<Partial<AuditFilter>>({}), listAudit, { since: 'access' }),
   secrets: query(textOrNull, listSecrets, { since: 'secrets' }),
-  secret: query(text, sealedSecret),
+  secret: query(text, unlimitedSecret),
+  triggerSecret: query(
+    fields({ secret: text, name: text, id: text, version: text }),
+    triggerSecret,
+  ),
   sealedWith: query(listOf(text), sealedWith, internal),
 
   triggers: query(nothing, listTriggers, { since: 'triggers' }),

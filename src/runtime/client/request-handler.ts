@@ -253,7 +253,12 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
     const spec = storedRunAt(level, request.spec);
     return spec === undefined ? undefined : { ...request, spec };
   }
-  if (request.type !== 'trigger' || request.action !== 'put') return request;
+  if (request.type !== 'trigger') return request;
+  if (request.isAdmin !== undefined && level < featureLevels.limitedSecrets) {
+    const { isAdmin: _isAdmin, ...released } = request;
+    return supportedAt(level, released);
+  }
+  if (request.action !== 'put') return request;
   const value = decodeValue('triggers', request.value);
   if (value === undefined) return request;
   if (value.on.expectMs !== undefined && level < featureLevels.triggerProblems) return undefined;

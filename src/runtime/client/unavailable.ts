@@ -7,6 +7,7 @@ const subjects = {
   access: 'tokens and the audit log',
   tokenLimits: 'tokens with limits',
   secrets: 'secrets',
+  limitedSecrets: 'secrets that are limited to triggers',
   notifications: 'notifications',
   triggers: 'triggers',
   triggerProblems: '`expect` and the problems of triggers',

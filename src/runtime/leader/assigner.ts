@@ -38,6 +38,7 @@ import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts
 import type { SoftSession } from './leader-sessions.ts';
 import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
+import { trustedTriggerOf } from '../../core/cell/secrets/trust.ts';
 import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
@@ -251,7 +252,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
   const packages = reusablePackages(state, module, fence);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),
-    list: spec.secrets.map((name) => sealedSecret(state, name)),
+    list: spec.secrets.map((name) => sealedSecret(state, name, trustedTriggerOf(run.spec))),
   };
   return {
     run: run.number,

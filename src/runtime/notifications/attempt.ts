@@ -1,5 +1,4 @@
 /** Makes one attempt to send a notification, and computes the delay before the next one. */
-import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { ValueOf } from '../../core/cell/tables/values.ts';
 import { backoffMs } from '../../core/lib/backoff.ts';
@@ -10,6 +9,7 @@ import { SECRET_REFERENCE, type RunReceiver } from '../../records/automation/not
 import type { NodeContext } from '../context.ts';
 import { openSecret } from '../secrets/open-secret.ts';
 import { openText } from '../secrets/sealed-text.ts';
+import { addressSecret } from '../secrets/trigger-secrets.ts';
 import { ATTEMPT_MS_MAX, BACKOFF_FIRST_MS, BACKOFF_MS_MAX, OWED_MS_MAX } from './limits.ts';
 
 export type Failure = Exclude<SendResult, { type: 'delivered' }>;
@@ -34,7 +34,7 @@ export function listedTarget(
 ): NotifyTarget | Failure {
   let failure: Failure | undefined;
   const filled = url.replaceAll(SECRET_REFERENCE, (_reference, name: string) => {
-    const secret = openSecret(sealer, sealedSecret(state, name));
+    const secret = openSecret(sealer, addressSecret(state, name, url));
     if (!(secret instanceof SkeinError)) return secret.value;
     failure ??= { type: 'retry', error: secret.message };
     return '';

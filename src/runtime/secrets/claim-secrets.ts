@@ -43,7 +43,7 @@ export class ClaimSecretOpener {
       if (secret.count === 0 && optional.includes(name)) continue;
       const opened = openSecret(this.#context.ports.sealer, secret);
       if (isSkeinError(opened))
-        return secret.count === 1 && this.#awaitsReseal(name)
+        return secret.sealed.length > 0 && this.#awaitsReseal(name)
           ? { type: 'requeue' }
           : { type: 'failed', outcome: this.#failure(opened) };
       this.#unreadableSince.delete(name);

@@ -1,14 +1,15 @@
-/** Sets, lists and removes secrets through any node. A value is encrypted before it leaves the node. */
-import { encodeValue } from '../../core/cell/tables/values.ts';
+/** Sets, limits, lists and removes secrets through any node. A value is encrypted before it leaves the node. */
+import { clip } from '../../core/cell/state/mutate.ts';
+import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
+import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
+import type { SecretView, SetSecretOptions, WriteOptions } from '../api.ts';
 import { ClusterClient, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import type { SecretView } from './list-secrets.ts';
-import { readSecret, type OpenedSecret } from './open-secret.ts';
-import { sealText } from './sealed-text.ts';
-import type { WriteOptions } from '../api/requests.ts';
+import { openText, sealText } from './sealed-text.ts';
+import { checkedLimit, checkSecretName, checkSecretValue } from '../../core/cell/secrets/checks.ts';
 
 export class ClusterSecrets {
   readonly #runtime: NodeRuntime;
@@ -40,32 +41,60 @@ export class ClusterSecrets {
     value: string,
     by: string,
     requestKey: string,
-    options: WriteOptions = {},
+    { triggers, ...options }: SetSecretOptions = {},
   ): Promise<void> {
+    checkSecretName(name);
+    checkSecretValue(value);
+    const limit = triggers === undefined ? undefined : checkedLimit(triggers);
     const { sealer, clock } = this.#runtime.context.ports;
-    const write = writeId(requestKey, ['setSecret', name]);
+    // With a reused key, another limit must not pass for a repeat.
+    const write = writeId(requestKey, ['setSecret', name, ...(limit ? ['limit', ...limit] : [])]);
     const [first, ...others] = await this.#client.read('secrets', name, STRONG);
     const isRepeated = await this.#client.wasAccepted(write);
     const place = { table: 'secrets', key: name } as const;
-    const fields = { sealed: sealText(sealer, place, value), by, at: Math.round(clock.wall()) };
-    const row = others.length === 0 ? '' : first!.id;
-    await this.#write(
-      { type: 'put', ...place, row, value: encodeValue('secrets', fields), write },
-      options,
-    );
+    const encoded = encodeValue('secrets', {
+      sealed: sealText(sealer, place, value),
+      by: clip(by.toWellFormed(), AUDIT_TEXT_LENGTH_MAX),
+      at: Math.round(clock.wall()),
+    });
+    const row = { key: name, row: others.length === 0 ? '' : first!.id, value: encoded, write };
+    if (limit === undefined) await this.#write({ type: 'put', ...place, ...row }, options);
+    else await this.#write({ type: 'limitSecret', ...row, triggers: limit }, options);
     if (!isRepeated) {
       for (const { id } of others) await this.#write({ type: 'delete', ...place, row: id });
       return;
     }
-    const stored = await new Promise<OpenedSecret | SkeinError>((resolve) =>
-      readSecret(this.#runtime, name, true, resolve),
-    );
-    if (isSkeinError(stored) && stored.code !== 'SECRET_UNAVAILABLE') throw stored;
-    if (isSkeinError(stored) || stored.value !== value)
+    const [stored, another] = await this.#client.read('rows', place, STRONG);
+    const { sealed = '' } = (stored?.value ?? {}) as Partial<ValueOf<'secrets'>>;
+    if (another !== undefined || stored === undefined || openText(sealer, place, sealed) !== value)
       throw new SkeinError(
         'REQUEST_KEY_USED',
         `this request key has already set ${name}, which does not have the given value now`,
       );
+  }
+
+  /** Returns the only triggers that may use a secret, or undefined if it has no limit. */
+  async limitOf(name: string): Promise<readonly string[] | undefined> {
+    return (await this.#client.read('secrets', name, STRONG))[0]?.triggers;
+  }
+
+  /**
+   * Limits a secret to these triggers, or removes its limit with null.
+   * @param requestKey Repeating a request with the same key succeeds and changes nothing.
+   */
+  async limit(
+    name: string,
+    given: readonly string[] | null,
+    requestKey: string,
+    options: WriteOptions = {},
+  ): Promise<void> {
+    checkSecretName(name);
+    const triggers = checkedLimit(given);
+    const write = writeId(requestKey, ['limitSecret', name, ...triggers]);
+    await this.#write(
+      { type: 'limitSecret', key: name, row: '', value: '', triggers, write },
+      options,
+    );
   }
 
   /**
@@ -91,7 +120,8 @@ export class ClusterSecrets {
   }
 
   #write(request: WriteRequest, options: WriteOptions = {}): Promise<void> {
-    return this.#client.write(request, options).catch((error: unknown) => {
+    const feature = request.type === 'limitSecret' ? 'limitedSecrets' : undefined;
+    return this.#client.write(request, options, feature).catch((error: unknown) => {
       if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
       const hint = 'Remove a secret with `skein secret rm NAME`.';
       throw new SkeinError(error.code, error.message, { hint, status: 409 });

@@ -4,6 +4,7 @@ import { SkeinError } from '../../errors.ts';
 import type { Sealer } from '../../ports/sealer.ts';
 import type { SecretsHost } from './host.ts';
 import { keyIdOf, openText } from './sealed-text.ts';
+import type { SecretUser } from './trigger-secrets.ts';
 
 export interface OpenedSecret {
   readonly value: string;
@@ -11,7 +12,7 @@ export interface OpenedSecret {
   readonly conflicts: readonly string[];
 }
 
-/** Returns the error SECRET_UNAVAILABLE if the secret is missing, ambiguous or unreadable. */
+/** Returns the error SECRET_UNAVAILABLE if the secret is missing, ambiguous, withheld or unreadable. */
 export function openSecret(sealer: Sealer, secret: SealedSecret): OpenedSecret | SkeinError {
   const { name, sealed } = secret;
   if (sealed[0] === undefined)
@@ -26,17 +27,18 @@ export function openSecret(sealer: Sealer, secret: SealedSecret): OpenedSecret |
   );
 }
 
-/**
- * Reads and decrypts a secret through any node, with or without a log.
- * @param strong Whether the read must see every write that has completed.
- */
+/** Reads and decrypts the current value of a trigger's secret through any node, with or without a log. */
 export function readSecret(
   runtime: Pick<SecretsHost, 'context' | 'read'>,
-  name: string,
-  strong: boolean,
+  secret: string,
+  { name, id, version }: SecretUser,
   done: (result: OpenedSecret | SkeinError) => void,
 ): void {
-  runtime.read('secret', name, strong, (error, found) =>
-    done(error ?? openSecret(runtime.context.ports.sealer, found!)),
-  );
+  const open = (error: SkeinError | undefined, found?: SealedSecret): void =>
+    done(error ?? openSecret(runtime.context.ports.sealer, found!));
+  runtime.read('triggerSecret', { secret, name, id, version }, true, (error, found) => {
+    // An older leader does not know the query, and has no limited secrets.
+    if (error?.code === 'REQUEST_INVALID') runtime.read('secret', secret, true, open);
+    else open(error, found);
+  });
 }

@@ -55,7 +55,11 @@ export class RuntimeTriggerApi implements TriggerApi {
   ): Promise<TriggerView> {
     const { path: _path, ...released } = definition;
     const known = supports(this.#runtime.cellLevel, 'triggerPaths') ? definition : released;
-    const value = encodeDefinition(name, withWatcher(known, this.#runtime.context.self));
+    const value = encodeDefinition(
+      name,
+      withWatcher(known, this.#runtime.context.self),
+      options.isAdmin ?? true,
+    );
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
     const sent = encodeDefinition(name, released);
@@ -199,12 +203,17 @@ export class RuntimeTriggerApi implements TriggerApi {
 
   #request(
     request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>,
-    { isAbandoned }: WriteOptions,
+    { isAbandoned, isAdmin = true }: WriteOptions,
     spec?: RunSpec,
   ): Promise<Reply> {
+    const sent = request.type === 'trigger' && isAdmin ? { ...request, isAdmin } : request;
     return promised<Reply>(undefined, (done) =>
-      this.#runtime.request(request, done, isAbandoned),
+      this.#runtime.request(sent, done, isAbandoned),
     ).catch((error: unknown) => {
+      if (isSkeinError(error, 'UNAUTHORISED'))
+        throw new SkeinError(error.code, error.message, {
+          hint: 'Ask an admin to make the change.',
+        });
       throw isSkeinError(error, 'VERSION_MISMATCH') ? unsupported(spec) : error;
     });
   }
@@ -269,7 +278,11 @@ function encodeRun(spec: RunSpec): string {
  * Validates a trigger, and encodes it as the value of its row.
  * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE
  */
-export function encodeDefinition(name: string, definition: TriggerDefinition): string {
+export function encodeDefinition(
+  name: string,
+  definition: TriggerDefinition,
+  byAdmin = false,
+): string {
   if (name === '' || name.length > NAME_LENGTH_MAX || !name.isWellFormed())
     throw new SkeinError(
       'REQUEST_INVALID',
@@ -281,8 +294,11 @@ export function encodeDefinition(name: string, definition: TriggerDefinition): s
     cron: withShortNames(one.cron),
   }));
   const on = { ...definition.on, schedule: schedules };
+  // A definition that is made from a view has the mark of the version that it replaces.
+  const { byAdmin: _earlier, ...given }: TriggerDefinition & { byAdmin?: unknown } = definition;
   const value = encodeValue('triggers', {
-    ...definition,
+    ...given,
+    ...(byAdmin && { byAdmin }),
     on,
     by,
     spec: encodeRun(definition.spec),

@@ -20,6 +20,7 @@ import {
   visibleTrigger,
   withheldFrom,
 } from '../../core/cell/cache/scope.ts';
+import { trustedTriggerOf } from '../../core/cell/secrets/trust.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import {
@@ -42,12 +43,14 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ]),
   );
   const trigger = visibleTrigger(spec, templateOf(item));
+  const trustedTrigger = trustedTriggerOf(spec);
   return {
     runId,
     run: item.run,
     runName: spec.name,
     // An older leader does not name the submitter, so each run counts as a different one.
     submitter: item.submitter ?? runId,
+    ...(trustedTrigger !== undefined && { trustedTrigger }),
     module: item.module,
     spec: module,
     fence: item.fence,

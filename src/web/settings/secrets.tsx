@@ -91,7 +91,7 @@ function Row({
   secret: SecretListJson['secrets'][number];
   onReplace: () => void;
 }) {
-  const { name, id, state, updatedAt, updatedBy, usedBy } = secret;
+  const { name, id, state, updatedAt, updatedBy, usedBy, triggers } = secret;
   const users = usedBy?.join(', ');
   return (
     <tr>
@@ -99,6 +99,7 @@ function Row({
         <span class="row">
           <Icon name="lock" class="muted" />
           <code>{name}</code>
+          {triggers && <span class="muted">only for {triggers.join(', ') || 'no trigger'}</span>}
         </span>
       </td>
       <td class={users ? 'used-by' : 'muted desktop-only'}>{users ?? '–'}</td>

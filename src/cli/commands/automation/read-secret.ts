@@ -1,5 +1,9 @@
 /** Reads the value of a secret from standard input. On a terminal, it prompts and does not echo. */
-import { SECRET_BYTES_MAX, secretNotText, secretTooLarge } from '../../../io/key/secret-checks.ts';
+import {
+  SECRET_BYTES_MAX,
+  secretNotText,
+  secretTooLarge,
+} from '../../../core/cell/secrets/checks.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { CliIo } from '../../io.ts';
 

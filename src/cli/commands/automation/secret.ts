@@ -1,39 +1,100 @@
-/** `skein secret set|list|rm`: manages the secrets of the cluster. */
-import type { SecretListJson } from '../../../http/automation/secrets.ts';
-import { checkSecretName, checkSecretValue } from '../../../io/key/secret-checks.ts';
+/** `skein secret set|limit|list|rm`: manages the secrets of the cluster. */
+import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
+import type { SecretChangedJson, SecretListJson } from '../../../http/automation/secrets.ts';
+import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
+import {
+  checkedLimit,
+  checkSecretName,
+  checkSecretValue,
+} from '../../../core/cell/secrets/checks.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { line } from '../../io.ts';
+import type { FlagsOf } from '../../flags.ts';
+import { line, type CliIo } from '../../io.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { readSecretValue } from './read-secret.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions, writeOptions } from '../../options.ts';
+import { readOptions, repeatable, writeOptions } from '../../options.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
+
+const limitOptions = {
+  '--trigger <name>': repeatable('Give the secret only to the runs of this trigger (repeatable)'),
+  '--unlimited': 'Remove the limit, so that any run can use the secret',
+  ...writeOptions,
+} as const;
 
 const set = defineCommand({
   usage: 'set <name>',
   summary: 'Create a secret or replace its value',
   details: [
     'The value is read from standard input, as in `skein secret set NAME < FILE`, without its final newline. On a terminal, the command prompts for it and does not show it.',
+    'Without `--trigger` or `--unlimited`, the secret keeps its limit.',
   ],
   arguments: { name: 'Letters, digits and underscores' },
-  examples: [['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN']],
-  options: writeOptions,
-  async run({ io, write, print }, name) {
+  examples: [
+    ['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN'],
+    [
+      'Keep it from all runs but those of one trigger',
+      'skein secret set DEPLOY_TOKEN --trigger deploy',
+    ],
+  ],
+  options: limitOptions,
+  async run({ io, flags, write, print }, name) {
     checkSecretName(name);
+    const triggers = limitFrom(flags);
     const value = await readSecretValue(io, name);
     if (value === undefined) return exitCodes.interrupted;
     checkSecretValue(value);
-    const changed = await write('PUT /api/v1/secrets/{secret}', { secret: name, body: { value } });
-    print(changed, name, `Set the secret ${name}`);
+    const body = { value, ...(triggers !== undefined && { triggers }) };
+    const changed = await write('PUT /api/v1/secrets/{secret}', { secret: name, body }).catch(
+      explainOlderNode,
+    );
+    const limited = changed.triggers && `, which ${limitText(changed)}`;
+    print(changed, name, `Set the secret ${name}${limited ?? ''}`);
+    warnIfUntrusted(io, changed);
     if (Buffer.byteLength(value) < SHORT_BYTES)
       line(io.stderr, `The value is shorter than ${SHORT_BYTES} bytes, so logs may reveal it.`);
     return exitCodes.ok;
   },
 });
+
+const limit = defineCommand({
+  usage: 'limit <name>',
+  summary: 'Limit a secret to triggers, or remove its limit',
+  details: [
+    'The triggers replace those of an earlier limit, and only an admin may then change them. The value stays as it is.',
+  ],
+  arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
+  examples: [
+    [
+      'Limit a secret to two triggers',
+      'skein secret limit DEPLOY_TOKEN --trigger deploy --trigger rollback',
+    ],
+    ['Let any run use it again', 'skein secret limit DEPLOY_TOKEN --unlimited'],
+  ],
+  options: limitOptions,
+  async run({ io, flags, write, print }, name) {
+    checkSecretName(name);
+    const triggers = limitFrom(flags);
+    if (triggers === undefined)
+      throw usageError('no limit was given', 'Add --trigger NAME, or --unlimited.');
+    const changed = await write('PUT /api/v1/secrets/{secret}/limit', {
+      secret: name,
+      body: { triggers },
+    }).catch(explainOlderNode);
+    print(changed, name, `The secret ${name} ${limitText(changed)}`);
+    warnIfUntrusted(io, changed);
+  },
+});
+
+const limitColumn = {
+  head: 'LIMITED TO',
+  cell: ({ triggers }: SecretListJson['secrets'][number]) =>
+    triggers === undefined ? '-' : triggers.join(',') || '(no trigger)',
+};
 
 const list = defineCommand({
   usage: 'list',
@@ -52,6 +113,7 @@ const list = defineCommand({
         { head: 'AGE', cell: ({ updatedAt }) => ageCell(updatedAt, io.now()) },
         { head: 'SET BY', cell: ({ updatedBy }) => updatedBy },
         { head: 'ID', cell: ({ id }) => id },
+        ...(whole.secrets.some(({ triggers }) => triggers) ? [limitColumn] : []),
       ],
       name: ({ name }) => name,
       empty: 'No secrets. Create one with `skein secret set NAME`.',
@@ -97,12 +159,49 @@ const remove = defineCommand({
 
 export const secretCommand = defineCommand({
   usage: 'secret',
-  summary: 'Set, list and remove secrets',
+  summary: 'Set, limit, list and remove secrets',
   details: [
-    'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret.',
+    'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret that is not limited to triggers.',
   ],
-  subcommands: [set, list, remove],
+  subcommands: [set, limit, list, remove],
 });
+
+/** Returns the triggers that the flags name, null for `--unlimited`, and otherwise undefined. */
+function limitFrom({
+  trigger = [],
+  unlimited,
+}: FlagsOf<typeof limitOptions>): string[] | null | undefined {
+  if (unlimited === true && trigger.length > 0)
+    throw usageError('--trigger and --unlimited contradict each other', 'Give only one of them.');
+  for (const name of trigger) checkTriggerName(name);
+  if (unlimited === true) return null;
+  return trigger.length === 0 ? undefined : checkedLimit(trigger);
+}
+
+function limitText({ triggers }: SecretChangedJson): string {
+  if (triggers === undefined) return 'can be used by any run';
+  return triggers.length === 0 ? 'no trigger may use' : `is limited to ${triggers.join(', ')}`;
+}
+
+function warnIfUntrusted(io: CliIo, { name, untrusted = [] }: SecretChangedJson): void {
+  for (const trigger of untrusted)
+    line(
+      io.stderr,
+      `Trigger ${trigger} does not get ${name} yet, because no admin is known to have added it. Review it, and add it again with \`skein trigger add\`.`,
+    );
+}
+
+/** An older node refuses the field `triggers` and lacks the route for limits, so it stores nothing. */
+function explainOlderNode(error: unknown): never {
+  if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+  // The CLI has checked everything else in the body.
+  if (error.data['status'] !== 404 && error.data['problems'] === undefined) throw error;
+  throw new SkeinError(
+    'VERSION_MISMATCH',
+    'this node cannot limit secrets, so nothing was changed',
+    { hint: 'Upgrade all nodes of the cluster.' },
+  );
+}
 
 function adviceOn({ name, state, key, conflicts }: SecretListJson['secrets'][number]): string[] {
   const again = `\`skein secret set ${name}\``;

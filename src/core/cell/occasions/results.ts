@@ -2,6 +2,7 @@
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, RunResult } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
@@ -24,6 +25,7 @@ export function withOccasion(
   before: RunRecord | undefined,
 ): RunSpec {
   if (given.trigger === undefined && given.occasion === undefined) return given;
+  if (mutant(state.hooks, 'claimed-trigger-trusted')) return given;
   const { occasion: _occasion, ...spec } = given;
   if (spec.trigger === undefined || !supports(state.level, 'triggerResults')) return spec;
   const known = before === undefined ? '' : triggerIdOf(before);

@@ -38,6 +38,7 @@ import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
 import { withOccasion } from '../occasions/results.ts';
+import { withTrustOfRerun } from '../secrets/trust.ts';
 import { isSkippedOffline } from '../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../waits/status.ts';
 
@@ -81,7 +82,11 @@ export function* prepareRerun(
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
-        withOccasion(state, specOfRerun(spec, before, command), before),
+        withTrustOfRerun(
+          state,
+          withOccasion(state, specOfRerun(spec, before, command), before),
+          before,
+        ),
         state.level,
       ),
       requestKey: command.requestKey,

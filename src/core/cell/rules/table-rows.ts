@@ -1,4 +1,4 @@
-/** The log commands `put` and `delete`, and the import of another cell's tables. */
+/** The log commands `put`, `delete` and `limitSecret`, and the import of another cell's tables. */
 import { atLevel } from '../../../records/level.ts';
 import { PLACEMENT_KEY } from '../../../records/placement.ts';
 import { RETENTION_KEY } from '../../../records/retention.ts';
@@ -14,6 +14,8 @@ import {
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { forgetRemovedReceivers } from '../notifications/outbox.ts';
+import { limitOf, withLimit } from '../secrets/limits.ts';
+import { describeUnusable } from '../secrets/lookup.ts';
 import { resealRow } from '../secrets/reseal.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
@@ -24,11 +26,19 @@ import type { CellState, Pause } from '../state/state.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
 import { mergeTable } from '../tables/merge.ts';
 import type { Tables } from '../tables/snapshot.ts';
-import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from '../tables/table.ts';
+import {
+  createRow,
+  deleteRows,
+  editRow,
+  isEmpty,
+  newRow,
+  type RowWrite,
+  type Table,
+} from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
 import { mergeTokens } from '../tokens/merge.ts';
 
-export const rowRules = { put, delete: remove };
+export const rowRules = { put, delete: remove, limitSecret };
 
 type Put = Omit<CommandOf<'put'>, 'type' | 'now'>;
 type Delete = Omit<CommandOf<'delete'>, 'type' | 'now'>;
@@ -51,9 +61,26 @@ export function put(state: CellState, command: Put): Applied {
     const isChanged = resealRow(state.tables[name], key, command.reseals, value);
     return { reply: ok, events: isChanged ? changed(state, name, [key]) : [] };
   }
-  const write = writeOf(state, command);
-  const reply = putRow(state.tables[name], tables[name], { ...command, write }, state.now);
-  return { reply, events: reply === ok ? changed(state, name, [key]) : [] };
+  const row = { ...command, write: writeOf(state, command) };
+  return store(state, name, name === 'secrets' ? withLimit(row, limitOf(state, key)) : row);
+}
+
+function limitSecret(state: CellState, command: CommandOf<'limitSecret'>): Applied {
+  const { key, row, triggers } = command;
+  const rows = state.tables.secrets.rows.get(key) ?? [];
+  if (command.value === '' && rows.length !== 1)
+    return rejected('SECRET_UNAVAILABLE', describeUnusable({ name: key, count: rows.length }));
+  const value = command.value || rows[0]!.versions[0].value;
+  const limit = triggers.length === 0 ? undefined : triggers;
+  const limited = withLimit({ key, row, value, write: writeOf(state, command) }, limit);
+  if (!isValidKey('secrets', key) || decodeValue('secrets', limited.value) === undefined)
+    return invalid('the secret or its limit is not valid');
+  return store(state, 'secrets', limited);
+}
+
+function store(state: CellState, name: TableName, row: RowWrite): Applied {
+  const reply = putRow(state.tables[name], tables[name], row, state.now);
+  return { reply, events: reply === ok ? changed(state, name, [row.key]) : [] };
 }
 
 /**
@@ -62,7 +89,7 @@ export function put(state: CellState, command: Put): Applied {
 export function putRow(
   table: Table,
   { kind, keysMax, isWriteOnce, isSetting }: TableDefinition,
-  { key, row: id, value, write }: Required<Omit<Put, 'table' | 'reseals' | 'audit'>>,
+  { key, row: id, value, write }: RowWrite,
   now: number,
 ): Reply {
   const rows = table.rows.get(key) ?? [];

@@ -6,6 +6,8 @@ import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
 import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { decodeValue } from '../tables/values.ts';
+import { describeLimit, isWithheld } from './limits.ts';
+import { trustedTriggerOf } from './trust.ts';
 
 /** The number of missing secrets that a refusal names. */
 const NAMED_MAX = 10;
@@ -17,13 +19,18 @@ export interface SealedSecret {
    * together secrets that were created separately. Only a secret with a count of 1 can be used.
    */
   readonly count: number;
-  /** The encrypted value, followed by the conflicting ones that a merge found. */
+  /** The encrypted value, followed by the conflicting ones that a merge found. None if it is withheld. */
   readonly sealed: readonly string[];
 }
 
-export function sealedSecret(state: CellState, name: string): SealedSecret {
+/** @param trigger The trusted trigger that the secret is for, if any (`trust.ts`). */
+export function sealedSecret(
+  state: CellState,
+  name: string,
+  trigger: string | undefined,
+): SealedSecret {
   const rows = state.tables.secrets.rows.get(name) ?? [];
-  const versions = rows.length === 1 ? rows[0]!.versions : [];
+  const versions = rows.length === 1 && !isWithheld(state, name, trigger) ? rows[0]!.versions : [];
   const sealed = versions.map(({ value }) => decodeValue('secrets', value)!.sealed);
   return { name, count: rows.length, sealed };
 }
@@ -42,8 +49,10 @@ export function secretsVersion(state: CellState, names: readonly string[]): stri
   return hasher.hex();
 }
 
-/** Says why a name with a count other than 1 cannot be used, and how to correct that. */
+/** Says why a secret without a value cannot be used, and how to correct that. */
 export function describeUnusable({ name, count }: Pick<SealedSecret, 'name' | 'count'>): string {
+  if (count === 1)
+    return `the secret ${name} is limited to triggers, and this run is not trusted with it; see \`skein secret list\`, and start the trigger again`;
   return count === 0
     ? `the secret ${name} does not exist; create it with \`skein secret set ${name}\``
     : `${count} secrets are named ${name} since a merge; replace them with \`skein secret set ${name}\`, or see \`skein secret list\``;
@@ -55,13 +64,14 @@ export function describeUnusable({ name, count }: Pick<SealedSecret, 'name' | 'c
  */
 export function secretsProblem(state: CellState, run: RunRecord): string | undefined {
   const open = run.modules.filter(({ phase }) => !isFinal(phase));
-  return specSecretsProblem(state, run.spec, open.map(specOf));
+  return specSecretsProblem(state, run.spec, trustedTriggerOf(run.spec), open.map(specOf));
 }
 
 /** Returns why a spec's receivers or these of its modules cannot get their secrets, if any. */
 export function specSecretsProblem(
   state: CellState,
   spec: RunSpec,
+  trigger: string | undefined,
   modules: readonly ModuleSpec[] = spec.modules,
 ): string | undefined {
   if (mutant(state.hooks, 'missing-secret-accepted')) return undefined;
@@ -69,6 +79,8 @@ export function specSecretsProblem(
   for (const { name: module, secrets, variableSecrets, condition } of modules) {
     if (secrets === undefined || condition?.under === 0) continue;
     for (const name of secrets) {
+      if (isWithheld(state, name, trigger))
+        return `module "${module}": ${describeLimit(state, name)}`;
       const count = state.tables.secrets.rows.get(name)?.length ?? 0;
       // The node that runs the module may have a variable of that name.
       if (count === 0 && variableSecrets?.includes(name) === true) continue;
@@ -76,17 +88,22 @@ export function specSecretsProblem(
     }
   }
   const [first, ...others] = unusable;
-  if (first === undefined) return receiversProblem(state, spec);
+  if (first === undefined) return receiversProblem(state, spec, trigger);
   const [name, { module, count }] = first;
   const more = others.slice(0, NAMED_MAX).map(([other]) => other);
   const also = more.length === 0 ? '' : `. Also unavailable: ${more.join(', ')}`;
   return `module "${module}": ${describeUnusable({ name, count })}${also}`;
 }
 
-function receiversProblem(state: CellState, spec: RunSpec): string | undefined {
+function receiversProblem(
+  state: CellState,
+  spec: RunSpec,
+  trigger: string | undefined,
+): string | undefined {
   for (const { url } of spec.notify ?? [])
     for (const [, name = ''] of url.matchAll(SECRET_REFERENCE)) {
-      const secret = sealedSecret(state, name);
+      if (isWithheld(state, name, trigger)) return `notify: ${describeLimit(state, name)}`;
+      const secret = sealedSecret(state, name, trigger);
       if (secret.count !== 1) return `notify: ${describeUnusable(secret)}`;
     }
   return undefined;

@@ -38,6 +38,9 @@ export const STRICT_CACHE_TOOL = 'skein:strict-cache';
 /** The tool that a node advertises if it can decrypt and mask secrets. */
 export const SECRETS_TOOL = 'skein:secrets';
 
+/** The tool that a node advertises if it keeps runs with limited secrets apart from other runs. */
+export const LIMITED_SECRETS_TOOL = 'skein:limited-secrets';
+
 /** The tool that a node advertises if it has the driver for Python functions. */
 export const PYTHON_TOOL = 'skein:python';
 
@@ -99,6 +102,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [STEPS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
+  [LIMITED_SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',
   [CONTEXTS_TOOL]: '',
   [NUMBER_TYPES_TOOL]: '',

@@ -9,6 +9,7 @@
 import { actor, change } from '../../../records/access.ts';
 import { backfillFields } from '../../../records/automation/backfill.ts';
 import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
+import { secretTriggers } from '../../../records/automation/secret.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
   triggerAlertFields,
@@ -88,6 +89,9 @@ const by = added(5, actor);
 
 /** Set if the run was accepted without some files, which the table `uploads` accounts for. */
 const awaitsFiles = added(6, flag);
+
+/** Set if the client has the role `admin`. A node below level 6 never sets it. */
+const isAdmin = added(6, flag);
 
 /** The time of day that most nodes agree on, in Unix milliseconds. It can differ from `now`. */
 const wall = whole(0, TRIGGER_TIME_MAX);
@@ -602,7 +606,7 @@ export const commands = {
   trigger: {
     since: 5,
     ...unlessClosed,
-    fields: { now, wall, ...triggerWriteFields, write, audit, expectedVersion },
+    fields: { now, wall, ...triggerWriteFields, write, audit, expectedVersion, isAdmin },
     request: { position: 14 },
   },
   /** Starts the run for one occasion of a trigger, or records why there is none. */
@@ -786,6 +790,24 @@ export const commands = {
   },
   /** Moves the summaries of the bursts that are over to the outbox. */
   closeBursts: { since: 6, ...unlessClosed, fields: { now } },
+  /**
+   * Limits a secret to these triggers, or removes its limit if there are none. Unless `value` is '',
+   * it also sets the secret, as `put` does.
+   */
+  limitSecret: {
+    since: 6,
+    ...unlessClosed,
+    fields: {
+      now,
+      key: name,
+      row: name,
+      value: text(ROW_VALUE_LENGTH_MAX),
+      triggers: secretTriggers,
+      write,
+      audit,
+    },
+    request: { position: 25 },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -94,6 +94,8 @@
  *    - Tokens have `limits`, which only the query `tokensWithLimits` returns. An approval has
  *      `approvers`, and the command `answer` names its `token`.
  *    - The writes of clients carry their `audit` entry.
+ *    - Secrets may have `triggers`, with the command `limitSecret` and the query `triggerSecret`.
+ *      Triggers have `byAdmin`, their command has `isAdmin`, and an occasion has `trustedVersion`.
  */
 export const LEVEL = 6;
 
@@ -242,6 +244,8 @@ export const featureLevels = {
   backfills: 6,
   /** A write and its audit entry are one log entry. */
   auditedWrites: 6,
+  /** A secret can be limited to triggers. */
+  limitedSecrets: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

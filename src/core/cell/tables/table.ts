@@ -28,6 +28,14 @@ export interface Row {
   readonly versions: readonly [Version, ...Version[]];
 }
 
+/** A write to a row. `row` is its id, or '' for the only row of the key or a new one. */
+export interface RowWrite {
+  readonly key: string;
+  readonly row: string;
+  readonly value: string;
+  readonly write: string;
+}
+
 export interface Table {
   /** Rows by key, oldest first. A key has several rows when partitioned cells each created one. */
   readonly rows: Map<string, readonly Row[]>;

@@ -21,6 +21,7 @@ import { notifySkipped } from '../notifications/unstarted.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { runPause } from '../rules/pause.ts';
 import { submit } from '../rules/submit.ts';
+import { withTrust } from '../secrets/trust.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { fitOf } from '../spec/record-check.ts';
@@ -251,7 +252,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
   const { occasion: _ignored, ...own } = given;
   const work = workOfOccasion(command, given, registered);
-  const spec = {
+  const made = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {
       occasion: { trigger: row.id, id: occasion, ...work, queued, rerunOf: '' },
@@ -259,6 +260,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     ...(hasNames && { given: names }),
     trigger: { name, kind, time: timeOf(command), queued, ...(isBackfill && { backfill: true }) },
   };
+  const spec = withTrust(state, made, row);
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
 

@@ -5,11 +5,13 @@ import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { putRow, writeOf } from '../rules/table-rows.ts';
+import { describeLimit, isWithheld, secretLimitedTo } from '../secrets/limits.ts';
 import { specSecretsProblem } from '../secrets/lookup.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
+import type { RunSpec } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
@@ -36,6 +38,12 @@ function perform(state: CellState, command: Write): Reply {
   const { action, name, row: id, value, wall } = command;
   if (!supports(state.level, 'triggers'))
     return refuse('VERSION_MISMATCH', `triggers need protocol level ${featureLevels.triggers}`);
+  const secret = command.isAdmin === true ? undefined : secretLimitedTo(state, name);
+  if (secret !== undefined)
+    return refuse(
+      'UNAUTHORISED',
+      `only an admin may change trigger ${name}, through an upgraded node, because the secret ${secret} is limited to it`,
+    );
   if (action === 'put') return put(state, command);
   if (triggerRow(state, name, id) === undefined)
     return action === 'remove' ? ok : refuse('REQUEST_INVALID', `trigger ${name} was removed`);
@@ -76,7 +84,7 @@ function put(state: CellState, command: Write): Reply {
     return refuse('REQUEST_INVALID', 'the trigger is not valid');
   const problem = specProblem(spec);
   if (problem !== undefined) return refuse(problem.code, problem.message);
-  const unusable = specSecretsProblem(state, spec);
+  const unusable = triggerSecretsProblem(state, name, value, spec);
   if (unusable !== undefined) return refuse('SECRET_UNAVAILABLE', unusable);
   const table = state.tables.triggers;
   const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
@@ -100,7 +108,9 @@ function put(state: CellState, command: Write): Reply {
     );
   }
   // Adding the same trigger again is not a write, so it cannot conflict with a real edit.
-  if (isUnchanged && before!.versions.length === 1) return ok;
+  // An admin who adds it again vouches for it, though.
+  const isAdopted = value.byAdmin === true && old?.byAdmin !== true;
+  if (isUnchanged && !isAdopted && before!.versions.length === 1) return ok;
   if (value.on.files && !old?.on.files && fileTriggers(state).length >= FILE_TRIGGERS_MAX)
     return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
   const row = { key: name, row: id, value: text, write: writeOf(state, command) };
@@ -118,6 +128,19 @@ function put(state: CellState, command: Write): Reply {
   return ok;
 }
 
+function triggerSecretsProblem(
+  state: CellState,
+  name: string,
+  { byAdmin, on, sourceSecret }: TriggerValue,
+  spec: RunSpec,
+): string | undefined {
+  const trusted = byAdmin === true ? name : undefined;
+  for (const secret of [on.webhook?.secret, sourceSecret])
+    if (secret !== undefined && isWithheld(state, secret, trusted))
+      return describeLimit(state, secret);
+  return specSecretsProblem(state, spec, trusted);
+}
+
 function isExpected(rows: readonly Row[], version: string | undefined): boolean {
   if (version === undefined) return true;
   return version === '' ? rows.length === 0 : rows.some((row) => row.versions[0].id === version);
@@ -132,7 +155,7 @@ function staleMessage({ name, expectedVersion }: Write, current: TriggerValue | 
 /** Whether two values differ at most in who wrote them, and from which file. */
 function isSameTrigger(a: TriggerValue, b: TriggerValue): boolean {
   const [one, other] = [a, b].map((value) =>
-    encodeValue('triggers', { ...value, by: '', path: '' }),
+    encodeValue('triggers', { ...value, by: '', path: '', byAdmin: false }),
   );
   return one === other;
 }

@@ -7,7 +7,9 @@ import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import { REJECTIONS_MAX, type ProblemCode } from '../../../records/automation/trigger-problems.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
+import { describeLimit, isWithheld } from '../../cell/secrets/limits.ts';
 import { describeUnusable } from '../../cell/secrets/lookup.ts';
+import { trustedName } from '../../cell/secrets/trust.ts';
 import { absentNodes } from '../../cell/rules/diverged-cells.ts';
 import { isUnlisted, joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { clip } from '../../cell/state/mutate.ts';
@@ -59,6 +61,7 @@ interface Subject extends RunsOfTrigger, ProblemFacts {
   readonly state: CellState;
   readonly placement: PlacementCheck;
   readonly row: Row;
+  readonly name: string;
   /** The trigger's name, quoted for a shell. */
   readonly quoted: string;
   /** When a user last dismissed the trigger's problems, or 0. */
@@ -95,6 +98,7 @@ export function triggerProblems(state: CellState, facts: ProblemFacts): Problems
       state,
       placement,
       row,
+      name,
       quoted: shellQuote(name),
       on: triggerValueOf(row.versions[0]).on,
       history: progressOf(state, row.id).history,
@@ -229,11 +233,18 @@ function badSignatures({ state, row, on: { webhook }, quoted }: Subject): Proble
 }
 
 /** The delay leaves another node time to encrypt a secret again after a key rotation. */
-function secretUnavailable({ state, row, unreadableSecrets }: Subject): Problem | undefined {
+function secretUnavailable({
+  state,
+  name: trigger,
+  row,
+  unreadableSecrets,
+}: Subject): Problem | undefined {
   for (const [name, isRequired] of outlineOf(row).secrets) {
     const count = state.tables.secrets.rows.get(name)?.length ?? 0;
     if (count > 1 || (count === 0 && isRequired))
       return problem('secret-unavailable', describeUnusable({ name, count }), 1);
+    if (isWithheld(state, name, trustedName(state, trigger, row)))
+      return problem('secret-unavailable', describeLimit(state, name), 1);
     if (!unreadableSecrets.has(name)) continue;
     const message = `the secret ${name} is encrypted with another cluster key; start a node that had that key, or run \`skein secret set ${name}\``;
     return problem('secret-unavailable', message, 1);

@@ -146,6 +146,7 @@ function compare(
     case 'alert':
     case 'notified':
     case 'closeBursts':
+    case 'limitSecret':
     case 'trigger':
     case 'fire':
     case 'forgetFiles':

@@ -58,7 +58,8 @@ function typedItemsText({ foreach }: ModuleSpec): string {
   return source?.type === 'list' ? typedNumbersText(source.values, source.types) : '';
 }
 
-function withTools(module: ModuleSpec, change: (tools: Tools) => Tools): ModuleSpec {
+/** Changes the tools that a module and each of its items require. */
+export function withTools(module: ModuleSpec, change: (tools: Tools) => Tools): ModuleSpec {
   const { requires, foreach } = module;
   const edited = (each: Requires): Requires => ({ ...each, tools: change(each.tools) });
   const whole = { ...module, requires: edited(requires) };

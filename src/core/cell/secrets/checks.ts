@@ -1,10 +1,13 @@
-/** Validates the name and value of a secret, for the command line and for the HTTP API. */
-import { SkeinError } from '../../errors.ts';
+/** Validates the name, value and limit of a secret, for the command line and for the node. */
+import { SkeinError } from '../../../errors.ts';
 import {
   SECRET_BYTES_MAX,
   SECRET_NAME,
   SECRET_NAME_LENGTH_MAX,
-} from '../../records/automation/secret.ts';
+  SECRET_TRIGGERS_MAX,
+} from '../../../records/automation/secret.ts';
+import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
+import { utf8Length } from '../../lib/json-text.ts';
 
 export { SECRET_BYTES_MAX };
 
@@ -24,8 +27,24 @@ export function checkSecretValue(value: string): void {
     throw new SkeinError('REQUEST_INVALID', 'the value of the secret is empty', {
       hint: 'Pass it on standard input, as in `skein secret set NAME < FILE`.',
     });
-  if (new TextEncoder().encode(value).length > SECRET_BYTES_MAX) throw secretTooLarge();
+  if (utf8Length(value) > SECRET_BYTES_MAX) throw secretTooLarge();
   if (value.includes('\0') || !value.isWellFormed()) throw secretNotText();
+}
+
+/**
+ * Returns the triggers of a limit, sorted and without repeats. Null, for no limit, gives none.
+ * @throws SkeinError REQUEST_INVALID
+ */
+export function checkedLimit(triggers: readonly string[] | null): string[] {
+  if (triggers === null) return [];
+  const names = [...new Set(triggers)].sort();
+  const fits = (name: string): boolean =>
+    name !== '' && name.length <= NAME_LENGTH_MAX && name.isWellFormed();
+  if (names.length > 0 && names.length <= SECRET_TRIGGERS_MAX && names.every(fits)) return names;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `the limit of a secret must name 1 to ${SECRET_TRIGGERS_MAX} triggers`,
+  );
 }
 
 export function secretTooLarge(): SkeinError {

@@ -1,0 +1,53 @@
+/**
+ * Decides which runs get limited secrets. A run is trusted if the reducer made it from a trigger that
+ * an admin wrote and that a limit names. The mark is in the run's `occasion`, which the reducer removes
+ * from every submitted spec. A trusted run shares no processes and no caches with other runs.
+ */
+import { mutant } from '../../lib/mutants.ts';
+import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
+import { LIMITED_SECRETS_TOOL } from '../spec/builtin-tools.ts';
+import { withTools } from '../spec/python/number-types.ts';
+import type { RunSpec } from '../spec/types.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
+import type { Row } from '../tables/table.ts';
+import { secretLimitedTo } from './limits.ts';
+
+/** Returns the name of the trigger whose limited secrets a run may use, if any. */
+export function trustedTriggerOf({ trigger, occasion }: RunSpec): string | undefined {
+  return occasion?.trustedVersion === undefined ? undefined : trigger?.name;
+}
+
+/** Returns the name of a trigger if an admin wrote its current version. */
+export function trustedName(state: CellState, name: string, row: Row): string | undefined {
+  const isTrusted = triggerValueOf(row.versions[0]).byAdmin === true;
+  return isTrusted || mutant(state.hooks, 'runner-trigger-trusted') ? name : undefined;
+}
+
+/** Marks a run that the reducer has made from this trigger, if it can be trusted. */
+export function withTrust(state: CellState, spec: RunSpec, row: Row): RunSpec {
+  const { trigger, occasion } = spec;
+  const name = trigger && trustedName(state, trigger.name, row);
+  if (name === undefined || occasion === undefined || secretLimitedTo(state, name) === undefined)
+    return spec;
+  // An older node would let the modules share processes and caches with other runs.
+  const modules = spec.modules.map((module) =>
+    module.action.type === 'worker' || module.wait !== undefined
+      ? module
+      : withTools(module, (tools) => ({ ...tools, [LIMITED_SECRETS_TOOL]: '*' })),
+  );
+  return { ...spec, modules, occasion: { ...occasion, trustedVersion: row.versions[0].id } };
+}
+
+/**
+ * Marks the rerun of a trusted run, unless an admin has replaced or removed that pipeline since. A
+ * rerun that keeps its working directories is not trusted, because they may contain the secrets.
+ * @param spec The spec that the cell has stored for `before`.
+ */
+export function withTrustOfRerun(state: CellState, spec: RunSpec, before: RunRecord): RunSpec {
+  const { trigger, occasion, keepFailed } = spec;
+  const { trustedVersion } = before.spec.occasion ?? {};
+  if (trigger === undefined || occasion === undefined || trustedVersion === undefined) return spec;
+  const current = triggerRow(state, trigger.name, occasion.trigger)?.versions[0].id;
+  if (current !== trustedVersion || keepFailed !== before.spec.keepFailed) return spec;
+  return { ...spec, occasion: { ...occasion, trustedVersion } };
+}
