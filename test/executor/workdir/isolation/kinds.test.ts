@@ -11,7 +11,9 @@ import { encodeServices } from '../../../../src/records/stored-services.ts';
 import { lacksPython, outputsOf, python } from '../../drivers/python/support.ts';
 import { bundled, command, steps, until } from '../../harness.ts';
 import type { ExecutionOptions } from '../../harness.ts';
-import { cacheOf, ID, lab, leftovers, skip, withOutput } from './lab.ts';
+import { cacheOf, ID, lab, leftovers, sharedLab, skip, withOutput } from './lab.ts';
+
+const shared = sharedLab();
 
 /** Appends its input and its user ID to a source file, and says whether it could read the key. */
 const SCRIPT = `cat "$DATA" >> dir/a; id -u >> dir/a; cat "$KEY" >> dir/a 2>&- || echo denied >> dir/a`;
@@ -81,7 +83,7 @@ const kinds: readonly (readonly [
 ];
 
 test('every kind of module gets its files and is denied the key [full]', { skip }, async (t) => {
-  const one = lab(t);
+  const one = shared();
   const data = { variable: 'DATA', single: true, files: [await one.blob('data', 'input\n')] };
   const inputs = [await one.source({ 'dir/a': 'source\n' }), data];
   for (const [name, create, reason = false] of kinds)
@@ -105,8 +107,8 @@ test("modules get their user's variables, and none of the node's [full]", { skip
   assert.equal(outcome.tail, `${one.user.home} job job\n`);
 });
 
-test('reports values, long variables and progress [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('reports values, long variables and progress [full]', { skip }, async () => {
+  const one = shared();
   const gate = join(one.root, 'gate');
   const execution = command(
     `echo "n=a\${#LONG}" > "$SKEIN_OUTPUT"; sed -i s/a// "$SKEIN_OUTPUT"; cat "$SKEIN_PARAMS_FILE"
@@ -119,8 +121,8 @@ test('reports values, long variables and progress [full]', { skip }, async (t) =
   assert.deepEqual(outputsOf(await ended), { n: '200000' });
 });
 
-test('saves and restores a cache with private directories [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('saves and restores a cache with private directories [full]', { skip }, async () => {
+  const one = shared();
   const inputs = [await one.source({ 'src/a': 'a' })];
   const saved = cacheOf(['dep*']);
   const build = 'mkdir -m 700 deps; echo x > deps/a; ln deps/a deps/b; ln -s /usr/bin/env deps/env';
@@ -135,8 +137,8 @@ test('saves and restores a cache with private directories [full]', { skip }, asy
   assert.ok(second.tail.startsWith(`x\ny\n/usr/bin/env\n${ID}:700\n${seconds}`), second.tail);
 });
 
-test('saves a checkpoint while the module runs, and restores it [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('saves a checkpoint while the module runs, and restores it [full]', { skip }, async () => {
+  const one = shared();
   const spec = { checkpoint: { folder: 'state', everyMs: 20 } };
   const first = command('mkdir -m 700 state/d; echo 1 > n; mv n state/d; sleep 99', { spec });
   const kept: FilesRef[] = [];
@@ -153,8 +155,8 @@ test('saves a checkpoint while the module runs, and restores it [full]', { skip 
   assert.deepEqual(one.notes, []);
 });
 
-test('collects the files that a function writes beside its code [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('collects the files that a function writes beside its code [full]', { skip }, async () => {
+  const one = shared();
   const code = `import fs from 'node:fs';
     export const main = () => fs.writeFileSync(import.meta.dirname + '/a', 'new');`;
   const inputs = [await one.source({ a: 'old' })];
@@ -163,8 +165,8 @@ test('collects the files that a function writes beside its code [full]', { skip 
   assert.deepEqual(await one.read(outcome.files?.['out']), { a: 'new' });
 });
 
-test('keeps the directory of a failed module from later modules [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('keeps the directory of a failed module from later modules [full]', { skip }, async () => {
+  const one = shared();
   const failed = await one.run(command('echo clue > a; exit 1', { keepFailed: true }));
   const file = join(failed.error?.keptDirectory ?? '', 'a');
   assert.equal(fs.readFileSync(file, 'utf8'), 'clue\n');

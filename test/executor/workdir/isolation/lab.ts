@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import type { TestContext } from 'node:test';
+import { after, type TestContext } from 'node:test';
 import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
 import type { BlobFile, FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
@@ -131,6 +131,17 @@ export function lab(t: TestContext, workDir?: string): Lab {
       ),
     assertDataIntact: () => assert.deepEqual(stateOfData(), before),
   };
+}
+
+/** Returns a function that gives all tests of a file one lab, because a supervisor is slow to start. */
+export function sharedLab(): () => Lab {
+  const hooks: (() => unknown)[] = [];
+  after(async () => {
+    for (const hook of hooks) await hook();
+  });
+  const context = { after: (hook: () => unknown): void => void hooks.push(hook) };
+  let one: Lab | undefined;
+  return () => (one ??= lab(context as TestContext));
 }
 
 /** Declares one output, named `out`. */

@@ -6,7 +6,9 @@ import test from 'node:test';
 import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { outputsOf } from '../../drivers/python/support.ts';
 import { bundled, command, steps, until, type ExecutionOptions } from '../../harness.ts';
-import { cacheOf, lab, leftovers, SECRET, skip, withOutput, type Lab } from './lab.ts';
+import { cacheOf, leftovers, SECRET, sharedLab, skip, withOutput, type Lab } from './lab.ts';
+
+const shared = sharedLab();
 
 function assertRefused(outcome: Outcome, message: RegExp): void {
   assert.match(outcome.error?.message ?? 'it succeeded', message);
@@ -29,8 +31,8 @@ async function withHardLink(one: Lab, file: string, options?: ExecutionOptions):
   return await ended;
 }
 
-test('refuses outputs that are reached through a link [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('refuses outputs that are reached through a link [full]', { skip }, async () => {
+  const one = shared();
   const outside = /points outside the working directory/;
   const cases: readonly (readonly [script: string, pattern: string, message: RegExp])[] = [
     [`ln -s ${one.key} a`, 'a', outside],
@@ -49,30 +51,26 @@ test('refuses outputs that are reached through a link [full]', { skip }, async (
   one.assertDataIntact();
 });
 
-test(
-  'reads no link for hashFiles, an error message or a checkpoint [full]',
-  { skip },
-  async (t) => {
-    const one = lab(t);
-    const hashing = { command: 'true', condition: "${{ hashFiles('a') != '' }}" };
-    outputsOf(await one.run(steps(['echo > b; ln -s b a', hashing])));
-    assertRefused(await one.run(steps([`ln -s ${one.key} a`, hashing])), /points outside/);
-    const complaint = `echo 'bash: line 1: ${one.key}: not found'; exit 127`;
-    assertRefused(await one.run(command(complaint)), /command not found/);
-    const spec = { checkpoint: { folder: 'state', everyMs: 20 } };
-    const execution = command(`rmdir state; ln -s ${one.data} state; sleep 99`, { spec });
-    const kept: unknown[] = [];
-    const ended = new Promise((end) => one.executor.start(execution, end, (ref) => kept.push(ref)));
-    await until(() => one.notes.length + kept.length > 0);
-    one.executor.cancel(execution.fence, 'now', 'NODE_STOPPING');
-    await ended;
-    assert.deepEqual(kept, []);
-    assert.match(one.notes[0]?.message ?? '', /"state" points outside/);
-  },
-);
+test('reads no link for hashFiles, an error message or a checkpoint [full]', { skip }, async () => {
+  const one = shared();
+  const hashing = { command: 'true', condition: "${{ hashFiles('a') != '' }}" };
+  outputsOf(await one.run(steps(['echo > b; ln -s b a', hashing])));
+  assertRefused(await one.run(steps([`ln -s ${one.key} a`, hashing])), /points outside/);
+  const complaint = `echo 'bash: line 1: ${one.key}: not found'; exit 127`;
+  assertRefused(await one.run(command(complaint)), /command not found/);
+  const spec = { checkpoint: { folder: 'state', everyMs: 20 } };
+  const execution = command(`rmdir state; ln -s ${one.data} state; sleep 99`, { spec });
+  const kept: unknown[] = [];
+  const ended = new Promise((end) => one.executor.start(execution, end, (ref) => kept.push(ref)));
+  await until(() => one.notes.length + kept.length > 0);
+  one.executor.cancel(execution.fence, 'now', 'NODE_STOPPING');
+  await ended;
+  assert.deepEqual(kept, []);
+  assert.match(one.notes[0]?.message ?? '', /"state" points outside/);
+});
 
-test("writes through no link in an execution's directory [full]", { skip }, async (t) => {
-  const one = lab(t);
+test("writes through no link in an execution's directory [full]", { skip }, async () => {
+  const one = shared();
   assertRefused(await one.run(steps([`ln -s ${one.data} ../step-2`, 'true'])), /Skein reserves/);
   const moved = await one.run(steps(['LC_ALL=C mv ../step-1 ../other']));
   assert.match(moved.tail, /not permitted/);
@@ -91,15 +89,15 @@ test("writes through no link in an execution's directory [full]", { skip }, asyn
   one.assertDataIntact();
 });
 
-test('refuses a checkpoint directory outside the working directory [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('refuses a checkpoint directory outside the working directory [full]', { skip }, async () => {
+  const one = shared();
   const spec = { checkpoint: { folder: '../../../../data/made', everyMs: 60_000 } };
   assertRefused(await one.run(command('true', { spec })), /is outside the working directory/);
   one.assertDataIntact();
 });
 
-test('follows no link when it saves or restores a cache [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('follows no link when it saves or restores a cache [full]', { skip }, async () => {
+  const one = shared();
   for (const [path, problem] of [
     ['d/key', /^tar: /],
     ['d/*', /"d" points outside/],
@@ -124,8 +122,8 @@ test('follows no link when it saves or restores a cache [full]', { skip }, async
   one.assertDataIntact();
 });
 
-test("moves no file of the node as a function's written file [full]", { skip }, async (t) => {
-  const one = lab(t);
+test("moves no file of the node as a function's written file [full]", { skip }, async () => {
+  const one = shared();
   const code = `import fs from 'node:fs';
     export function main({ workDir, env }) {
       fs.symlinkSync(env.DATA, workDir + '/d');
@@ -139,8 +137,8 @@ test("moves no file of the node as a function's written file [full]", { skip }, 
   one.assertDataIntact();
 });
 
-test('a module cannot change a blob through an input or an output [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('a module cannot change a blob through an input or an output [full]', { skip }, async () => {
+  const one = shared();
   const pickle = await one.blob('call', new Uint8Array(4 * 1024 * 1024).fill(1));
   const variable = `SKEIN_CALL_${'0'.repeat(32)}`;
   const inputs = [{ variable, single: true, files: [pickle] }];
@@ -159,8 +157,8 @@ test('a module cannot change a blob through an input or an output [full]', { ski
   assert.equal(fs.statSync(one.pathOf(first.files!['out']!.cid)).uid, process.getuid?.());
 });
 
-test('a neighbour that swaps links cannot redirect the node [full]', { skip }, async (t) => {
-  const one = lab(t);
+test('a neighbour that swaps links cannot redirect the node [full]', { skip }, async () => {
+  const one = shared();
   const swapping = `import fs from 'node:fs';
     export function main({ env: { DATA, TOLD } }) {
       for (;;) try {
