@@ -1,7 +1,7 @@
 /** Builds the virtual machine's initial RAM disk and its root file system, which has little more than `/etc`. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 
 export const BUSYBOX = '/bin/busybox';
 export const MKFS = '/sbin/mkfs.ext4';
@@ -51,7 +51,7 @@ const ROOT_FILES: Readonly<Record<string, string>> = {
   'etc/machine-id': `${'5'.repeat(32)}\n`,
   'etc/systemd/system.conf': '[Manager]\nDefaultTimeoutStartSec=infinity\n',
   'opt/agent': AGENT,
-  'opt/bin/skein': '#!/bin/sh\nexec /opt/node/node /skein/dist/node.js "$@"\n',
+  'opt/bin/skein': '#!/bin/sh\nexec /opt/bin/node /skein/dist/node.js "$@"\n',
   ...Object.fromEntries(
     ['basic', 'sysinit', 'shutdown', 'network-online', 'multi-user'].map((name) => [
       `${UNITS}/${name}.target`,
@@ -60,7 +60,7 @@ const ROOT_FILES: Readonly<Record<string, string>> = {
   ),
   [`${UNITS}/default.target`]: `${BARE_UNIT}Wants=agent.service\n`,
   [`${UNITS}/agent.service`]: `[Service]
-Environment=HOME=/root PATH=/opt/bin:/opt/node:/usr/bin:/usr/sbin
+Environment=HOME=/root PATH=/opt/bin:/usr/bin:/usr/sbin
 WorkingDirectory=/root
 ExecStart=/bin/bash /opt/agent
 OOMPolicy=continue
@@ -69,7 +69,8 @@ OOMPolicy=continue
   [`${UNITS}/service.d/log.conf`]: '[Service]\nStandardOutput=append:/var/log/services.log\n',
 };
 
-export function buildRootDisk(directory: string): string {
+/** @param programs Files to copy into `/opt/bin`. A large program starts sooner from the disk than from a mount. */
+export function buildRootDisk(directory: string, programs: readonly string[]): string {
   const root = join(directory, 'root');
   for (const name of 'dev home proc root run sys tmp var/lib var/log var/tmp'.split(' '))
     mkdirSync(join(root, name), { recursive: true });
@@ -81,8 +82,11 @@ export function buildRootDisk(directory: string): string {
   }
   for (const name of ['/etc/alternatives', '/etc/ld.so.cache', '/etc/os-release'])
     cpSync(name, join(root, name), { recursive: true, verbatimSymlinks: true });
+  for (const program of programs)
+    cpSync(program, join(root, 'opt/bin', basename(program)), { dereference: true });
   const image = join(directory, 'root.img');
   execFileSync(MKFS, ['-q', '-O', '^has_journal', '-d', root, image, DISK_SIZE]);
+  rmSync(root, { recursive: true });
   return image;
 }
 

@@ -6,7 +6,7 @@ import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:chil
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildInitialRamDisk, buildRootDisk, BUSYBOX, MKFS, type Mount } from './images.ts';
 
@@ -15,7 +15,7 @@ const CHECKOUT = join(import.meta.dirname, '../../..');
 const KERNEL = process.env['TEST_VM_KERNEL'];
 
 const MACHINE = [
-  '-accel tcg -cpu Nehalem -smp 1 -m 3G -nodefaults -nic none -display none -no-reboot',
+  '-accel tcg -cpu Nehalem,+rdrand -smp 1 -m 2G -nodefaults -nic none -display none -no-reboot',
   // The guest's clock counts instructions, so a busy host slows the guest down without making its timeouts expire.
   '-icount shift=0',
 ].flatMap((options) => options.split(' '));
@@ -45,19 +45,19 @@ export class VirtualMachine {
   #errors = '';
   #scriptCount = 0;
 
-  /** Returns a guest that is ready for scripts. It is killed when this process ends. */
-  static async boot(extraMounts: readonly Mount[] = []): Promise<VirtualMachine> {
+  /**
+   * Returns a guest that is ready for scripts. It is killed when this process ends.
+   * @param programs Programs on the host's `PATH` that the guest needs, and that may be outside `/usr`.
+   */
+  static async boot(programs: readonly string[] = []): Promise<VirtualMachine> {
     if (KERNEL === undefined) throw new Error(`The virtual machine ${skipWithoutVirtualMachine}`);
-    const missing = [QEMU, BUSYBOX, MKFS, '/lib/systemd/systemd'].filter(
-      (program) => spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0,
-    );
-    if (missing.length > 0) throw new Error(`The virtual machine needs ${missing.join(', ')}`);
-    const machine = new VirtualMachine(KERNEL, extraMounts);
+    for (const program of [QEMU, BUSYBOX, MKFS, '/lib/systemd/systemd']) locate(program);
+    const machine = new VirtualMachine(KERNEL, [process.execPath, ...programs.map(locate)]);
     await machine.#answer();
     return machine;
   }
 
-  private constructor(kernel: string, extraMounts: readonly Mount[]) {
+  private constructor(kernel: string, programs: readonly string[]) {
     const directory = mkdtempSync(join(tmpdir(), 'skein-vm-'));
     this.#directory = directory;
     process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
@@ -65,16 +65,14 @@ export class VirtualMachine {
     mkdirSync(this.share);
     const mounts: readonly Mount[] = [
       { host: '/usr', guest: '/usr' },
-      { host: dirname(process.execPath), guest: '/opt/node' },
       { host: CHECKOUT, guest: '/skein' },
       { host: this.share, guest: '/share', isWritable: true },
-      ...extraMounts,
     ];
     const options = [
-      ['-kernel', join(kernel, 'vmlinuz')],
+      ['-kernel', join(kernel, 'vmlinux')],
       ['-append', KERNEL_OPTIONS],
       ['-initrd', buildInitialRamDisk(directory, kernel, mounts)],
-      ['-drive', `file=${buildRootDisk(directory)},format=raw,if=virtio,cache=unsafe`],
+      ['-drive', `file=${buildRootDisk(directory, programs)},format=raw,if=virtio,cache=unsafe`],
       ['-serial', `file:${join(directory, 'console')}`],
       ['-serial', 'stdio'],
       ...mounts.map(({ host, isWritable = false }, index) => [
@@ -124,4 +122,10 @@ export class VirtualMachine {
     const printed = existsSync(log) ? readFileSync(log, 'utf8') : '';
     throw new Error(`The virtual machine has stopped.\n${this.#errors}${printed}`);
   }
+}
+
+function locate(program: string): string {
+  const { status, stdout } = spawnSync('sh', ['-c', 'command -v "$0"', program]);
+  if (status !== 0) throw new Error(`The virtual machine needs ${program}, which is not installed`);
+  return stdout.toString().trim();
 }
