@@ -20,9 +20,15 @@ const MACHINE = [
   '-icount shift=0',
 ].flatMap((options) => options.split(' '));
 
-/** With fixed addresses, QEMU translates a program once instead of at each start. */
-const KERNEL_OPTIONS =
-  'console=ttyS0 quiet panic=-1 norandmaps nokaslr mitigations=off no_timer_check cryptomgr.notests init_on_alloc=0';
+const KERNEL_OPTIONS = [
+  'console=ttyS0 quiet panic=-1 no_timer_check',
+  // With fixed addresses, QEMU translates a program once instead of at each start.
+  'norandmaps nokaslr',
+  // These features are slow under emulation.
+  'mitigations=off cryptomgr.notests init_on_alloc=0',
+  // Docker refuses to start containers if the kernel has AppArmor and the system lacks its tools.
+  'apparmor=0',
+].join(' ');
 
 /** The reason to skip a test that needs the guest. Once a kernel is named, a missing program is a failure. */
 export const skipWithoutVirtualMachine =
