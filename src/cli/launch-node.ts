@@ -11,9 +11,10 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
     const earlySearch = new EarlySearch();
     if (options.mdns) await earlySearch.query(options.clusterName);
     // The results are cached, so the node's own call returns them, or throws the same error.
-    // A module user's tools are probed later, as that user.
+    // A module user's tools are probed later, as that user. A daemon that a probe leaves would
+    // keep the node from claiming its cgroup.
     const probed =
-      options.moduleUser === undefined
+      options.moduleUser === undefined && options.enforceLimits !== true
         ? probeCapabilities(options).catch(() => undefined)
         : undefined;
     try {

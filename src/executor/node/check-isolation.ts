@@ -44,10 +44,10 @@ export async function checkIsolation({
   const who = `the module user ${user.name}`;
   if (user.uid === 0 || user.uid === process.getuid?.())
     throw usageError(`${who} is root or the node's own user`, 'Create a user for modules only.');
-  if (isSea())
+  if (isSea() && (process.env['SKEIN_PROGRAM_DIR'] ?? '') === '')
     throw usageError(
-      '--module-user does not work with the single executable, which keeps its scripts in a private directory',
-      'Install Skein with npm, where every user can read it.',
+      'the single executable keeps its scripts in a private directory, which the module user cannot read',
+      'Set SKEIN_PROGRAM_DIR to a directory that every user can read, as `skein service install --isolate` does.',
     );
   checkCapabilities();
   mkdirSync(workDir, { recursive: true, mode: 0o700 });

@@ -1,5 +1,5 @@
 /** Plans and prepares what `skein service install --isolate` needs on the host. */
-import { chmodSync, existsSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError, usageError } from '../../../errors.ts';
 import { checkModuleUser } from '../../../io/isolation/confinement.ts';
@@ -16,6 +16,7 @@ import { line, type CliIo } from '../../io.ts';
 import type { InstallFlags } from './flags.ts';
 
 const MODULE_USER_DEFAULT = 'skein-module';
+const CGROUPS = '/sys/fs/cgroup';
 const OTHERS = 0o007;
 
 export interface Isolation {
@@ -80,14 +81,7 @@ export async function prepareIsolation(
   { moduleUser: name, privateFiles }: Isolation,
   service: { readonly user?: string; readonly dataDir: string },
 ): Promise<void> {
-  if (!existsSync('/sys/fs/cgroup/cgroup.controllers'))
-    throw new SkeinError(
-      'SERVICE_FAILED',
-      '--isolate needs cgroup v2, which this host does not use',
-      {
-        hint: 'Nothing was changed. Boot with the kernel parameter systemd.unified_cgroup_hierarchy=1.',
-      },
-    );
+  checkCgroups();
   if ((await findUser(name)) === undefined) await createUser(io, name);
   await checkProgram(await checkModuleUser(name, (await findUser(service.user ?? ''))?.uid));
   for (const path of [service.dataDir, ...privateFiles]) {
@@ -96,6 +90,28 @@ export async function prepareIsolation(
     chmodSync(path, found.mode & 0o7777 & ~OTHERS);
     line(io.stdout, `Closed ${path} to other users`);
   }
+}
+
+function checkCgroups(): void {
+  const refusal = (need: string, remedy: string): SkeinError =>
+    new SkeinError('SERVICE_FAILED', `--isolate needs ${need}`, {
+      hint: `Nothing was changed. ${remedy}`,
+    });
+  if (!existsSync(`${CGROUPS}/cgroup.controllers`))
+    throw refusal(
+      'cgroup v2, which this host does not use',
+      'Boot with the kernel parameter systemd.unified_cgroup_hierarchy=1.',
+    );
+  // The root group never has this file, and systemd always has this group.
+  if (!existsSync(`${CGROUPS}/init.scope/cgroup.kill`))
+    throw refusal('Linux 5.14 or later', 'Upgrade the kernel.');
+  const offered = readFileSync(`${CGROUPS}/cgroup.controllers`, 'utf8').split(/\s/);
+  const missing = ['memory', 'cpu', 'pids'].find((controller) => !offered.includes(controller));
+  if (missing !== undefined)
+    throw refusal(
+      `the cgroup controller ${missing}`,
+      `Boot with the kernel parameter cgroup_enable=${missing}.`,
+    );
 }
 
 async function createUser({ env, stdout }: CliIo, name: string): Promise<void> {
