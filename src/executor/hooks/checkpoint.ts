@@ -15,11 +15,10 @@ import { readFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import { checkNames } from '../workdir/check-names.ts';
-import { placeOf, Placer } from '../workdir/place-files.ts';
+import { makeDirectories, placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
 import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
 import type { HookFactory, StopKind } from './hook.ts';
-import { refuseSymlinks } from '../workdir/isolation/hand-over.ts';
 import { copyPinned, listPinned } from '../workdir/isolation/pinned-files.ts';
 import { isForeign, isIsolated } from '../workdir/isolation/module-user.ts';
 
@@ -104,7 +103,7 @@ export class Checkpoints {
         'MODULE_INPUT',
         `the checkpoint directory ${JSON.stringify(folder)} is outside the working directory`,
       );
-    refuseSymlinks([this.folder]);
+    await makeDirectories([this.folder]);
     await checkNames('checkpoint', this.folder, files);
     // Never hard-link to the blob store, because the module writes to these files.
     await new Placer(false).place(this.folder, files, over);

@@ -2,13 +2,12 @@
  * Prepares the working directory for the program of `skein exec`: its directories, and its item's
  * file at the path that the program is given.
  */
-import { lstatSync, mkdirSync, unlinkSync } from 'node:fs';
+import { lstatSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ITEM_PATH_VARIABLE, type JobHead, type PlacedFile } from '../shared/messages.ts';
-import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
+import { checkForWindows, makeDirectories, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
-import { refuseSymlinks } from '../workdir/isolation/hand-over.ts';
 import { withPinned } from '../workdir/isolation/pinned-files.ts';
 
 export const programHook: HookFactory = (head) => {
@@ -19,8 +18,7 @@ export const programHook: HookFactory = (head) => {
       const directories = [program.directory, ...program.directories].map((at) =>
         placeOf(work, at),
       );
-      refuseSymlinks(directories);
-      for (const directory of directories) mkdirSync(directory, { recursive: true });
+      await makeDirectories(directories);
       const files = itemFilesOf(head);
       if (files.length === 0) return undefined;
       if (process.platform === 'win32')

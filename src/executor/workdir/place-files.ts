@@ -13,7 +13,7 @@ import { applyFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { COPIED_BYTES_MAX, copyIfSmall, FILES_PER_TURN } from './copy-small.ts';
-import { refuseSymlinks } from './isolation/hand-over.ts';
+import { placedMode, refuseSymlinks } from './isolation/hand-over.ts';
 import { isIsolated } from './isolation/module-user.ts';
 
 /**
@@ -41,7 +41,7 @@ export async function makeDirectories(folders: readonly string[]): Promise<void>
   refuseSymlinks(folders);
   for (const [at, folder] of [...new Set(folders)].entries()) {
     if ((at + 1) % FILES_PER_TURN === 0) await setImmediate();
-    mkdirSync(folder, { recursive: true });
+    mkdirSync(folder, { recursive: true, mode: placedMode() });
   }
 }
 
@@ -90,7 +90,10 @@ export class Placer {
     // Set the modes of the deepest directories first, because nothing can be changed inside a
     // read-only directory.
     for (const { path: where, marks } of folders.toSorted((a, b) => b.path.length - a.path.length))
-      await applyFileMetadata(placeOf(root, where), { executable: true, marks });
+      await applyFileMetadata(placeOf(root, where), {
+        executable: true,
+        marks: marks && { ...marks, mode: placedMode(marks.mode) },
+      });
   }
 
   /** Copies the small regular files without the thread pool, and returns the other entries. */

@@ -23,6 +23,14 @@ const ACCESS_MODES = { read: 0o640, enter: 0o750, share: 0o1770 } as const;
 const WRITE_BY_OTHERS = 0o022;
 const SLASH = Buffer.from('/');
 
+/**
+ * Returns the mode for a directory in which the node places files. Once a cache has been unpacked,
+ * other modules can reach it, and must not write to it. The mode also limits an inherited ACL.
+ */
+export function placedMode(mode = 0o777): number {
+  return isIsolated() ? mode & ~WRITE_BY_OTHERS : mode;
+}
+
 /** Grants the module user access to an entry of the node, which that user must be unable to replace. */
 export function grantAccess(path: string, access: keyof typeof ACCESS_MODES): void {
   const user = isolation()?.user;

@@ -10,11 +10,15 @@ export interface Isolation {
   readonly env: Readonly<Record<string, string>>;
 }
 
+const UMASK_MIN = 0o022;
+
 let current: Isolation | undefined;
 
 /** Call this before the first execution. */
 export function isolateModules(chosen: Isolation): void {
   current = chosen;
+  // The module user must be unable to write to the directories that the supervisor creates.
+  process.umask(process.umask(UMASK_MIN) | UMASK_MIN);
 }
 
 /** Returns undefined if modules run as the node's user. */

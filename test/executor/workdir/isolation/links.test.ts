@@ -122,6 +122,16 @@ test('follows no link when it saves or restores a cache [full]', { skip }, async
   one.assertDataIntact();
 });
 
+test('places no directory that a neighbour could write to meanwhile [full]', { skip }, async () => {
+  const one = shared();
+  const folders = [{ path: 'd', marks: { mode: 0o777, changedUs: 0 } }];
+  const inputs = [{ variable: 'IN', single: false, files: [await one.blob('d/a', '')], folders }];
+  const outcome = await one.run(
+    command('stat -c %a "$IN/d"', { inputs, caches: [cacheOf(['c'])] }),
+  );
+  assert.equal(outcome.tail, '755\n');
+});
+
 test("moves no file of the node as a function's written file [full]", { skip }, async () => {
   const one = shared();
   const code = `import fs from 'node:fs';
