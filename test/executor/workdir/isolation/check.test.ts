@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { checkIsolation } from '../../../../src/executor/node/check-isolation.ts';
+import { checkProgram } from '../../../../src/io/isolation/program-access.ts';
 import { ID, site, skip } from './lab.ts';
 
 test('refuses a module user that is unsafe or cannot work [full]', { skip }, async (t) => {
@@ -26,4 +27,13 @@ test('refuses a Node.js that the module user cannot run [full]', { skip }, async
   t.after(() => void (process.execPath = execPath));
   fs.symlinkSync(execPath, (process.execPath = join(data, 'node')));
   await assert.rejects(checkIsolation({ user, workDir, privatePaths: [] }), /cannot run/);
+});
+
+test("checks the program without the installer's secrets [full]", { skip }, async (t) => {
+  const { root, user } = site(t);
+  fs.writeFileSync(join(root, 'test'), '#!/bin/sh\n[ -z "$SKEIN_KEY" ]\n', { mode: 0o755 });
+  const { env } = process;
+  t.after(() => void (process.env = env));
+  process.env = { ...env, PATH: root, SKEIN_KEY: 'secret' };
+  await checkProgram(user);
 });
