@@ -49,9 +49,8 @@ const set = defineCommand({
     if (value === undefined) return exitCodes.interrupted;
     checkSecretValue(value);
     const body = { value, ...(triggers !== undefined && { triggers }) };
-    const changed = await write('PUT /api/v1/secrets/{secret}', { secret: name, body }).catch(
-      explainOlderNode,
-    );
+    const sent = write('PUT /api/v1/secrets/{secret}', { secret: name, body });
+    const changed = await (triggers === undefined ? sent : sent.catch(explainOlderNode));
     const limited = changed.triggers && `, which ${limitText(changed)}`;
     print(changed, name, `Set the secret ${name}${limited ?? ''}`);
     warnIfUntrusted(io, changed);
