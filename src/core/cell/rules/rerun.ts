@@ -194,11 +194,11 @@ function* takeOver(
 ): Generator<undefined, void> {
   const { before, again, mixed } = earlier;
   const taken = new Uint8Array(run.modules.length);
+  const order = yield* orderInSlices(run.spec.modules, slice, run);
   // Named approvers have agreed to one execution of the modules behind them, not to a repetition.
   const ahead = run.spec.modules.some(({ wait }) => wait?.approvers)
-    ? ancestorsOfAll([...again].map((position) => before.modules[position]!))
+    ? ancestorsOfAll(repeatedModules(run, earlier, order))
     : undefined;
-  const order = yield* orderInSlices(run.spec.modules, slice, run);
   for (const index of order) {
     const source = before.modules[index]!;
     const own = run.spec.modules[index]!;
@@ -228,6 +228,21 @@ function* takeOver(
     } else initPhase(module, looked ? 'waiting' : restPhase(module));
     if (slice.spent(1)) yield undefined;
   }
+}
+
+/**
+ * Returns the modules of a rerun that are named wholly or in part, and everything downstream.
+ * @param order The positions of the modules, with dependencies first.
+ */
+function repeatedModules(
+  { spec, modules }: RunRecord,
+  { before, again }: Earlier,
+  order: Iterable<number>,
+): ModuleRecord[] {
+  const found = new Set(Array.from(again, (position) => before.modules[position]!.template));
+  for (const at of order)
+    if (spec.modules[at]!.needs.some((need) => found.has(need))) found.add(at);
+  return Array.from(found, (at) => modules[at]!);
 }
 
 /** Returns the corresponding module of the previous run. */

@@ -134,6 +134,21 @@ test('a named approval carries over only to a rerun of the failed modules', () =
   assert.equal(gateOf(submit(cell, { ...release, resumes })), 'asks');
 });
 
+test('a rerun asks the approvers again if a named module makes a module behind them repeat', () => {
+  const cell = newCell();
+  const run = submit(
+    cell,
+    spec([release.modules[0]!, module('build'), module('go', [0, 1]), module('lint')]),
+  );
+  answer(cell, run, newToken(cell, 'ada'));
+  for (const position of [1, 2, 3]) cell.done(run, position, 'a', succeeded());
+  const asks = (named: number): boolean => {
+    const rerun = { requestKey: `again ${named}`, run, failedOnly: true, modules: [named] };
+    return isOpen(cell.module(opened(cell, cell.apply({ type: 'rerun', ...rerun })), 0));
+  };
+  assert.deepEqual([asks(1), asks(3)], [true, false]);
+});
+
 test('a level 5 cluster or node cannot drop approvers or store limits', () => {
   assert.equal(unknownAt(5, release), '`approvers`');
   assert.deepEqual(putToken(newCell(5), 'bob', ['deploy']), {
