@@ -83,8 +83,8 @@ export interface UserQueues extends Positioned {
 
 export interface PlannedUser {
   readonly key: string;
-  /** The slot limit of the user's token, or 0. */
-  readonly slotsMax: number;
+  /** Whether the user is a token with a slot limit. */
+  readonly hasSlotLimit: boolean;
   /** Returns the CPU that the user holds with its proposed entries, in thousandths of a slot. */
   readonly share: () => number;
   /** The user's queues, by the key of their bucket. */

@@ -304,6 +304,22 @@ test('two tokens of one name have a slot limit each', () => {
   assert.deepEqual(cell.fill(), { ci: 5 });
 });
 
+test('runs of one token with different slot limits, as after a merge, all finish', () => {
+  for (const [first, second] of [
+    [4, 2],
+    [2, 4],
+  ] as const) {
+    const cell = new SharedCell(8);
+    cell.start(actor('ci', first), 3, { requires: { cpu: first - 1 } });
+    cell.start(actor('ci', second), 3, { requires: { cpu: second - 1 } });
+    for (let left = 6; left > 0; left--) {
+      cell.fill();
+      assert.ok(cell.running.length > 0, `${left} modules are stuck`);
+      cell.finish(cell.running[0]!);
+    }
+  }
+});
+
 test('a snapshot keeps the slot limit and what each user holds, without the token', () => {
   const cell = new SharedCell(8);
   const run = cell.start(actor('ci', 2), 5);

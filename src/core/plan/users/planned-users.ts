@@ -30,10 +30,9 @@ export class PlannedUsers {
     const key = mutant(hooks, 'shares-per-run') && run.slotsMax === 0 ? '' : run.user;
     let user = this.users.get(key);
     if (user === undefined) {
-      const ignoresLimit = mutant(hooks, 'slot-limit-per-run');
       user = {
         key,
-        slotsMax: ignoresLimit ? 0 : run.slotsMax,
+        hasSlotLimit: run.slotsMax > 0 && !mutant(hooks, 'slot-limit-per-run'),
         share: () => (milliCpuByUser.get(key) ?? 0) + this.unapplied.pendingMilliCpu(key),
         groups: new Map(),
         held: mutant(hooks, 'aging-ignores-users') ? undefined : new HeldTimes(),

@@ -38,7 +38,8 @@ export function rankOf(
     if (aged === OVERDUE || (isAged && requirement.usesGpus)) since = waitsSince;
   }
   return {
-    isCapped: exceedsSlots(user, share, requirement),
+    // The reducer applies each run's own limit, and a merge can leave a token's runs with several.
+    isCapped: user.hasSlotLimit && exceedsSlots(best.run.record, share, requirement),
     level,
     since,
     share,
