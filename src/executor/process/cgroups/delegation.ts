@@ -16,6 +16,7 @@ import { NODE_CGROUP, textOf } from '../../../io/process-limits.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { CgroupTree } from '../../shared/messages.ts';
 import { findStarter } from '../module-spawner.ts';
+import { commonProgram, systemCalls } from '../start-program.ts';
 import { readControl, writeControl } from './files.ts';
 import { NODE_CPU_WEIGHT, nodeMemoryOf, totalLimitsOf } from './limits.ts';
 
@@ -46,6 +47,8 @@ export interface CgroupHost {
   /** Returns what `systemctl` prints. */
   readonly systemctl: (...args: string[]) => string;
   readonly usableMemory: () => number;
+  /** Whether this Perl can run the starter, which it cannot if it has another architecture. */
+  readonly runsStarter: (perl: string) => boolean;
 }
 
 const thisHost: CgroupHost = {
@@ -54,6 +57,9 @@ const thisHost: CgroupHost = {
   read: textOf,
   systemctl: (...args) => runProgramSync('systemctl', ...args).stdout,
   usableMemory,
+  runsStarter: (perl) =>
+    // The starter does not get the node's environment either, in which PERL5OPT may be set.
+    runProgramSync('/usr/bin/env', '-i', perl, '-e', commonProgram(systemCalls()!)).ok,
 };
 
 /** Reports what `claimCgroups` would achieve, and changes nothing. */
@@ -71,8 +77,10 @@ export function probeCgroups(request: CgroupRequest, host = thisHost): CgroupSup
   if (!existsSync(`${directory}/cgroup.kill`))
     return unsupported('cgroups need Linux 5.14 or later');
   const members = [directory, `${directory}/${NODE_CGROUP}`].flatMap(processesIn);
-  if (!members.every((pid) => belongsToNode(pid, request, host)))
+  if (!members.every((pid) => belongsToNode(pid, members, request, host)))
     return unsupported(`the node shares its cgroup ${name} with other programs`);
+  if (!host.runsStarter(starter.perl))
+    return unsupported(`${starter.perl} does not work on this system`);
   const offered = readControl(directory, 'cgroup.controllers').split(/\s/);
   const controllers = CONTROLLERS.filter((each) => offered.includes(each));
   const bounds = [
@@ -132,11 +140,25 @@ function processesIn(directory: string): number[] {
  * Whether a process is the node or a descendant. A group that also has the node's parent was
  * probably delegated to that program, so it is taken only if the operator has asked for limits.
  */
-function belongsToNode(pid: number, { enforcesLimits }: CgroupRequest, host: CgroupHost): boolean {
+function belongsToNode(
+  pid: number,
+  members: readonly number[],
+  { enforcesLimits }: CgroupRequest,
+  host: CgroupHost,
+): boolean {
   const lineage = lineageOf(pid, host);
   const hasExited = pid > 0 && lineage.length === 0;
   if (hasExited || lineage.includes(host.pid)) return true;
+  // A tool probe may have left an orphan, as podman and Go do.
+  const oldest = lineage.findLast((each) => members.includes(each)) ?? pid;
+  if (startTimeOf(oldest, host) > startTimeOf(host.pid, host)) return true;
   return enforcesLimits && lineageOf(host.pid, host).includes(pid);
+}
+
+/** Returns the clock tick since boot at which a process started, or NaN if it is unknown. */
+function startTimeOf(pid: number, host: CgroupHost): number {
+  const stat = host.read(`/proc/${pid}/stat`);
+  return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]);
 }
 
 /** Returns a process and its ancestors, or nothing if it has exited. */

@@ -46,6 +46,7 @@ function lab(t: TestContext, name = UNIT, delegates = true) {
       return `ControlGroup=${name}\nDelegate=${delegates ? 'yes' : 'no'}\n`;
     },
     usableMemory: () => 8 * GIB,
+    runsStarter: () => true,
   };
   return { group, proc, host, asked };
 }
@@ -110,6 +111,35 @@ test(
     assert.deepEqual(accepts('20\n0'), [false, false]);
   },
 );
+
+test('a daemon that a tool probe has left does not count as another program', { skip }, (t) => {
+  const { group, proc, host } = lab(t);
+  const start = (pid: number, parent: number, ticks: number): void => {
+    proc[`/proc/${pid}/status`] = `PPid:\t${parent}\n`;
+    proc[`/proc/${pid}/stat`] = `${pid} (a) b) S ${parent} ${'0 '.repeat(17)}${ticks} 0\n`;
+  };
+  const accepts = (members: string, request = PLAIN): boolean => {
+    fakeGroup(group, { 'cgroup.procs': members });
+    return probeCgroups(request, host).tree !== undefined;
+  };
+  start(10, 1, 400);
+  start(20, 10, 500);
+  start(40, 1, 450);
+  start(50, 1, 510);
+  start(51, 50, 520);
+  start(60, 10, 510);
+  assert.equal(accepts('20\n50\n51'), true);
+  assert.equal(accepts('20\n40'), false, 'a program that is older than the node');
+  assert.equal(accepts('10\n20\n60', ENFORCING), false, "a later child of the node's parent");
+});
+
+test('modules get no cgroups if the Perl that would put them there fails', { skip }, (t) => {
+  const { group, host } = lab(t);
+  const { tree, limitsProblem } = claimCgroups(PLAIN, { ...host, runsStarter: () => false });
+  assert.equal(tree, undefined);
+  assert.match(limitsProblem, /perl does not work on this system$/);
+  assert.equal(existsSync(join(group, 'skein-node')), false);
+});
 
 test('the probe names what is missing for cgroups and for limits', { skip }, (t) => {
   const { group, proc, host } = lab(t);
