@@ -85,13 +85,25 @@ export function storedLimits(
   const hasScope = start.length + approve.length > 0;
   const expiresAt = given.expiresAt === undefined ? 0 : Date.parse(given.expiresAt);
   if (hasScope && role !== 'runner')
-    throw invalid(`A token that starts or approves triggers has the role runner, not ${role}`);
+    throw invalid(
+      `A token that starts or approves triggers has the role runner, not ${role}`,
+      'Use the role runner, or omit the triggers.',
+    );
   if (params.length > 0 && start.length === 0)
-    throw invalid('Only a token that is limited to starting triggers can name parameters');
+    throw invalid(
+      'Only a token that is limited to starting triggers can name parameters',
+      'Name a trigger to start, or omit the parameters.',
+    );
   if (slots > 0 && (role !== 'runner' || (hasScope && start.length === 0)))
-    throw invalid('Only a runner that can start runs can be limited to a number of slots');
+    throw invalid(
+      'Only a runner that can start runs can be limited to a number of slots',
+      'Omit the slot limit, or let the token start runs.',
+    );
   if (given.expiresAt !== undefined && (expiresAt <= Date.now() || expiresAt > TOKEN_EXPIRY_MAX))
-    throw invalid(`A token must expire between now and the year 9999, not at ${given.expiresAt}`);
+    throw invalid(
+      `A token must expire between now and the year 9999, not at ${given.expiresAt}`,
+      'Choose a time in the future.',
+    );
   if (!hasScope && expiresAt + requestsPerMinute + slots === 0) return undefined;
   const scope = { start: sorted(start), approve: sorted(approve), params: sorted(params) };
   return { expiresAt, requestsPerMinute, slots, ...(hasScope && { scope }) };
@@ -101,6 +113,6 @@ function sorted(names: readonly string[]): string[] {
   return [...new Set(names)].sort();
 }
 
-function invalid(message: string): SkeinError {
-  return new SkeinError('REQUEST_INVALID', message);
+function invalid(message: string, hint: string): SkeinError {
+  return new SkeinError('REQUEST_INVALID', message, { hint });
 }

@@ -86,7 +86,7 @@ export async function checkModuleUser(
   if (user === undefined)
     throw usageError(
       `Cannot run modules as ${name}: there is no such user`,
-      `Create it with \`useradd --system ${name}\`, or run \`skein service install --system --isolate\`.`,
+      `Create it with \`useradd --system --create-home --user-group ${name}\`, or run \`skein service install --system --isolate\`.`,
     );
   if (user.uid === 0 || user.uid === nodeUid)
     throw usageError(

@@ -54,7 +54,7 @@ export const backfillCommand = defineCommand({
   usage: 'backfill <trigger>',
   summary: 'Run each scheduled time of a past period once',
   details: [
-    'Times that have already run are skipped, whatever their result. With `--only-failed`, only those without a successful run or rerun are run. The cluster starts the runs, oldest first, and continues if this command or the leader stops. The exit code is 1 if a run did not succeed.',
+    'Times that have already run are skipped, whatever their result. With `--only-failed`, only those that failed or were cancelled, and have not succeeded since, are run. The cluster starts the runs, oldest first, and continues if this command or the leader stops. The exit code is 1 if a run did not succeed.',
   ],
   arguments: { trigger: 'The name or ID of a trigger' },
   examples: [

@@ -42,7 +42,7 @@ function perform(state: CellState, command: Write): Reply {
   if (secret !== undefined)
     return refuse(
       'UNAUTHORISED',
-      `only an admin may change trigger ${name}, through an upgraded node, because the secret ${secret} is limited to it`,
+      `only an admin may change trigger ${name}, because the secret ${secret} is limited to it; a node older than 0.3.0 cannot make this change, even for an admin`,
     );
   if (action === 'put') return put(state, command);
   if (triggerRow(state, name, id) === undefined)
