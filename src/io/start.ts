@@ -359,7 +359,7 @@ async function settle(
     scratchDir: options.scratchDir,
     dataDir: dataDir.path,
     nodeId: identity.nodeId,
-    secretFiles: [key.path, access?.tokenFile ?? ''],
+    secretFiles: [key.path, access?.tokenFile ?? '', options.tlsKey ?? ''],
   });
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);

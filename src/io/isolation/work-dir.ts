@@ -12,7 +12,7 @@ interface NodePlaces {
   readonly scratchDir: string | undefined;
   readonly dataDir: string;
   readonly nodeId: string;
-  /** The files of the key and the token. One that came from the environment has ''. */
+  /** The files of the keys and the token. One that is not in a file has ''. */
   readonly secretFiles: readonly string[];
 }
 

@@ -74,10 +74,14 @@ function host(t: TestContext) {
 }
 
 test('a node refuses to start if it cannot isolate modules or enforce limits', { skip }, (t) => {
-  const { skein, privileged } = host(t);
+  const { root, skein, privileged } = host(t);
+  const tlsKey = join(root, 'tls.key');
+  fs.writeFileSync(tlsKey, '');
+  fs.chmodSync(tlsKey, 0o644);
   for (const [{ status, stderr }, reason] of [
     [skein(...UP, `--module-user=${ID}`), /lacks the capabilities CAP_SETUID[^]*--isolate/],
     [privileged(...UP, `--module-user=${ID}`), /cannot enter the work directory[^]*--scratch-dir/],
+    [privileged(...UP, `--module-user=${ID}`, `--tls-key=${tlsKey}`), /can read .*tls\.key/],
     [skein(...UP, '--enforce-limits'), /Cannot enforce limits: .*cgroup[^]*service install/],
   ] as const) {
     assert.match(stderr, reason);
