@@ -288,7 +288,7 @@ test('a run with a module that is larger than the slot limit is refused, also as
   ])
     assert.match(
       JSON.stringify(reply),
-      /LIMIT_EXCEEDED.*module m0 requires 2.5 slots, but token ci is limited to 2/,
+      /REQUEST_INVALID.*module m0 requires 2.5 slots, but token ci is limited to 2/,
     );
 });
 

@@ -180,7 +180,7 @@ export function submit(
   if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
     return refused(refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded'));
   const oversized = oversizedProblem(run.spec, by);
-  if (oversized !== undefined) return refused(refuse('LIMIT_EXCEEDED', oversized));
+  if (oversized !== undefined) return refused(refuse('REQUEST_INVALID', oversized));
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   if (supports(state.level, 'mergeFacts'))
