@@ -388,7 +388,7 @@ const optionDefinitions = [
     group: 'Isolation',
     fallback: "the node's user and root need no token",
     meaning:
-      "Require a token for all HTTP requests over TCP, even from the node's own user and root. The Unix socket needs no token.",
+      "Reject HTTP requests over TCP without a token, even from the node's own user and root. The Unix socket needs none.",
   },
   {
     flag: 'allow-container-option',

@@ -21,7 +21,7 @@ export function isolationChecks(nodes: readonly Node[]): Check[] {
     limits,
     warn(
       'isolation',
-      `only some nodes isolate modules; on ${commaList(names, NODES_SHOWN_MAX)}, a pipeline has the rights of the node and can get the cluster key`,
+      `only some nodes isolate modules; a pipeline can get the cluster key on ${commaList(names, NODES_SHOWN_MAX)}`,
       'Run `skein service install --system --isolate` there, even on a node without slots, or remove the node.\nThen run `skein key rotate`.',
     ),
   ];

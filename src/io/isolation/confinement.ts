@@ -11,6 +11,7 @@ import {
   parseUser,
   type IsolationOptions,
 } from '../../options/isolation.ts';
+import { textOf } from '../process-limits.ts';
 import { findUser, groupNames } from './users.ts';
 
 /** The groups whose members can become root, or read any file, without a password. */
@@ -63,7 +64,7 @@ export function cgroupsOf(
   if (enforcesLimits && limitsProblem !== '')
     throw usageError(
       `Cannot enforce limits: ${limitsProblem}`,
-      'Run the node in a delegated cgroup v2, as `skein service install --system` does, or remove --enforce-limits.',
+      `${limitsAdvice()}, or remove --enforce-limits.`,
     );
   if (problem !== '')
     observer.notify({
@@ -72,6 +73,12 @@ export function cgroupsOf(
       message: `modules get no cgroups: ${problem}`,
     });
   return tree;
+}
+
+function limitsAdvice(): string {
+  return /^\d+:[^:]*\bmemory\b/m.test(textOf('/proc/self/cgroup'))
+    ? 'This host controls memory with cgroup v1. Boot it with systemd.unified_cgroup_hierarchy=1 and run `skein service install --system`'
+    : 'Run the node in a delegated cgroup v2, as `skein service install --system` does';
 }
 
 /**
