@@ -112,7 +112,7 @@ const remove = defineCommand({
   summary: 'Delete finished runs and their module results',
   details: ['Their summaries are deleted from the history too.'],
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
-  options: { '--expired': 'Also accept expired runs, and delete their summaries', ...writeOptions },
+  options: { '--expired': 'Accept expired runs too, and delete their summaries', ...writeOptions },
   async run({ client, write, flags, print }, names) {
     const key = flags.requestKey;
     // Resolve all names first, because `latest` or an ID prefix may match a different run after a
