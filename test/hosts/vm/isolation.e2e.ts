@@ -1,8 +1,10 @@
 /** `skein service install --system --isolate` on a real kernel: one boot and one node for all cases. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
+import { runDelegatedTests } from './delegated-tests.ts';
 import {
   CONFIG_DIR,
   DATA_DIR,
@@ -282,6 +284,13 @@ test(
         assert.match(before, /^MainPID=[1-9]/m);
         assert.equal(await nodeProcess(), before);
       });
+
+      await t.test("the executor's tests of real cgroups pass", () =>
+        runDelegatedTests(
+          machine,
+          join(import.meta.dirname, '../../executor/process/cgroups/kernel.test.ts'),
+        ),
+      );
     } catch (error) {
       const log = await machine.attempt('tail -n 40 /var/log/services.log');
       throw new Error(`${String(error)}\nThe services logged:\n${log.stdout}`, { cause: error });
