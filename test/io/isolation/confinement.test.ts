@@ -98,5 +98,5 @@ test('`doctor` warns if only some nodes isolate modules', () => {
     /^pass .*\npass modules run as job; every TCP/,
   );
   assert.match(checksOf(isolated, { slots: 0 }, isolated)[1]!, /^warn only some .* on n1$/);
-  assert.match(checksOf({}, isolated)[1]!, /^warn only some .* on n0, a /);
+  assert.match(checksOf({}, isolated)[1]!, /^warn only some .* on n0$/);
 });

@@ -48,12 +48,12 @@ const create = defineCommand({
       choices: roles,
     },
     '--start <trigger>': repeatable('Limit the token to starting this trigger (repeatable)'),
-    '--param <name>': repeatable('Let it set this parameter with `--start` (repeatable)'),
+    '--param <name>': repeatable('Allow it to set this parameter with `--start` (repeatable)'),
     '--approve <trigger>': repeatable(
       'Limit the token to approving and rejecting the runs of this trigger (repeatable)',
     ),
     '--expires <when>': {
-      help: 'Refuse the token after a duration such as 30d, or from a date',
+      help: 'Reject the token after a duration such as 30d, or from a date',
       parse: futureTime,
     },
     '--rate <requests>': {
@@ -61,7 +61,7 @@ const create = defineCommand({
       parse: wholeNumber(1, TOKEN_COUNT_MAX),
     },
     '--slots <count>': {
-      help: 'Let its runs use at most this many slots together',
+      help: 'Limit its runs to this many slots together',
       parse: wholeNumber(1, TOKEN_COUNT_MAX),
     },
     ...writeOptions,

@@ -13,7 +13,7 @@ export const installOptions = {
   '--isolate': 'Run modules as another user, enforce their limits, and turn off local trust',
   '--no-isolate': 'End the isolation of an installed service',
   '--module-user <user>':
-    'With --isolate, run modules as this user, who is created if missing (default: skein-module)',
+    'Run modules as this user with --isolate. The user is created if missing (default: skein-module)',
   '--replace': 'Stop a node that is running outside the service',
   '--print': 'Print the unit and change nothing',
 };
