@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 
 export const BUSYBOX = '/bin/busybox';
+export const CHECKOUT = join(import.meta.dirname, '../../..');
 export const MKFS = '/sbin/mkfs.ext4';
 
 /** The image is sparse. */
@@ -82,6 +83,7 @@ export function buildRootDisk(directory: string, programs: readonly string[]): s
   }
   for (const name of ['/etc/alternatives', '/etc/ld.so.cache', '/etc/os-release'])
     cpSync(name, join(root, name), { recursive: true, verbatimSymlinks: true });
+  cpSync(join(CHECKOUT, 'package.json'), join(root, 'skein/package.json'));
   for (const program of programs)
     cpSync(program, join(root, 'opt/bin', basename(program)), { dereference: true });
   const image = join(directory, 'root.img');

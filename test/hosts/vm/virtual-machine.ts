@@ -1,6 +1,6 @@
 /**
  * A Linux guest under QEMU's software emulation, with systemd, every cgroup controller and no network device. It sees
- * the host's `/usr` and the checkout (`/skein`) read-only, and shares `/share` with the host.
+ * the host's `/usr` and the built checkout (`/skein`) read-only, and shares `/share` with the host.
  */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,10 +8,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { buildInitialRamDisk, buildRootDisk, BUSYBOX, MKFS, type Mount } from './images.ts';
+import {
+  buildInitialRamDisk,
+  buildRootDisk,
+  BUSYBOX,
+  CHECKOUT,
+  MKFS,
+  type Mount,
+} from './images.ts';
 
 const QEMU = 'qemu-system-x86_64';
-const CHECKOUT = join(import.meta.dirname, '../../..');
 const KERNEL = process.env['TEST_VM_KERNEL'];
 
 const MACHINE = [
@@ -71,7 +77,11 @@ export class VirtualMachine {
     mkdirSync(this.share);
     const mounts: readonly Mount[] = [
       { host: '/usr', guest: '/usr' },
-      { host: CHECKOUT, guest: '/skein' },
+      // The checkout's own directory may be closed to other users.
+      ...['dist', 'node_modules', 'test'].map((name) => ({
+        host: join(CHECKOUT, name),
+        guest: `/skein/${name}`,
+      })),
       { host: this.share, guest: '/share', isWritable: true },
     ];
     const options = [
