@@ -76,10 +76,8 @@ function generationsOf({ expansions, modules }: RunRecord, index: number): numbe
 /** Whether a run has a key that lets modules continue after one that did not succeed. */
 function usesConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
-    ({ condition, continueOnError, excusedItems, after, together, foreach }) =>
-      continueOnError === true ||
-      foreach?.source.type === 'nodes' ||
-      (condition ?? excusedItems ?? after ?? together) !== undefined,
+    ({ condition, continueOnError, excusedItems, after, together }) =>
+      continueOnError === true || (condition ?? excusedItems ?? after ?? together) !== undefined,
   );
 }
 
@@ -577,7 +575,10 @@ export class ClaimChecker implements Checker {
       (withFailed &&
         (phase === 'failed' || phase === 'cancelled') &&
         'sum' in this.#values(cell, run, index));
-    return usesConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
+    if (usesConditions(modules)) return all.filter((each) => hasGiven(run.modules[each]!));
+    // The item of a node that was offline or did not match has no values.
+    const isOnEveryNode = modules[module]!.foreach?.source.type === 'nodes';
+    return isOnEveryNode ? all.filter((each) => run.modules[each]!.phase !== 'skipped') : all;
   }
 
   /** Whether a module should get the values that a dependency had set before it failed. */
