@@ -3,22 +3,11 @@ import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, statSync } f
 import { dirname, resolve } from 'node:path';
 import { isSea } from 'node:sea';
 import { errorMessage, usageError } from '../../errors.ts';
-import { textOf } from '../../io/process-limits.ts';
 import { programPath } from '../../programs.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { environmentOfUser, supervisorEnvironment } from '../shared/environment.ts';
 import { runHelper } from '../workdir/isolation/helper.ts';
 
-/** The capabilities that the node needs, with their numbers in Linux. */
-const CAPABILITIES = {
-  CAP_CHOWN: 0n,
-  CAP_DAC_OVERRIDE: 1n,
-  CAP_FOWNER: 3n,
-  CAP_KILL: 5n,
-  CAP_SETGID: 6n,
-  CAP_SETUID: 7n,
-  CAP_SYS_PTRACE: 19n,
-} as const;
 const STICKY = 0o1000;
 const PROBE_MS = 120_000;
 
@@ -49,7 +38,6 @@ export async function checkIsolation({
       'the single executable keeps its scripts in a private directory, which the module user cannot read',
       'Set SKEIN_PROGRAM_DIR to a directory that every user can read, as `skein service install --isolate` does.',
     );
-  checkCapabilities();
   mkdirSync(workDir, { recursive: true, mode: 0o700 });
   if (statSync(workDir).uid !== process.getuid?.())
     throw usageError(`the work directory ${workDir} belongs to another user`, 'Delete it.');
@@ -84,16 +72,6 @@ export async function checkIsolation({
 
 const INSTALL_HINT =
   'Install Node.js and Skein where every user can read them, such as /usr/local.';
-
-function checkCapabilities(): void {
-  const held = BigInt(`0x${/^CapEff:\s*(\w+)$/m.exec(textOf('/proc/self/status'))?.[1] ?? 0}`);
-  const missing = Object.entries(CAPABILITIES).filter(([, bit]) => ((held >> bit) & 1n) === 0n);
-  if (missing.length > 0)
-    throw usageError(
-      `--module-user needs capabilities that the node lacks: ${missing.map(([name]) => name).join(', ')}`,
-      'Install the node with `skein service install --system --isolate`, or start it as root.',
-    );
-}
 
 function withParents(path: string): string[] {
   return dirname(path) === path ? [path] : [path, ...withParents(dirname(path))];

@@ -130,13 +130,15 @@ exec { $ARGV[0] } @ARGV or give_up("execute $ARGV[0]");`;
   return [starter.perl, '-e', program, '--', ...argv];
 }
 
-/** The capabilities with which the node starts, signals and inspects another user's processes, by bit. */
+/** The capabilities with which the node manages another user's processes and files, by bit. */
 const CAPABILITIES = {
-  CAP_SETUID: 7,
-  CAP_SETGID: 6,
-  CAP_KILL: 5,
-  CAP_SYS_PTRACE: 19,
-  CAP_DAC_OVERRIDE: 1,
+  CAP_SETUID: 7n,
+  CAP_SETGID: 6n,
+  CAP_KILL: 5n,
+  CAP_SYS_PTRACE: 19n,
+  CAP_CHOWN: 0n,
+  CAP_FOWNER: 3n,
+  CAP_DAC_OVERRIDE: 1n,
 };
 
 /** Tries the switch to the module user in a new process. Returns why it cannot work, or ''. */
@@ -154,7 +156,7 @@ give_up($failed) if $failed;`;
   const effective = /^CapEff:\s*(\w+)$/m.exec(stdout)?.[1];
   if (effective === undefined) return `${starter.perl} does not work on this system`;
   const missing = Object.entries(CAPABILITIES)
-    .filter(([, bit]) => ((BigInt(`0x${effective}`) >> BigInt(bit)) & 1n) === 0n)
+    .filter(([, bit]) => ((BigInt(`0x${effective}`) >> bit) & 1n) === 0n)
     .map(([name]) => name);
   if (missing.length > 0) return `the node lacks the capabilities ${missing.join(', ')}`;
   return ok ? '' : `the node ${stderr.trim().replace(/^.*skein: /s, '')}`;
