@@ -50,13 +50,15 @@ function platforms(names: readonly string[]): ValueType {
 export const requiresType = types.map({
   cpu: {
     type: types.anyOf(types.number({ minimum: CPU_MIN, maximum: CPU_MAX }), perItem),
-    description: 'The number of CPU slots to reserve. Actual CPU usage is not limited.',
+    description:
+      'The number of CPU slots to reserve. On a node with `--enforce-limits`, it is also its share of the CPU.',
     default: '`1`',
     expressions: true,
   },
   memory: {
     type: types.anyOf(types.size, perItem),
-    description: 'The memory to reserve, such as `2GiB`. Actual memory usage is not limited.',
+    description:
+      'The memory to reserve, such as `2GiB`. On a node with `--enforce-limits`, it is also a hard limit.',
     expressions: true,
   },
   gpu: {

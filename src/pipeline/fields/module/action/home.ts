@@ -13,7 +13,7 @@ export interface Home {
 export const homeKey: types.Key = {
   type: types.choice(homes),
   description:
-    "With `temporary`, `run` or `steps` get an empty home directory that is deleted afterwards. With `node`, they use that of the node's user.",
+    'With `temporary`, `run` or `steps` get an empty home directory that is deleted afterwards. With `node`, they use that of the user who runs modules.',
   default: '`node`',
 };
 
