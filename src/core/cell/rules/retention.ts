@@ -46,7 +46,7 @@ export function forgetRun(state: CellState, run: RunRecord, asked: boolean): Cel
     addTombstones(state, [
       tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),
     ]);
-  if (asked) deleteSummaryOf(state, run);
+  if (asked && !mutant(state.hooks, 'removal-forgotten')) deleteSummaryOf(state, run);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }
