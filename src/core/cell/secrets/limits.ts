@@ -15,7 +15,7 @@ function limitOfVersion(version: Version): SecretLimit {
   return getOrCreate(limits, version, read).triggers;
 }
 
-/** Of the conflicts and duplicates that a merge has left, every limit applies. */
+/** If a merge has left conflicting or duplicate secrets, all of their limits apply. */
 export function limitOf(state: CellState, secret: string): SecretLimit {
   let limit: SecretLimit;
   for (const { versions } of state.tables.secrets.rows.get(secret) ?? []) {

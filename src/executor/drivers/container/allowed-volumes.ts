@@ -64,7 +64,7 @@ export function allowVolumes(
 
 /**
  * Returns the outermost part of a path that the user could replace, if any. It looks from the root
- * down, so that each answer holds for good. Any group counts, because its bits also stand for ACLs.
+ * down, so that no result can change later. Any group counts, because its bits also reflect ACLs.
  */
 function replaceablePart(path: string, user: ModuleUser): string | undefined {
   if (path === '/') return undefined;

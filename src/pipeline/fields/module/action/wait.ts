@@ -151,7 +151,7 @@ function readWait(fields: Fields, problems: Problems): Wait {
   return { ...APPROVAL, kind: 'duration', durationMs: Math.round(durationMs), message };
 }
 
-/** Expressions are not allowed, because whoever starts a run could then choose its approvers. */
+/** Expressions are not allowed, because a user who starts a run could then choose its approvers. */
 function readApprovers(map: Fields, problems: Problems): string[] | undefined {
   if (!map.keys.includes('approvers')) return undefined;
   const label = map.label('approvers');
