@@ -259,6 +259,25 @@ for (const level of [5, LEVEL])
     assert.deepEqual(upgraded.statuses(hours(1, 4)), ['ran', 'ran', 'failed']);
   });
 
+test('only a repeat with the same parameters repairs a failed time', () => {
+  const side = Object.assign(Backfills.hourly(), { endsRuns: false });
+  side.add('first', hours(-1, 0));
+  side.complete(hours(-1, 0));
+  side.pass(HOUR);
+  side.complete(hours(1, 2));
+  const originals = [...side.cell.state.runs.values()];
+  const times = originals.map((run) => run.spec.trigger!.time);
+  for (const { spec: original } of originals) {
+    const other = { ...original, params: { env: 'test' }, given: ['env'] };
+    side.cell.apply({ type: 'submit', requestKey: `other ${original.trigger!.time}`, spec: other });
+  }
+  assert.deepEqual(side.complete(), times);
+  assert.deepEqual(side.statuses(times), ['failed', 'failed']);
+  for (const { number } of originals) side.rerun(number);
+  side.complete();
+  assert.deepEqual(side.statuses(times), ['ran', 'ran']);
+});
+
 test('a failed time whose later success may have been forgotten is unrecorded', () => {
   const side = Backfills.hourly();
   side.add('first', hours(-800, 0));

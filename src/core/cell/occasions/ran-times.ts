@@ -11,10 +11,11 @@ import {
 import type { Occasion } from '../../../records/automation/trigger.ts';
 import { supports } from '../spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { triggerIdOf } from '../state/trigger-runs.ts';
+import { isFired, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 import type { Tables } from '../tables/snapshot.ts';
 import { compact, includes, lastOf, seriesOf, withTime } from './series.ts';
+import { unknownWork } from './subject.ts';
 
 export function ranTimesOf(cell: Pick<CellState, 'tables'>, id: string): TriggerTimes {
   const [stored] = copiesAt(cell, 'triggerTimes', id);
@@ -62,12 +63,20 @@ export function scheduleOf({ tables }: CellState, run: RunRecord): string | unde
 export function noteResult(state: CellState, run: RunRecord): void {
   const id = supports(state.level, 'backfills') ? scheduleOf(state, run) : undefined;
   if (id === undefined || !isRunFinal(run.phase) || run.cancelCode === 'duplicate') return;
+  if (isOtherWork(run)) return;
   const { time } = run.spec.trigger!;
   const known = ranTimesOf(state, id);
   const result = run.phase === 'succeeded' ? 'succeeded' : 'failed';
   if (includes(known[result], time)) return;
   const ran = withTime(known.ran, time);
   store(state, id, [{ ...known, ran, [result]: withTime(known[result], time) }]);
+}
+
+/** Whether a run repeats a scheduled or backfilled time with other parameters. */
+function isOtherWork(run: RunRecord): boolean {
+  const { occasion, trigger } = run.spec;
+  if (occasion === undefined || isFired(run)) return false;
+  return occasion.work !== '' && occasion.work !== unknownWork(String(trigger!.time));
 }
 
 /** Counts a new backfill of failed times, and returns its round. */
