@@ -1,6 +1,7 @@
 /**
  * Secrets are limited to a trigger that a runner has added, and while a run that needs them waits.
- * During a partition, one side sets a limit, and the other changes that secret and its trigger.
+ * During a partition, one side sets a limit, and the other changes that secret and its trigger. Another
+ * secret is limited on one side, and removed and created again on the other.
  */
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
@@ -63,7 +64,7 @@ export const secretLimitsApart: Scenario = {
       scene.run(2000);
       return [...runs.values()].some((run) => !known.has(run.number) && run.phase === 'succeeded');
     };
-    for (const name of ['A', 'B']) send(scene, first, setSecret(first, name, ++serial));
+    for (const name of ['A', 'B', 'C']) send(scene, first, setSecret(first, name, ++serial));
     add(scene, first, 'deploy', using('A'), 'runner');
     add(scene, first, 'report', using('B'), 'admin');
     scene.submitRun(using('A', 1000));
@@ -84,18 +85,23 @@ export const secretLimitsApart: Scenario = {
       send(scene, second, setSecret(second, 'B', ++serial));
       add(scene, second, 'report', using('B', delayMs), 'runner');
     }
+    limit(scene, first, 'C', 'report');
+    send(scene, second, { type: 'delete', table: 'secrets', key: 'C', row: '' });
+    send(scene, second, setSecret(second, 'C', ++serial));
     merge(scene);
     rotateKey(scene.cluster, 'key1');
     demandResealed(scene.cluster);
     scene.demand('S165', !succeeds('report'), 'the edit of a runner got the secret after a merge');
 
     send(scene, scene.leader, setSecret(scene.leader, 'B', ++serial));
-    for (const secret of ['A', 'B']) {
+    for (const secret of ['A', 'B', 'C']) {
       const key = scene.submitRun(using(secret));
       scene.run(1000);
       scene.demand('S166', scene.runOf(key) === undefined, `${secret} has lost its limit`);
     }
     add(scene, scene.leader, 'report', using('B'), 'admin');
     scene.demand('S166', succeeds('deploy') && succeeds('report'), 'a trigger lost its secret');
+    add(scene, scene.leader, 'report', using('C'), 'admin');
+    scene.demand('S166', succeeds('report'), 'the trigger did not get the recreated secret');
   },
 };

@@ -16,6 +16,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { forgetRemovedReceivers } from '../notifications/outbox.ts';
 import { limitOf, withLimit } from '../secrets/limits.ts';
 import { describeUnusable } from '../secrets/lookup.ts';
+import { buryLimits, mergeSecrets } from '../secrets/merge.ts';
 import { resealRow } from '../secrets/reseal.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
@@ -127,6 +128,7 @@ export function remove(state: CellState, { table: name, key, row }: Delete): App
   }
   const table = state.tables[name];
   if (!table.rows.has(key)) return { reply: ok, events: [] };
+  if (name === 'secrets' && supports(state.level, 'limitedSecrets')) buryLimits(table, key, row);
   deleteRows(table, key, row === '' ? undefined : row);
   if (mutant(state.hooks, 'tombstones-dropped')) table.tombstones.clear();
   return { reply: ok, events: changed(state, name, [key]) };
@@ -139,7 +141,7 @@ export function mergeTables(state: CellState, other: Tables): CellEvent[] {
     const keys = new Set([...table.rows.keys(), ...other[name].rows.keys()]);
     const ignoresRemovals = name === 'secrets' && mutant(state.hooks, 'removed-secret-returns');
     const narrows = name === 'tokens' && !mutant(state.hooks, 'token-limits-not-merged');
-    const merge = narrows ? mergeTokens : mergeTable;
+    const merge = narrows ? mergeTokens : name === 'secrets' ? mergeSecrets : mergeTable;
     merge(table, ignoresRemovals ? { ...other[name], tombstones: new Set() } : other[name]);
     return changed(state, name, keys);
   });
@@ -201,6 +203,7 @@ const LEVEL_6_TABLES = [
   'runCancels',
   'runPauses',
   'runReruns',
+  'approvalReruns',
   'removedRuns',
   'triggerWithdrawals',
   'triggerTimes',

@@ -10,22 +10,23 @@ export type SecretLimit = readonly string[] | undefined;
 
 const limits = new WeakMap<Version, { readonly triggers: SecretLimit }>();
 
-function limitOfVersion(version: Version): SecretLimit {
+export function limitOfVersion(version: Version): SecretLimit {
   const read = () => ({ triggers: decodeValue('secrets', version.value)!.triggers });
   return getOrCreate(limits, version, read).triggers;
 }
 
 /** If a merge has left conflicting or duplicate secrets, all of their limits apply. */
 export function limitOf(state: CellState, secret: string): SecretLimit {
+  const rows = state.tables.secrets.rows.get(secret) ?? [];
+  const isLoose = mutant(state.hooks, 'merge-loosens-secret-limit');
+  return commonLimit(rows.flatMap(({ versions }) => (isLoose ? [versions[0]] : versions)));
+}
+
+/** Returns the triggers that all of these versions allow. */
+export function commonLimit(versions: readonly Version[]): SecretLimit {
   let limit: SecretLimit;
-  for (const { versions } of state.tables.secrets.rows.get(secret) ?? []) {
-    const isLoose = mutant(state.hooks, 'merge-loosens-secret-limit');
-    for (const version of isLoose ? [versions[0]] : versions) {
-      const triggers = limitOfVersion(version);
-      if (triggers !== undefined)
-        limit = (limit ?? triggers).filter((one) => triggers.includes(one));
-    }
-  }
+  for (const triggers of versions.map(limitOfVersion))
+    if (triggers !== undefined) limit = (limit ?? triggers).filter((one) => triggers.includes(one));
   return limit;
 }
 
