@@ -383,6 +383,15 @@ export const tables = {
     keysMax: 1000,
     isPrivate: true,
   },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/rules/rerun/approvals.ts`). */
+  approvalReruns: {
+    kind: 'flag',
+    key: 'position of an approval and request key',
+    /** The next run that kept the approval. */
+    value: struct({ runId: text(NAME_LENGTH_MAX), requestKey: text(NAME_LENGTH_MAX) }),
+    keysMax: REQUEST_FACTS_MAX,
+    isPrivate: true,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;

@@ -31,6 +31,7 @@ import {
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
+import { spentApprovals } from './rerun/approvals.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
 import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
@@ -47,12 +48,16 @@ type Rerun = CommandOf<'rerun'>;
 /** Considering one module's result for reuse costs this many `Slice` steps. */
 const MODULE_STEPS = 20;
 
-/** Builds the record of a rerun without changing the state. */
+/**
+ * Builds the record of a rerun without changing the state.
+ * @param asked The positions of approvals that must be given again.
+ */
 export function* prepareRerun(
   state: CellState,
   index: LogIndex,
   command: Rerun,
   slice: Slice,
+  asked: ReadonlySet<number> = new Set(),
 ): Generator<undefined, RunRecord | SpecProblem> {
   assert(state.cellId !== '', 'the cell must be initialised before a rerun');
   const before = state.runs.get(command.run);
@@ -112,7 +117,7 @@ export function* prepareRerun(
       code: 'BLOB_NOT_FOUND',
       message: `cannot read the output values of run ${before.shortId}`,
     };
-  yield* takeOver(state, run, { before, again, mixed: mixedUsers(before) }, slice);
+  yield* takeOver(state, run, { before, again, asked, mixed: mixedUsers(before) }, slice);
   if (before.images.length > 0) {
     const kept = run.modules.filter(({ phase }) => phase === 'succeeded');
     run.images = inheritedPins(before, new Set(kept.map(({ template }) => template)));
@@ -127,6 +132,10 @@ export function* prepareRerun(
       code: 'RUN_SUCCEEDED',
       message: `run ${before.shortId} has no failed modules to rerun`,
     };
+  const spent = yield* spentApprovals(state, run, before, slice);
+  // Without these approvals, the results behind them cannot be taken over either.
+  if (spent.length > 0)
+    return yield* prepareRerun(state, index, command, slice, new Set([...asked, ...spent]));
   if (!supports(state.level, 'repeats')) return run;
   run.spec = withRepeats(run, before, again);
   // A new cached result must not build on work from before the request.
@@ -177,6 +186,8 @@ interface Earlier {
    * succeeded.
    */
   readonly again: ReadonlySet<number>;
+  /** The positions of approvals that must be given again. */
+  readonly asked: ReadonlySet<number>;
   /** The positions of modules whose results may come from either of two images of one name. */
   readonly mixed: ReadonlySet<number>;
 }
@@ -192,7 +203,7 @@ function* takeOver(
   earlier: Earlier,
   slice: Slice,
 ): Generator<undefined, void> {
-  const { before, again, mixed } = earlier;
+  const { before, again, asked, mixed } = earlier;
   const taken = new Uint8Array(run.modules.length);
   const order = yield* orderInSlices(run.spec.modules, slice, run);
   // Named approvers have agreed to one execution of the modules behind them, not to a repetition.
@@ -205,6 +216,7 @@ function* takeOver(
     const { needs } = own;
     const standing =
       !again.has(index) &&
+      !asked.has(index) &&
       !(own.wait?.approvers !== undefined && ahead?.has(index) === true) &&
       (own.effectful || !mixed.has(index)) &&
       needs.every((need) => taken[need] === 1) &&

@@ -27,6 +27,7 @@ import {
   rememberKey,
 } from '../state/requests.ts';
 import { prepareRerun } from './rerun.ts';
+import { recordKeptApprovals } from './rerun/approvals.ts';
 import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/state.ts';
@@ -207,6 +208,7 @@ export function submit(
   if (command.type === 'rerun' || command.awaitsFiles !== true) supersedeUpload(state, requestKey);
   touchPipeline(state, run.spec.name);
   recordRepeat(state, run);
+  if (type === 'rerun') recordKeptApprovals(state, run);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },
     ...takenOver(state, run),

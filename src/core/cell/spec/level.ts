@@ -92,7 +92,7 @@
  *      the command `keep`. The command `retire` has `overrides` and `uncached`.
  *    - Results report `cpuMs` and `memoryExact`.
  *    - Tokens have `limits`, which only the query `tokensWithLimits` returns. An approval has
- *      `approvers`, and the command `answer` names its `token`.
+ *      `approvers`, with the table `approvalReruns`, and the command `answer` names its `token`.
  *    - The writes of clients carry their `audit` entry.
  *    - Secrets may have `triggers`, with the command `limitSecret` and the query `triggerSecret`.
  *      Triggers have `byAdmin`, their command has `isAdmin`, and an occasion has `trustedVersion`.
