@@ -13,6 +13,8 @@ import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Socket } from 'node:net';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSpan } from '../../core/text/duration.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -23,7 +25,7 @@ import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
 import { routedSocket } from './routed-socket.ts';
 import type { Answer, Input, OperationName, WriteName } from '../../http/operations.ts';
-import { RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
+import { RATE_LIMIT_HEADER, RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
 import { targetOf, type PathParams } from '../../api/target.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
@@ -66,10 +68,11 @@ export interface ClientInit {
    * Called with the age of the data when a response comes from a node that cannot reach a quorum.
    */
   readonly stale?: (ageMs: number) => void;
-  /** Called when the fallback endpoint is first used. */
+  /** Called when the fallback endpoint is first used, and when a request first has to wait. */
   readonly warn?: (warning: string) => void;
 }
 
+type WaitCause = 'rate' | 'busy';
 type UploadPath = '/api/v1/blobs' | '/api/v1/blobs:pack';
 type Stored<P extends UploadPath> = Answer<`POST ${P}`>;
 type UploadState = Pick<
@@ -137,6 +140,7 @@ export class Client {
   readonly #init: ClientInit;
   readonly #fallback: Fallback;
   readonly #pool = new ConnectionPool();
+  readonly #explainedWaits = new Set<WaitCause>();
   /** The endpoint that responded last, which is tried first. */
   #last: Endpoint | undefined;
 
@@ -416,6 +420,11 @@ export class Client {
             throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
           throw error;
         }
+        if (isBusy)
+          this.#explainWait(
+            'busy',
+            `retrying for up to ${shortSpan(BUSY_PATIENCE_MS)}: ${error.message}`,
+          );
         this.#last = undefined;
         await pause(RETRY_MS, undefined, call.signal === undefined ? {} : { signal: call.signal });
       }
@@ -508,8 +517,19 @@ export class Client {
       const delayMs = rateDelayMs((name) => response.headers[name]);
       if (delayMs === 0 || Date.now() + delayMs > end) return response;
       response.destroy();
+      const rate = Number(response.headers[RATE_LIMIT_HEADER]);
+      this.#explainWait(
+        'rate',
+        `the token has reached its limit of ${formatCount(rate, 'request')} a minute; waiting ${shortSpan(delayMs)}, and again whenever needed`,
+      );
       await pause(delayMs, undefined, call.signal === undefined ? {} : { signal: call.signal });
     }
+  }
+
+  /** Warns once for each cause, because a command may send hundreds of requests. */
+  #explainWait(cause: WaitCause, warning: string): void {
+    if (!this.#explainedWaits.has(cause)) this.#init.warn?.(warning);
+    this.#explainedWaits.add(cause);
   }
 
   async #once(

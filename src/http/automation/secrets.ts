@@ -121,7 +121,8 @@ export const secretOperations = [
     summary: 'Limit a secret to triggers, or remove its limit',
     role: 'admin',
     action: 'secrets.limit',
-    description: 'Only an admin may then change those triggers. The value stays as it is.',
+    description:
+      "Only an admin may then change those triggers. The value stays as it is. A runner can still read it by running a module beside a trigger's modules.",
     isWrite: true,
     body: limitBodySchema,
     answer: changedSchema,

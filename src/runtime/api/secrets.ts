@@ -36,7 +36,10 @@ export interface SecretsApi {
     value: string,
     options?: SetSecretOptions & { readonly by?: string },
   ): Promise<void>;
-  /** Limits a secret to these triggers, or removes its limit with null. Its value stays. */
+  /**
+   * Limits a secret to these triggers, or removes its limit with null. Its value stays. A runner can
+   * still read it by running a module beside a trigger's modules.
+   */
   limit(name: string, triggers: readonly string[] | null, options?: WriteOptions): Promise<void>;
   remove(name: string, options?: WriteOptions): Promise<void>;
 }

@@ -15,6 +15,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
 import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
 import { isSkeinError } from '../../../src/errors.ts';
+import { TestBed } from '../harness.ts';
 
 async function serve(t: TestContext, listener: RequestListener): Promise<Endpoint> {
   const server = createServer(listener).listen(0, '127.0.0.1');
@@ -65,6 +66,33 @@ test("the client waits for Retry-After if its token's rate is exceeded [full]", 
   asked = 0;
   const stream = Readable.from(['once']);
   await assert.rejects(client.upload('/api/v1/blobs', stream), { code: 'LIMIT_EXCEEDED' });
+});
+
+test('the CLI says once on stderr why it waits after a 429 [full]', async (t) => {
+  for (const [headers, expected] of [
+    [
+      { 'x-skein-rate-limit': 60, 'retry-after': '1' },
+      /^warning: .*60 requests a minute.*1 ?s.*\n$/,
+    ],
+    [{}, /^warning: .*too busy.*\n$/],
+  ] as const) {
+    let left = 2;
+    const { shown } = await serve(t, (_request, response) => {
+      const refusal = { code: 'LIMIT_EXCEEDED', detail: 'too busy', retryable: true };
+      if (left-- > 0) response.writeHead(429, headers).end(JSON.stringify(refusal));
+      else response.end('{"tokens":[]}');
+    });
+    const { stdout, stderr } = await new TestBed(t).run([
+      'token',
+      'list',
+      '--api',
+      shown,
+      '-o',
+      'json',
+    ]);
+    assert.deepEqual(JSON.parse(stdout), { tokens: [] });
+    assert.match(stderr, expected);
+  }
 });
 
 test('the client retries when a node drops the connection during startup', async (t) => {

@@ -8,9 +8,6 @@ import {
   TOKEN_COUNT_MAX,
   TOKEN_EXPIRY_MAX,
 } from '../../../io/key/cluster-token.ts';
-import { didYouMean, quote } from '../../../pipeline/text/problems.ts';
-import { suggest } from '../../../pipeline/text/suggest.ts';
-import type { Client } from '../../client/client.ts';
 import { line } from '../../io.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { ageCell } from '../../output/table.ts';
@@ -24,6 +21,7 @@ import {
   writeOptions,
 } from '../../options.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
+import { scopeDoubts } from './scope-doubts.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -107,21 +105,10 @@ const create = defineCommand({
         `Created the ${made.role} token ${name}${isLimited ? ` (${limitsText(made.limits, io.now())})` : ''}. Save it now, because it cannot be shown again.`,
       );
     // The token is stored, so a failed check must not fail the command.
-    const doubts = await triggerDoubts(client, [start ?? [], approve ?? []].flat()).catch(() => []);
+    const doubts = await scopeDoubts(client, limits).catch(() => []);
     for (const doubt of doubts) line(io.stderr, `warning: ${doubt}`);
   },
 });
-
-/** Says which names may be mistakes. A trigger that has yet to be added is no error. */
-async function triggerDoubts(client: Client, given: readonly string[]): Promise<string[]> {
-  if (given.length === 0) return [];
-  const names = (await client.call('GET /api/v1/triggers')).triggers.map(({ name }) => name);
-  const unknown = [...new Set(given)].filter((name) => !names.includes(name));
-  return unknown.map((name) => {
-    const hint = didYouMean(suggest(name, names)) ?? 'the token applies to it once it is added';
-    return `no trigger is named ${quote(name)}; ${hint}`;
-  });
-}
 
 /** Whether a node has refused a request because it does not know the field `limits`. */
 function refusesLimits(error: unknown): boolean {

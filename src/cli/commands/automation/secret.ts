@@ -54,6 +54,7 @@ const set = defineCommand({
     const limited = changed.triggers && `, which ${limitText(changed)}`;
     print(changed, name, `Set the secret ${name}${limited ?? ''}`);
     warnIfUntrusted(io, changed);
+    if (triggers) warnOfRunners(io, name, triggers);
     if (Buffer.byteLength(value) < SHORT_BYTES)
       line(io.stderr, `The value is shorter than ${SHORT_BYTES} bytes, so logs may reveal it.`);
     return exitCodes.ok;
@@ -65,6 +66,7 @@ const limit = defineCommand({
   summary: 'Limit a secret to triggers, or remove its limit',
   details: [
     'The triggers replace those of an earlier limit, and only an admin may then change them. The value stays as it is.',
+    "A runner can still read the secret by running a module beside a trigger's modules, because they share a user.",
   ],
   arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
   examples: [
@@ -86,6 +88,7 @@ const limit = defineCommand({
     }).catch(explainOlderNode);
     print(changed, name, `The secret ${name} ${limitText(changed)}`);
     warnIfUntrusted(io, changed);
+    if (triggers) warnOfRunners(io, name, triggers);
   },
 });
 
@@ -190,6 +193,13 @@ function warnIfUntrusted(io: CliIo, { name, untrusted = [] }: SecretChangedJson)
     );
 }
 
+function warnOfRunners(io: CliIo, name: string, [trigger]: readonly string[]): void {
+  line(
+    io.stderr,
+    `warning: a runner can still read ${name} by running a module on a node that uses it, because all modules there share one user, even with --module-user. Give people who must not read it a limited token instead: \`skein token create NAME --start ${trigger}\`.`,
+  );
+}
+
 /** An older node refuses the field `triggers` and lacks the route for limits, so it stores nothing. */
 function explainOlderNode(error: unknown): never {
   if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
@@ -202,7 +212,13 @@ function explainOlderNode(error: unknown): never {
   );
 }
 
-function adviceOn({ name, state, key, conflicts }: SecretListJson['secrets'][number]): string[] {
+function adviceOn({
+  name,
+  state,
+  key,
+  conflicts,
+  triggers,
+}: SecretListJson['secrets'][number]): string[] {
   const again = `\`skein secret set ${name}\``;
   switch (state) {
     case 'ok':
@@ -210,7 +226,7 @@ function adviceOn({ name, state, key, conflicts }: SecretListJson['secrets'][num
     case 'conflict': {
       const others = conflicts.map(({ updatedBy }) => updatedBy).join(', ');
       return [
-        `${name} was also set by ${others} during a partition, and that value is not used. Resolve the conflict with ${again}.`,
+        `${name} was also set by ${others} during a partition, and that value is not used.${triggers ? ' The limits of both sides apply.' : ''} Resolve the conflict with ${again}.`,
       ];
     }
     case 'duplicate':

@@ -1,9 +1,10 @@
-/** Tests `skein secret` against a server that has no routes for secrets. */
+/** Tests `skein secret` against a node, and against a server that has no routes for secrets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'node:test';
+import { startNode } from '../../../docs/support/cluster-of-one.ts';
 import { TestBed } from '../../harness.ts';
 
 test('`secret set` blames an older node for the limit only if one was given', async (t) => {
@@ -21,4 +22,18 @@ test('`secret set` blames an older node for the limit only if one was given', as
     (await bed.run(['secret', 'set', 'KEY', '--api', url, ...flags], { stdin: 'a-value' })).stderr;
   assert.match(await set('--trigger', 'deploy'), /cannot limit secrets/);
   assert.match(await set(), /no route/);
+});
+
+test('limiting a secret tells the admin that a runner can still read it [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const secret = async (command: string): Promise<string> => {
+    const { code, stderr } = await bed.run(['secret', ...command.split(' ')], { stdin: 'a-value' });
+    assert.equal(code, 0, stderr);
+    return stderr;
+  };
+  for (const command of ['set KEY --trigger deploy', 'limit KEY --trigger deploy -o json'])
+    assert.match(await secret(command), /runner can still read KEY.*--start deploy/s);
+  for (const command of ['set KEY', 'limit KEY --unlimited'])
+    assert.equal(await secret(command), '');
 });
