@@ -17,6 +17,10 @@ const numbers = {
   prctl: [157, 167],
   setsid: [112, 157],
   openat: [257, 56],
+  pread: [17, 67],
+  write: [1, 64],
+  close: [3, 57],
+  sigprocmask: [14, 135],
   dup3: [292, 24],
   execve: [59, 221],
   prlimit: [302, 261],
@@ -119,10 +123,14 @@ sub read_request {
   return ([$cgroup, $score, $ids], $cwd, \@argv, \@env, @extra);
 }
 
+# A Perl file handle would cost a forked child many page faults. The quotes make syscall pass
+# a pointer even for a number.
 sub write_file {
-  my $file;
-  # O_WRONLY.
-  sysopen($file, $_[0], 1) && syswrite($file, $_[1]);
+  # AT_FDCWD; O_WRONLY.
+  (my $fd = syscall(${system.openat}, -100, "$_[0]", 1, 0)) >= 0 or return 0;
+  my $written = syscall(${system.write}, $fd, "$_[1]", length $_[1]);
+  syscall(${system.close}, $fd);
+  $written > 0;
 }
 
 # Returns what could not be done, or ''.

@@ -50,7 +50,7 @@ async function spawned(program: ModuleProgram): Promise<{ code: unknown; printed
 }
 
 test(
-  'commands and functions are preferred victims of the OOM killer, and the supervisor is not',
+  'commands and functions are preferred victims of the OOM killer, and their parents are not',
   { skip: process.platform !== 'linux' && 'needs Linux' },
   async (t) => {
     const own = Number(textOf('/proc/self/oom_score_adj'));
@@ -58,8 +58,9 @@ test(
     const source = `import { readFileSync } from 'node:fs';
       export const score = () => ({ score: readFileSync('/proc/self/oom_score_adj', 'utf8') });`;
     const [launching, spawning] = [bench(t), bench(t, { maxLaunchers: 0 })];
+    const scores = 'cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj';
     for (const { run } of [launching, spawning])
-      assert.equal((await run(command('cat /proc/self/oom_score_adj'))).tail, expected);
+      assert.equal((await run(command(scores))).tail, `${expected}${own}\n`);
     assert.deepEqual((await spawning.run(bundled(source, 'score'))).values, { score: expected });
     assert.equal(Number(textOf(`/proc/${spawning.executor.supervisorPid}/oom_score_adj`)), own);
   },

@@ -71,12 +71,16 @@ open(my $supervisor, '+<&=', 3) or exit 1;
 # PR_SET_NAME. PR_SET_CHILD_SUBREAPER: orphaned descendants become children of this process.
 syscall(${system.prctl}, 15, my $name = '${LAUNCHER_NAME}', 0, 0, 0);
 syscall(${system.prctl}, 36, 1, 0, 0, 0) == 0 or exit 1;
-# Stop signals are ignored, as in the supervisor.
-$SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'IGNORE';
+# Like the supervisor, the launcher survives SIGHUP, SIGINT and SIGTERM. It blocks them (SIG_BLOCK),
+# which a child undoes with one call. A child inherits no pending signal.
+my $stop_signals = pack('Q', 1 << 0 | 1 << 1 | 1 << 14);
+syscall(${system.sigprocmask}, 0, $stop_signals, 0, 8) == 0 or exit 1;
 
-my ($count, $group, $peak_file, $cpu_file) = 0;
+my $prefix = $ENV{${CGROUP_PREFIX_VARIABLE}};
+my $reusable_peak = $ENV{${REUSABLE_PEAK_VARIABLE}};
+my ($count, $group, $clone_arguments, $peak_file, $cpu_file) = 0;
 while (1) {
-  my $pid = fork_into_cgroup();
+  my $pid = $prefix ? fork_into_cgroup() : -1;
   $pid = fork // exit 1 if $pid < 0;
   launch($group ? $count : 0) if $pid == 0;
   my $gone;
@@ -96,30 +100,36 @@ while (1) {
 
 # Returns -1 if that is not possible.
 sub fork_into_cgroup {
-  my $prefix = $ENV{${CGROUP_PREFIX_VARIABLE}} // return -1;
   unless ($group) {
     my $path = $prefix . ++$count;
     mkdir($path) && sysopen($group, $path, 0) or undef $group, return -1;
     sysopen($peak_file, "$path/memory.peak", 0);
     sysopen($cpu_file, "$path/cpu.stat", 0);
+    # CLONE_INTO_CGROUP; SIGCHLD.
+    $clone_arguments = pack('Q11', 1 << 33, 0, 0, 0, 17, 0, 0, 0, 0, 0, fileno $group);
   }
-  # CLONE_INTO_CGROUP; SIGCHLD.
-  my $arguments = pack('Q11', 1 << 33, 0, 0, 0, 17, 0, 0, 0, 0, 0, fileno $group);
-  my $pid = syscall(${system.clone3}, $arguments, length $arguments);
+  my $pid = syscall(${system.clone3}, $clone_arguments, length $clone_arguments);
   undef $group, rmdir "$prefix$count" if $pid < 0;
   return $pid;
 }
 
 sub counters_if_reusable {
-  my ($peak, $cpu) = map { sysseek($_, 0, 0); my $text = ''; sysread($_, $text, 64); $text =~ /(\d+)/ ? $1 : 0 }
-    $peak_file, $cpu_file;
-  return $peak < $ENV{${REUSABLE_PEAK_VARIABLE}} ? " $peak $cpu" : '';
+  my ($peak, $cpu) = (first_number($peak_file), first_number($cpu_file));
+  return $peak < $reusable_peak ? " $peak $cpu" : '';
+}
+
+# Returns 0 if the file is missing.
+sub first_number {
+  my $text = "\0" x 64;
+  syscall(${system.pread}, fileno($_[0]) // -1, $text, length $text, 0);
+  $text =~ /(\d+)/ ? $1 : 0;
 }
 
 sub launch {
-  syscall(${system.setsid}) > 0 or kill('KILL', $$);
-  $SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'DEFAULT';
-  syswrite($supervisor, "ready $$ $_[0]\n");
+  (my $pid = syscall(${system.setsid})) > 0 or kill('KILL', $$);
+  # SIG_UNBLOCK.
+  syscall(${system.sigprocmask}, 1, $stop_signals, 0, 8);
+  syswrite($supervisor, "ready $pid $_[0]\n");
   my ($confinement, $cwd, $argv, $env, $output, @relay) = read_request($supervisor);
   my ($pipe, $failed);
   # AT_FDCWD; O_WRONLY | O_CLOEXEC.

@@ -100,6 +100,8 @@ export class Launcher {
         [MARKER_VARIABLE]: init.mark,
         [CGROUP_PREFIX_VARIABLE]: reserved?.prefix,
         [REUSABLE_PEAK_VARIABLE]: reserved?.reusablePeak.toString(),
+        // Otherwise every child looks up the C functions that the launcher itself never calls.
+        LD_BIND_NOW: '1',
       },
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
       detached: true,
