@@ -16,6 +16,7 @@ import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
+import { AuditOutbox } from '../runtime/audit/outbox.ts';
 import { ClusterAccess } from '../runtime/client/cluster-access.ts';
 import { createNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
@@ -29,6 +30,7 @@ import { measureHostUsage } from './capabilities/host-usage.ts';
 import { offeredResources } from './capabilities/resources.ts';
 import { launchersAllowed, slotsAllowed } from './capabilities/slots.ts';
 import { PathToolFinder } from './capabilities/tool-finder.ts';
+import { auditFile } from './data-dir/audit-file.ts';
 import { acquireDataDir, type DataDir } from './data-dir/data-dir.ts';
 import { rememberDataDir } from './data-dir/known-dirs.ts';
 import { fenceCommand } from './fence-command.ts';
@@ -214,6 +216,7 @@ async function assemble(
   const receiving = { triggers: api.triggers, blobs, observer, node: name, secretOf };
   const webhooks = await startWebhooks(receiving, options, basis.certificate);
   opened.push(() => webhooks.close());
+  const auditOutbox = new AuditOutbox(runtime, auditFile(dataDir.path));
   const http =
     access === undefined
       ? undefined
@@ -249,7 +252,7 @@ async function assemble(
           version: VERSION,
           token: access.token,
           sessionSecret: basis.identity.privateKey.raw,
-          clusterAccess: new ClusterAccess(runtime),
+          clusterAccess: new ClusterAccess(runtime, auditOutbox),
           httpWorkers: runtime.httpWorkers,
           secrets: new ClusterSecrets(runtime),
           isTrusted: access.isTrusted,
@@ -268,6 +271,7 @@ async function assemble(
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start();
+  auditOutbox.start();
   tracer?.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
   runtime.context.poll(MISSING_FILES_EVERY_MS, () => void missing.check());

@@ -18,7 +18,7 @@ import { within } from '../runtime/within.ts';
 import { createToken, nodeServer, OWNER, serve } from './access-cluster.ts';
 
 /** The audited operations that are not one write to the log. docs/operations/access.md lists them. */
-const AFTERWARDS = [
+const AUDITED_FIRST = [
   'DELETE /api/v1/blobs/{cid}',
   'POST /api/v1/blobs/{cid}:pin',
   'POST /api/v1/blobs/{cid}:unpin',
@@ -147,8 +147,8 @@ test('every audited route commits its entry together with its write [full]', asy
   const untested = operations
     .filter((operation) => isAudited({ ...splitName(operation.name), operation }))
     .filter(({ name }) => !tested.has(name));
-  assert.deepEqual(untested.map(({ name }) => name).sort(), AFTERWARDS);
-  assert.ok(untested.every(({ isAuditedAfterwards }) => isAuditedAfterwards));
+  assert.deepEqual(untested.map(({ name }) => name).sort(), AUDITED_FIRST);
+  assert.ok(untested.every(({ isAuditedFirst }) => isAuditedFirst));
 });
 
 test('a change has one entry if its node crashes before the reply, and the client resends it', async () => {

@@ -1,20 +1,17 @@
 /**
  * Makes the audit entry of every request that changes something. A write takes its entry along, so
- * that both commit together. The entry follows the change only if that is not a write to the log, or
- * if the cell's level is too low. Request bodies are never recorded, because they may contain secrets.
+ * that both commit together. Any other action is recorded before it starts, and again with its
+ * outcome. Request bodies are never recorded, because they may contain secrets.
  */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Change } from '../../records/access.ts';
 import { digestOf } from '../../io/key/cluster-token.ts';
+import { attemptEntry } from '../../runtime/audit/attempts.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import type { DeclaredOperation } from '../server/route.ts';
 import { label } from './authenticator.ts';
 import { callerOf } from './guard.ts';
-
-/** A response waits at most this long for an entry that follows its change. */
-const RECORD_WAIT_MS = 1000;
 
 interface RequestAudit {
   /** Stands for the request key of a request that has none. */
@@ -23,33 +20,46 @@ interface RequestAudit {
   readonly wasAtomic: boolean;
   /** The entry that a write of this request has taken along. */
   sent?: Change;
+  /** The entry for the success of an action whose start has been recorded. */
+  started?: Change;
 }
 
 const audits = new WeakMap<FastifyRequest, RequestAudit>();
 
 export function auditChanges(
   app: FastifyInstance,
-  access: Pick<ClusterAccess, 'record' | 'auditsWrites'>,
+  access: Pick<ClusterAccess, 'record' | 'auditsWrites' | 'hasQuorum'>,
 ): void {
   app.decorateRequest('audit');
+  app.decorateRequest('auditStart');
   app.addHook('onRequest', (request, _reply, done) => {
     const declared = request.routeOptions.config.operationOf?.(request);
     if (declared !== undefined && isAudited(declared)) {
       const audit: RequestAudit = { nonce: randomUUID(), wasAtomic: access.auditsWrites };
       audits.set(request, audit);
       request.audit = (target) => (audit.sent = changeOf(request, audit, target));
+      if (declared.operation.isAuditedFirst)
+        request.auditStart = () => {
+          audit.started = changeOf(request, audit);
+          const entry = attemptEntry(audit.started, audit.nonce, 'started');
+          return access.record(entry, access.hasQuorum);
+        };
     }
     done();
   });
   app.addHook('onSend', async (request, reply, payload) => {
     const audit = audits.get(request);
-    if (audit === undefined || reply.statusCode >= 300) return;
+    if (audit === undefined) return;
+    const { started, nonce } = audit;
+    if (reply.statusCode >= 300) {
+      if (started) await access.record(attemptEntry(started, nonce, 'failed'), access.hasQuorum);
+      return;
+    }
     // The level can change during a request. If the write has recorded the entry after all, its ID
     // makes the second copy harmless.
     const isAtomic = audit.wasAtomic && access.auditsWrites;
-    if (isAtomic && declaredOf(request).operation.isAuditedAfterwards !== true) return;
-    const recorded = access.record(audit.sent ?? changeOf(request, audit, nameIn(parsed(payload))));
-    await Promise.race([recorded, sleep(RECORD_WAIT_MS, undefined, { ref: false })]);
+    if (isAtomic && started === undefined) return;
+    await access.record(started ?? audit.sent ?? changeOf(request, audit, nameIn(parsed(payload))));
   });
 }
 

@@ -106,7 +106,7 @@ export const receiverOperations = [
   operation('POST /api/v1/receivers/{receiver}:test', {
     summary: 'Send a test notification from this node',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description: 'It makes one attempt. The status is 200 even if `delivered` is false.',
     answer: testedSchema,
     handle: async ({ api }, { params }) => {

@@ -52,7 +52,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs:gc', {
     summary: 'Delete blobs that no run needs',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     body: gcBodySchema,
     answer: view.blobSweepSchema,
     handle: async ({ blobs }, { body }) => {
@@ -183,7 +183,7 @@ export const blobOperations = [
   operation('DELETE /api/v1/blobs/{cid}', {
     summary: "Delete this node's copy of a blob",
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     answer: 'nothing',
     status: 204,
     handle: async ({ blobs }, { params, reply }) => {
@@ -208,7 +208,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs/{cid}:verify', {
     summary: "Verify this node's copy of a blob",
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description: 'Checks every digest. A damaged copy is deleted.',
     answer: view.blobVerifiedSchema,
     handle: async ({ blobs }, { params: { cid } }) => ({
@@ -219,7 +219,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs/{cid}:pin', {
     summary: 'Pin a blob so that this node never evicts it',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     answer: view.blobPinnedSchema,
     handle: async ({ blobs }, { params }) =>
       declaredFields(view.blobPinnedSchema, await blobs.pin(params.cid, true)),
@@ -227,7 +227,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs/{cid}:unpin', {
     summary: 'Unpin a blob',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     answer: view.blobPinnedSchema,
     handle: async ({ blobs }, { params }) =>
       declaredFields(view.blobPinnedSchema, await blobs.pin(params.cid, false)),

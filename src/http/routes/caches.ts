@@ -46,7 +46,7 @@ export const cacheOperations = [
   operation('POST /api/v1/caches:remove', {
     summary: 'Delete dependency caches by key',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
     body: keysBodySchema,
     answer: cacheListSchema,

@@ -107,7 +107,7 @@ export const clusterOperations = [
   operation('POST /api/v1/nodes/{node}:wake', {
     summary: 'Wake a node by Wake-on-LAN',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description:
       'The node must have been started with `--wake-on-lan`. The response does not wait for it to start. Fails with 409 `NODE_ONLINE` if the node is online.',
     answer: view.wakeSchema,
@@ -120,7 +120,7 @@ export const clusterOperations = [
   operation('POST /api/v1/cluster:recover', {
     summary: 'Recover from a permanent loss of quorum',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description: 'Continues all runs without the unreachable nodes.',
     isWrite: true,
     answer: view.statusSchema,
@@ -132,7 +132,7 @@ export const clusterOperations = [
   operation('POST /api/v1/cluster:vouch', {
     summary: 'Recover from a loss of quorum, and confirm that the unreachable nodes are off',
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     description: 'Continues all runs and schedules, including their exclusive modules.',
     isWrite: true,
     body: vouchBodySchema,

@@ -21,7 +21,7 @@ export const keyOperations = [
   }),
   operation('POST /api/v1/key:rotate', {
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     summary: 'Change the cluster key on all nodes',
     description: 'The response does not contain the key.',
     isWrite: true,

@@ -16,7 +16,7 @@ const stoppingSchema = z.strictObject({ stopping: z.literal(true) }).meta({ id: 
 export const nodeOperations = [
   operation('POST /api/v1/node:stop', {
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     summary: 'Stop the node that receives the request',
     description: 'The node drains, as it does after SIGTERM. The response does not wait for that.',
     body: stopBodySchema,
@@ -31,7 +31,7 @@ export const nodeOperations = [
   }),
   operation('POST /api/v1/cluster:backup', {
     role: 'admin',
-    isAuditedAfterwards: true,
+    isAuditedFirst: true,
     summary: 'Download a backup of the cluster',
     description:
       'The response is a file for `skein restore`. An error after the response has begun is recorded in the file, so check it with `skein restore --check FILE`.',

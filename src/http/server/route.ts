@@ -31,10 +31,10 @@ export interface Operation {
    */
   readonly isAudited?: boolean;
   /**
-   * Set if the action is not a write to the replicated log, so that its audit entry follows it.
+   * Set if the action is not one write to the replicated log, so that its start is recorded first.
    * Every other audited operation must pass `call.write` on to its write, which carries the entry.
    */
-  readonly isAuditedAfterwards?: true;
+  readonly isAuditedFirst?: true;
   /** Set if not even a digest of the body may reach the audit log. */
   readonly isBodySecret?: true;
   /**
@@ -84,6 +84,8 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Makes the audit entry for the write of an audited request (`auth/audit-hook.ts`). */
     audit?: WriteOptions['audit'];
+    /** Records the start of an operation that has `isAuditedFirst`. */
+    auditStart?: () => Promise<void>;
   }
 
   interface FastifyContextConfig {
@@ -191,7 +193,8 @@ function addRoute<S>(
         params[verbParam] = params[verbParam]!.slice(0, -verb.length - 1);
       const call = callOf(operation, params, reply);
       if (operation.status !== undefined) reply.code(operation.status);
-      return operation.respond(services, call);
+      const respond = (): unknown => operation.respond(services, call);
+      return request.auditStart === undefined ? respond() : request.auditStart().then(respond);
     },
   });
 }

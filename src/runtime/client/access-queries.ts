@@ -3,6 +3,7 @@ import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { tokenValueOf } from '../../core/cell/tokens/rows.ts';
 import type { TokenValue } from '../../records/access.ts';
+import { withoutSuperseded } from '../audit/attempts.ts';
 
 export interface Token extends TokenValue {
   readonly name: string;
@@ -18,7 +19,7 @@ export interface AuditFilter {
   readonly since?: number;
   /** The name of the actor. */
   readonly by?: string;
-  /** An action such as `runs.cancel`, or one of its two words. */
+  /** An action such as `runs.cancel`, or one of its words. */
   readonly action?: string;
 }
 
@@ -58,6 +59,6 @@ export function listAudit(state: CellState, filter: Partial<AuditFilter>): Audit
     (typeof since !== 'number' || entry.at >= since) &&
     (typeof by !== 'string' || entry.by.name === by) &&
     (typeof action !== 'string' || `.${entry.action}.`.includes(`.${action}.`));
-  const found = auditEntries(state.audit).filter(matches).toReversed();
+  const found = withoutSuperseded(auditEntries(state.audit)).filter(matches).toReversed();
   return typeof limit === 'number' ? found.slice(0, limit) : found;
 }

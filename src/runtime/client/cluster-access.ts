@@ -3,28 +3,24 @@
  * tokens, never the tokens themselves.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import { AUDIT_BATCH_MAX } from '../../core/cell/spec/limits.ts';
 import type { AuditEntry } from '../../core/cell/state/audit.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { Change } from '../../records/access.ts';
+import { AuditOutbox } from '../audit/outbox.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 import type { AuditFilter, Token } from './access-queries.ts';
 import { ClusterClient, STRONG } from './cluster-client.ts';
 import { writeId } from './write-ids.ts';
 import type { WriteOptions } from '../api/requests.ts';
 
-/** While the cluster cannot record changes, a node keeps at most this many in memory. */
-const PENDING_MAX = 1000;
-const RETRY_MS = 2000;
-
 export class ClusterAccess {
   readonly #runtime: NodeRuntime;
   readonly #client: ClusterClient;
-  readonly #pending: { readonly change: Change; readonly tried: () => void }[] = [];
-  #writer: 'idle' | 'writing' | 'retrying' = 'idle';
+  readonly #outbox: AuditOutbox;
 
-  constructor(runtime: NodeRuntime) {
+  constructor(runtime: NodeRuntime, outbox: AuditOutbox = new AuditOutbox(runtime)) {
+    this.#outbox = outbox;
     this.#runtime = runtime;
     this.#client = new ClusterClient(runtime);
   }
@@ -119,32 +115,8 @@ export class ClusterAccess {
     return this.#client.read('audit', filter, this.hasQuorum ? STRONG : {});
   }
 
-  /**
-   * Adds an entry that no write has carried to the audit log. It resolves after the first attempt
-   * and never rejects. After a failure, the entry is retried in the background.
-   */
-  record(change: Change): Promise<void> {
-    return new Promise((tried) => {
-      if (this.#pending.length >= PENDING_MAX) return tried();
-      this.#pending.push({ change, tried });
-      if (this.#writer === 'idle') this.#flush();
-      else if (this.#writer === 'retrying') tried();
-    });
-  }
-
-  #flush(): void {
-    const { context } = this.#runtime;
-    const changes = this.#pending.slice(0, AUDIT_BATCH_MAX).map(({ change }) => change);
-    this.#writer = changes.length === 0 ? 'idle' : 'writing';
-    if (changes.length === 0) return;
-    this.#runtime.write({ type: 'audit', changes }, (error) => {
-      if (error === undefined || error.code === 'REQUEST_INVALID') {
-        for (const { tried } of this.#pending.splice(0, changes.length)) tried();
-        return this.#flush();
-      }
-      this.#writer = 'retrying';
-      for (const { tried } of this.#pending) tried();
-      if (!context.stopped) context.after(RETRY_MS, () => this.#flush());
-    });
+  /** Adds an entry that no write has carried to the audit log. See `AuditOutbox.record`. */
+  record(change: Change, mayWait = true): Promise<void> {
+    return this.#outbox.record(change, mayWait);
   }
 }

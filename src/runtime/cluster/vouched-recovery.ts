@@ -37,11 +37,12 @@ export function* recoverAndVouch(
   const completion = writeId(key, VOUCHED_RECOVERY);
   if (isRecorded(runtime, completion)) return undefined;
   const recovery = writeId(key, ['recover']);
-  const refusal = yield* recover(runtime, recovery, options);
+  // The audit entry stands for success, so only the last write carries it.
+  const refusal = yield* recover(runtime, recovery, { ...options, audit: undefined });
   // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
   if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
   // A takeover has only begun. This write waits until the new cell has a leader.
-  const problem = refusal === undefined ? yield* record(recovery, options) : undefined;
+  const problem = refusal === undefined ? yield* record(recovery) : undefined;
   // Another attempt of this request may have stored a refusal under the same write ID.
   if (problem !== undefined && problem.code !== 'REQUEST_INVALID') return problem;
   if (runtime.current === undefined) return withoutLog();
@@ -53,7 +54,7 @@ export function* recoverAndVouch(
   const isRetry =
     isRecorded(runtime, start) && !mutant(runtime.context.init, 'repeated-vouch-refused');
   if (refusal !== undefined && !isRetry) {
-    const error = nodes.length === 0 ? refusal : yield* record(start, options);
+    const error = nodes.length === 0 ? refusal : yield* record(start);
     if (error !== undefined) return error;
   }
   for (const node of nodes) {
@@ -61,7 +62,7 @@ export function* recoverAndVouch(
     // The node may have joined in the meantime.
     if (error !== undefined && error.code !== 'NODE_NOT_FOUND') return error;
   }
-  return yield* record(completion);
+  return yield* record(completion, options);
 }
 
 function isRecorded({ shown }: NodeRuntime, write: string): boolean {

@@ -113,7 +113,7 @@ function comparable(key: string, value: unknown): unknown {
   // A backup may or may not contain its own audit entry.
   const { entries } = (value ?? {}) as { entries?: Fields[] };
   return Array.isArray(entries)
-    ? entries.filter(({ action }) => action !== 'cluster.backup')
+    ? entries.filter(({ action }) => !String(action).startsWith('cluster.backup'))
     : value;
 }
 
