@@ -9,6 +9,7 @@ import type { Ledger } from '../ledger.ts';
 import type { LogStep } from '../ports/process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
+import { AuditChecker } from './audit.ts';
 import { ClaimChecker } from './scheduling/claims.ts';
 import { PartitionChecker } from './partitions.ts';
 import type { Conditions } from './clocks.ts';
@@ -187,6 +188,7 @@ export class Checkers {
       this.notifications,
       this.tables,
       new WriteChecker(report),
+      new AuditChecker(report),
       new WaitChecker(report),
       new IdempotencyChecker(report, ledger, nodeOf),
       this.retries,

@@ -3,6 +3,7 @@ import type { Answer } from '../../src/records/automation/wait.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
 import { gatedRelease } from '../scenarios/automation/long-approval.ts';
 import { rejectedApart } from '../scenarios/automation/rejected-apart.ts';
+import { auditApart } from '../scenarios/automation/audit-apart.ts';
 import { tokensApart } from '../scenarios/automation/tokens-apart.ts';
 import { waitModule } from '../workload/waits.ts';
 import type { Drill } from './drill.ts';
@@ -49,4 +50,4 @@ const approvedAndLost: Drill = {
   },
 };
 
-export const waitDrills = { hastyAnswers, approvedAndLost, rejectedApart, tokensApart };
+export const waitDrills = { hastyAnswers, approvedAndLost, rejectedApart, tokensApart, auditApart };

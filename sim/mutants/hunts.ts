@@ -393,6 +393,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'number-outlives-cell', invariants: ['S44'], drill: 'cancelOnTheWay', seed: '1' },
   { mutant: 'answer-taken-apart', invariants: ['S77'], drill: 'rejectedApart', seed: '1' },
   { mutant: 'rejection-not-merged', invariants: ['S78'], drill: 'rejectedApart', seed: '1' },
+  { mutant: 'audit-log-not-merged', invariants: ['S180'], drill: 'auditApart', seed: '1' },
+  { mutant: 'refused-write-audited', invariants: ['S180'], drill: 'auditApart', seed: '1' },
   { mutant: 'token-limits-not-merged', invariants: ['S160'], drill: 'tokensApart', seed: '1' },
   { mutant: 'ambiguous-approver-accepted', invariants: ['S161'], drill: 'tokensApart', seed: '1' },
   { mutant: 'early-approval-taken', invariants: ['S75'], drill: 'hastyAnswers', seed: '1' },

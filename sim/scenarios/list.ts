@@ -147,6 +147,7 @@ import { workerFailure } from './scheduling/worker-failure.ts';
 import { longApproval } from './automation/long-approval.ts';
 import { nobodyLooks } from './automation/nobody-looks.ts';
 import { rejectedApart } from './automation/rejected-apart.ts';
+import { auditApart } from './automation/audit-apart.ts';
 import { tokensApart } from './automation/tokens-apart.ts';
 import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
@@ -237,6 +238,7 @@ export const scenarios: readonly Scenario[] = [
   groupMidMerge,
   duplicateEnds,
   rejectedApart,
+  auditApart,
   tokensApart,
   skippedApart,
   longApproval,

@@ -26,6 +26,7 @@ const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
 const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'applied-once',
+  'audit-apart',
   'backfill-apart',
   'backfill-failover',
   'backfill-repair-apart',

@@ -65,6 +65,16 @@ export const cellMutants = [
     breaks: 'A token counts as an approver although another one has the same name.',
   },
   {
+    name: 'audit-log-not-merged',
+    rule: 'merges: tables',
+    breaks: 'A merge imports writes without their audit entries.',
+  },
+  {
+    name: 'refused-write-audited',
+    rule: 'claims: writes',
+    breaks: 'A write that the reducer refuses gets an audit entry.',
+  },
+  {
     name: 'token-limits-not-merged',
     rule: 'merges: tables',
     breaks: 'A merge keeps one copy of a token, whatever the limits of the other.',

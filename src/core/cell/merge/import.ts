@@ -159,7 +159,8 @@ function takeTables(
 ): void {
   const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
   const ownTriggers = triggerIds(state);
-  mergeAuditLog(state.audit, readAuditEntries(reader));
+  const entries = readAuditEntries(reader);
+  if (!mutant(state.hooks, 'audit-log-not-merged')) mergeAuditLog(state.audit, entries);
   alignRanTimes(state, tables);
   mergeHistory(state, tables, () => events.push(...mergeTables(state, tables)));
   settleProgress(state);

@@ -1,6 +1,7 @@
 /** Records changes in the audit log, for writes, for new runs and for the command `audit`. */
 import type { Change } from '../../../records/access.ts';
 import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
@@ -25,7 +26,8 @@ export function applyAudited(state: CellState, command: Command, apply: () => Ap
   if (change === undefined) return apply();
   if (!isValidChange(change)) return rejected('REQUEST_INVALID', 'the audit entry is not valid');
   const applied = apply();
-  if (applied.reply.type === 'error') return applied;
+  if (applied.reply.type === 'error' && !mutant(state.hooks, 'refused-write-audited'))
+    return applied;
   // A request key that the cell has forgotten makes a second change, which needs its own entry.
   const isTaken = state.audit.admin.has(change.id) || state.audit.other.has(change.id);
   const id = isTaken ? new Hasher().text(state.cellId).number(state.appliedIndex).hex() : change.id;

@@ -11,6 +11,8 @@ export type CellMutant =
   | 'queued-loss-counted'
   | 'long-module-queued'
   | 'ambiguous-approver-accepted'
+  | 'audit-log-not-merged'
+  | 'refused-write-audited'
   | 'token-limits-not-merged'
   | 'answer-taken-apart'
   | 'early-approval-taken'
