@@ -67,6 +67,13 @@ scenario('an operator recovers a partitioned node', { size: 2 }, async (cluster,
   const { name: leader } = await cluster.leader();
   let node = await cutOffStandby();
 
+  await step('an action without a quorum succeeds, and the node is then killed', async () => {
+    assert.equal((await node.ask('POST', '/api/v1/blobs:gc', {})).status, 200);
+    await cluster.kill(node);
+    node = await cluster.launch(node.name);
+    await until('the node to be cut off', async () => (await node.status()).cutOff === true);
+  });
+
   await step('a confirmation that is sent several times is audited once', async () => {
     await Promise.all([vouch(node), vouch(node)]);
     await vouch(node);
@@ -75,6 +82,12 @@ scenario('an operator recovers a partitioned node', { size: 2 }, async (cluster,
       return JSON.stringify(body).match(/"cluster\.vouch"/g) ?? undefined;
     });
     assert.equal(audited.length, 1);
+  });
+
+  await step('the action from before the crash reaches the audit log', async () => {
+    await until('the saved entry', async () =>
+      JSON.stringify(await node.get('/api/v1/audit')).includes('"blobs.gc"'),
+    );
   });
 
   await step('resending the confirmation in a later outage has no effect', async () => {
