@@ -1,5 +1,6 @@
 /** The interface for uploading a run's files before the run is submitted. */
-import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
+import type { BlobFile, FilesRef, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
+import type { SharePath } from '../../core/cell/spec/shares/share-path.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from './find-source.ts';
 
@@ -8,8 +9,29 @@ export interface NamedBlob {
   readonly size: number;
 }
 
+export interface ShareQuery extends SharePath {
+  /** With `files`, the path may also be a directory or a pattern, and the result is a tree. */
+  readonly type: 'file' | 'files';
+  readonly checksum: boolean;
+}
+
+/** Looks at shares through any node that has them. It throws if no such node answers. */
+export interface ShareAccess {
+  /**
+   * Returns a reference for each query, in order. `BlobPlace.files` can read the list of a tree.
+   * A `problem` continues a sentence that starts with the path, such as "does not exist".
+   */
+  list(
+    queries: readonly ShareQuery[],
+  ): Promise<readonly (FilesRef | { readonly problem: string })[]>;
+  /** Returns the content of a small file, such as a table. */
+  read(file: SharePath, bytesMax: number): Promise<Uint8Array>;
+}
+
 /** The node to which a run's files are uploaded before it is submitted. */
 export interface BlobPlace {
+  /** Without it, files on shares are refused. */
+  readonly shares?: ShareAccess;
   /**
    * Uploads files, reading each once, and returns their blobs in order.
    * @throws SkeinError BLOB_…

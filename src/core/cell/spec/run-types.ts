@@ -61,7 +61,23 @@ export interface FilesRef {
   readonly marks?: FileMarks;
   /** The metadata of a tree, if there is any. */
   readonly details?: TreeDetails;
+  /**
+   * Set if the files stay on a share. The `cid` of each file is then a stamp of its version, and
+   * names no blob. The `cid` of a tree still names the blob with its list.
+   */
+  readonly share?: ShareFiles;
 }
+
+/** Where files are on a share, and how to list them again. */
+export type ShareFiles = {
+  readonly name: string;
+  /** The file, or the directory to which a tree's paths are relative. It is '' for the share's root. */
+  readonly path: string;
+  /** The patterns that select a tree's files below `path`. Absent for a whole directory. */
+  readonly patterns?: readonly string[];
+  /** Set if the stamps cover the content instead of the modification time. */
+  readonly checksum?: true;
+};
 
 /** The file system metadata of a file or directory. */
 export type FileMarks = {
