@@ -1,0 +1,95 @@
+/** Reads CSV and TSV as spreadsheets save them. */
+import { FOREACH_ITEMS_MAX } from '../../../core/cell/spec/limits.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import { quote } from '../../text/problems.ts';
+import { checkNames, checkSize, declaredColumn } from './columns.ts';
+import { delimiterName, findHeader, type Header } from './header.ts';
+import { readRecords } from './records.ts';
+import { TableProblem, type Grid, type GridRow, type TableRequest } from './table.ts';
+
+/** A first line that tells Excel the delimiter. Excel does not show it as a row. */
+const SEPARATOR_LINE = /^"?sep=(.)"?\n/i;
+const TOTAL = /^(?:(?:grand |sub)?total[es]?|totaal|sum|summe|somme|gesamt(?:ergebnis)?):?$/i;
+
+export function readDelimited(whole: string, request: TableRequest): Grid {
+  const given = SEPARATOR_LINE.exec(whole)?.[1] ?? request.delimiter;
+  const text = whole.replace(SEPARATOR_LINE, '');
+  const header = findHeader(text, given === undefined ? ['\t', ';', ','] : [given], request);
+  const { number, cells: names } = header.row;
+  const named = (cells: readonly string[]): string[] =>
+    names.flatMap((name, at) => (name === '' ? [] : [cells[at] ?? '']));
+  checkSize(0, names.length);
+  checkNames(named(names), request, ` in row ${number}`);
+  const { rows, problem } = readRecords(text, header.delimiter, number + FOREACH_ITEMS_MAX + 1);
+  if (problem !== undefined) throw problem;
+  const body = rows.filter((row) => row.number > number);
+  checkSize(body.length, names.length);
+  const cellsMin =
+    names.findLastIndex(
+      (name) => name !== '' && declaredColumn(request, name)?.required !== false,
+    ) + 1;
+  for (const row of body) checkRow(row, header, cellsMin);
+  refuseTotals(body);
+  return {
+    names: named(names),
+    rows: body.map((row) => ({ ...row, cells: named(row.cells) })),
+    delimiter: header.delimiter,
+    warnings: layoutWarnings(rows, body, header.row),
+  };
+}
+
+/** A missing or extra delimiter would move values into the wrong columns. */
+function checkRow({ number, cells }: GridRow, { row, delimiter }: Header, cellsMin: number): void {
+  const stray = cells.findIndex(
+    (cell, at) => at > 0 && cell !== '' && (row.cells[at] ?? '') === '',
+  );
+  if (stray !== -1)
+    throw new TableProblem(
+      `has ${quote(cells[stray]!)} in row ${number}, column ${stray + 1}, which the header in row ${row.number} does not name; name the column, or put values that contain ${delimiterName(delimiter)} in quotes`,
+    );
+  if (cells.length < cellsMin)
+    throw new TableProblem(
+      `has ${formatCount(cells.length, 'cell')} in row ${number}, but the header in row ${row.number} has ${row.cells.length}; complete the row or remove it`,
+    );
+  if (row.cells.every((name, at) => name === (cells[at] ?? '')))
+    throw new TableProblem(`repeats its header in row ${number}; remove that row`);
+}
+
+/** A sample may be called "total", so the row must also have a sum, or a gap that no other has. */
+function refuseTotals(body: readonly GridRow[]): void {
+  const [last, others] = [body.at(-1), body.slice(0, -1)];
+  const label = last?.cells.find((cell) => cell !== '') ?? '';
+  if (last === undefined || others.length < 2 || !TOTAL.test(label)) return;
+  const amount = (cell = ''): number => Number(cell.replace(',', '.'));
+  const isSummary = last.cells.some((cell, at) =>
+    cell === ''
+      ? others.every(({ cells }) => (cells[at] ?? '') !== '')
+      : Math.abs(others.reduce((sum, { cells }) => sum + amount(cells[at]), 0) / amount(cell) - 1) <
+        1e-6,
+  );
+  if (isSummary)
+    throw new TableProblem(
+      `seems to end with totals in row ${last.number} (${quote(label)}); remove that row, or move it up if it is data`,
+    );
+}
+
+function layoutWarnings(
+  rows: readonly GridRow[],
+  body: readonly GridRow[],
+  header: GridRow,
+): string[] {
+  const warnings: string[] = [];
+  const above = rows.length - body.length - 1;
+  if (above > 0)
+    warnings.push(
+      `has its header in row ${header.number}; ignoring ${formatCount(above, 'row')} of text above it`,
+    );
+  if (header.cells[0] === '' && body.some(({ cells }) => cells[0] !== ''))
+    warnings.push('has no name for its first column, which is ignored');
+  const comments = body.filter(({ cells }) => cells[0]!.startsWith('#'));
+  if (comments.length > 0 && comments.length < body.length)
+    warnings.push(
+      `has \`#\` at the start of row ${comments[0]!.number}, which is data and not a comment`,
+    );
+  return warnings;
+}

@@ -1,0 +1,30 @@
+/** Reads numbers with a decimal point or comma, and with or without groups of thousands. */
+import { numberOrText } from '../../../core/lib/spelled-numbers.ts';
+
+export type DecimalMark = '.' | ',';
+
+function form(mark: DecimalMark, group: DecimalMark): RegExp {
+  const whole = String.raw`\d+|[1-9]\d{0,2}([${group} \u00a0\u202f'’])\d{3}(?:\1\d{3})*`;
+  return new RegExp(
+    String.raw`^[-+−]?(?:(?:${whole})(?:[${mark}]\d*)?|[${mark}]\d+)(?:e[-+]?\d+)?$`,
+    'i',
+  );
+}
+
+const FORMS = { '.': form('.', ','), ',': form(',', '.') };
+
+/** Returns undefined if the text is not a number with this mark, and text if it is out of range. */
+export function readNumber(text: string, mark: DecimalMark): number | string | undefined {
+  const match = FORMS[mark].exec(text);
+  if (match === null) return undefined;
+  const digits = match[1] === undefined ? text : text.replaceAll(match[1], '');
+  const value = numberOrText(digits.replace(',', '.').replace('−', '-'));
+  return Object.is(value, -0) ? 0 : value;
+}
+
+/** Returns the decimal mark, if the text is a number with only one of the two. */
+export function evidentMark(text: string): DecimalMark | undefined {
+  const [point, comma] = [FORMS['.'].test(text), FORMS[','].test(text)];
+  if (point === comma) return undefined;
+  return point ? '.' : ',';
+}

@@ -1,0 +1,48 @@
+/** Splits delimited text into rows of cells. */
+import { CsvError, parse } from 'csv-parse/sync';
+import { TABLE_COLUMNS_MAX, TableProblem, type GridRow } from './table.ts';
+
+/** Excel can save all 1,048,576 rows of a sheet, even if they are empty. */
+const SHEET_ROWS_MAX = 1_200_000;
+
+class EnoughRows extends Error {}
+
+export interface Records {
+  /** The rows that have a value, up to the first syntax error. */
+  readonly rows: readonly GridRow[];
+  readonly problem?: TableProblem;
+}
+
+/** Reads at most `rowsMax` rows that have a value. The lines of `text` must end with LF. */
+export function readRecords(text: string, delimiter: string, rowsMax: number): Records {
+  const rows: GridRow[] = [];
+  try {
+    parse(text, {
+      delimiter,
+      record_delimiter: '\n',
+      ltrim: true,
+      rtrim: true,
+      // A quote inside a value is literal, as in 5" disk.
+      relax_quotes: true,
+      relax_column_count: true,
+      ignore_last_delimiters: TABLE_COLUMNS_MAX + 1,
+      skip_empty_lines: true,
+      on_record(record: string[], info) {
+        const cells = record.map((cell) => cell.trim());
+        const number = info.records + info.empty_lines;
+        if (cells.some((cell) => cell !== '')) rows.push({ number, cells });
+        // The parser's own limit would count rows of empty cells too.
+        if (rows.length === rowsMax) throw new EnoughRows();
+        if (number > SHEET_ROWS_MAX) throw new TableProblem('has over a million empty rows');
+        return null;
+      },
+    });
+    return { rows };
+  } catch (error) {
+    if (error instanceof EnoughRows) return { rows };
+    if (!(error instanceof CsvError)) throw error;
+    const number = Number(error['records']) + Number(error['empty_lines']);
+    const message = `has a misplaced or unclosed quote in row ${number + 1}; put the whole value in quotes, and double each quote inside it`;
+    return { rows, problem: new TableProblem(message) };
+  }
+}
