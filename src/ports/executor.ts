@@ -14,6 +14,7 @@ import type {
   ModuleSpec,
   Outcome,
 } from '../core/cell/spec/types.ts';
+import type { PackageEnvironment } from './packages.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.
@@ -74,6 +75,8 @@ export interface Execution {
    * @default the names themselves
    */
   readonly images?: Readonly<Record<string, string>>;
+  /** The installed environment of the module's `packages`. */
+  readonly environment?: PackageEnvironment;
   /** The module's timeout, for messages, if `spec` has only what fetching has left of it. */
   readonly wholeTimeoutMs?: number;
   /** The output values of each dependency, by module name. */

@@ -29,6 +29,7 @@ import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
 import type { ImageEngine } from '../ports/image-engine.ts';
 import type { NewKey } from '../ports/new-key.ts';
 import type { Observer } from '../ports/observer.ts';
+import type { Packages } from '../ports/packages.ts';
 import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
 import type { ToolFinder } from '../ports/tools.ts';
@@ -74,6 +75,8 @@ export interface NodePorts {
   readonly notifier?: Notifier;
   /** The image store of the container engine. If it is undefined, the node has no images. */
   readonly imageEngine?: ImageEngine;
+  /** Without it, the node cannot run modules with `packages`. */
+  readonly packages?: Packages;
   /** If it is undefined, this node cannot wake others. */
   readonly sendWakePacket?: SendWakePacket;
   /** Set if the node's cluster key was replaced, and no member is known to have the new one. */
