@@ -10,6 +10,7 @@ import type { Document, LineCounter } from 'yaml';
 import { SkeinError, usageError } from '../errors.ts';
 import { decodeText } from '../pipeline/text/decode-text.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
+import { explainSyntax, oddSpaceAt, type YamlMistake } from '../pipeline/text/yaml-pitfalls.ts';
 import type { ConfigEntry, ConfigFile } from './config-values.ts';
 import { definitions, type OptionDefinition } from './definitions.ts';
 import { CONFIG_BYTES_MAX } from './limits.ts';
@@ -104,15 +105,33 @@ export function configDocument(
   const { isMap, isScalar, parseDocument } = yaml();
   const document = parseDocument(text, { schema: 'failsafe', prettyErrors: false, lineCounter });
   const [error] = document.errors;
-  if (error !== undefined)
+  if (error !== undefined) {
+    refuseMistake(firstOddSpace(text) ?? explainSyntax(error, text), path, lineCounter);
     throw configError(
       `${path}:${lineCounter.linePos(error.pos[0]).line}`,
       `invalid YAML: ${error.message}`,
     );
+  }
   const { contents } = document;
-  if (contents !== null && !isMap(contents) && !(isScalar(contents) && contents.value === ''))
+  if (contents !== null && !isMap(contents) && !(isScalar(contents) && contents.value === '')) {
+    refuseMistake(firstOddSpace(text), path, lineCounter);
     throw configError(path, 'the file must consist of lines such as `slots: 4`');
+  }
   return document;
+}
+
+function firstOddSpace(text: string): YamlMistake | undefined {
+  const keys = Array.from(text.matchAll(/^[ \t]*/gm), (indent) => indent.index + indent[0].length);
+  return keys.map((at) => oddSpaceAt(text, at)).find((mistake) => mistake !== undefined);
+}
+
+function refuseMistake(mistake: YamlMistake | undefined, path: string, lines: LineCounter): void {
+  if (mistake === undefined) return;
+  const { span, message, detail } = mistake;
+  throw configError(
+    `${path}:${lines.linePos(span.start).line}`,
+    `invalid YAML: ${message}${detail.hint === undefined ? '' : `; ${detail.hint}`}`,
+  );
 }
 
 /**
@@ -133,7 +152,9 @@ export function parseConfig(
   for (const { key, value } of isMap(contents) ? contents.items : []) {
     const name = String(key);
     if (only !== undefined && !only.includes(name)) continue;
-    const { line } = lines.linePos(isNode(key) ? (key.range?.[0] ?? 0) : 0);
+    const start = isNode(key) ? (key.range?.[0] ?? 0) : 0;
+    refuseMistake(oddSpaceAt(text, start), path, lines);
+    const { line } = lines.linePos(start);
     const place = `${path}:${line}`;
     const definition = configKey(name, place);
     const items = isSeq(value) && definition.repeatable === true ? value.items : [value];

@@ -5,11 +5,12 @@
  * this file ever contains a key.
  */
 import { hkdfSync, randomBytes } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { errorMessage, SkeinError, optionError } from '../../errors.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
+import { readSecretFile } from './read-secret-file.ts';
 
 export const CLUSTER_KEY_BYTES = 32;
 /** The length of 32 bytes in unpadded base64url. */
@@ -161,7 +162,7 @@ function parts(key: Uint8Array): { readonly text: string; readonly psk: Uint8Arr
 function readKeyFile(path: string): Uint8Array | undefined {
   try {
     if (statSync(path).size > FILE_BYTES_MAX) throw new Error('it is too large to be a key file');
-    return parseKey(readFileSync(path, 'utf8'), path);
+    return parseKey(readSecretFile(path), path);
   } catch (error) {
     if (isCode(error, 'ENOENT')) return undefined;
     if (error instanceof SkeinError) throw error;

@@ -5,12 +5,12 @@
  * in this file ever contains a token.
  */
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { SkeinError, usageError } from '../../errors.ts';
 import { HTTP_TOKEN_FORM, isHttpToken } from '../../options/values.ts';
 import { isClusterToken } from './cluster-token.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
+import { readSecretFile } from './read-secret-file.ts';
 
 const TOKEN_BYTES = 32;
 export const HTTP_TOKEN_FILE = 'http.token';
@@ -80,7 +80,7 @@ function fromFile(path: string): HttpToken {
 export function readHttpToken(path: string): string | undefined {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8').trim();
+    text = readSecretFile(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw unusable(path, (error as Error).message, true);

@@ -3,7 +3,7 @@
  * new key on disk and accepts both keys. After `commit`, it accepts only the new one. A node that
  * misses the outcome, for example in a crash, keeps accepting both and polls its peers for it.
  */
-import { readFileSync, realpathSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { nodeId, type NodeId } from '../../core/lib/ids.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { KeyChannel } from '../libp2p/key-channel.ts';
@@ -19,6 +19,7 @@ import {
 } from './rotation-messages.ts';
 import { keepRetiredKey, retiredKeyFile } from './retired-keys.ts';
 import { replaceSecretFile } from './secret-file.ts';
+import { readSecretFile } from './read-secret-file.ts';
 
 const POLL_EVERY_MS = 1000;
 
@@ -156,7 +157,7 @@ export class RotationMember {
     const { path } = this.#init.key;
     if (path === '') return 'SKEIN_KEY';
     const isDone = this.#tryTo(`write the new key to ${path}`, () => {
-      if (this.#keyring.wasRotatedOut(readFileSync(path, 'utf8').trim()))
+      if (this.#keyring.wasRotatedOut(readSecretFile(path)))
         replaceSecretFile(realpathSync(path), this.#keyring.key);
     });
     return isDone ? '' : path;

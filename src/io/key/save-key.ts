@@ -1,11 +1,12 @@
 /** Saves a cluster key as this user's key, so that nodes started without options use it. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import { dataDirsOfAllHosts } from '../data-dir/known-dirs.ts';
 import { acceptKey } from './accepted-key.ts';
 import { defaultKeyFile, formatKey, parseKey } from './cluster-key.ts';
 import { replaceSecretFile } from './secret-file.ts';
+import { readSecretFile } from './read-secret-file.ts';
 
 export interface SaveKeyInit {
   /** The key as text. Secret. */
@@ -36,7 +37,7 @@ export function saveClusterKey({ key, keyFile = '', dataDir = '', env }: SaveKey
   const path = resolve(keyFile === '' ? defaultKeyFile(env) : keyFile);
   const dataDirs = dataDir === '' ? dataDirsOfAllHosts(env) : [resolve(dataDir)];
   try {
-    const before = existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
+    const before = existsSync(path) ? readSecretFile(path) : '';
     const previousPath = before === '' || before === text ? '' : `${path}.previous`;
     if (previousPath !== '') replaceSecretFile(previousPath, before);
     for (const dir of dataDirs) if (existsSync(dir)) acceptKey(dir, text);

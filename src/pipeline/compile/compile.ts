@@ -40,7 +40,7 @@ import type { Params } from '../params/spec.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { WorkLimit } from '../work-limit.ts';
-import { bundlesNeedingUv } from '../python/script-block.ts';
+import { bundlesNeedingUv, ignoredBlockWarnings } from '../python/script-block.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
 import { cacheHintsOf } from './cache-hints.ts';
@@ -245,6 +245,8 @@ async function compileWith(
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const bundled =
     beside === undefined ? (early ?? (await bundleFiles(expanded, bundling))) : undefined;
+  for (const warning of [...(bundled?.values() ?? [])].flatMap(ignoredBlockWarnings))
+    onDoubt?.(warning);
   const taken = beside && takenFrom(beside, expanded, kept !== undefined);
   const bundles = taken?.bundles ?? (await putBundles(bundled!, files.place));
   const sources =

@@ -11,6 +11,18 @@ export function hasScriptBlock(source: string): boolean {
   return false;
 }
 
+/** Returns a warning if a file begins a block that uv would ignore. */
+export function ignoredBlockWarnings(bundle: PythonBundle | Pick<PythonBundle, 'hash'>): string[] {
+  if (!('entry' in bundle)) return [];
+  const { entry, files } = bundle;
+  const source = files[entry]!;
+  const start = source.split('\n').findIndex((line) => /^#\s*\/{3}\s*script$/.test(line.trim()));
+  if (start === -1 || hasScriptBlock(source)) return [];
+  return [
+    `${entry}:${start + 1}: this PEP 723 block is ignored, so its dependencies are not installed. Start it with \`# /// script\` and end it with \`# ///\`, without trailing spaces or empty lines`,
+  ];
+}
+
 /**
  * Returns the names of the bundles that can run only on a node with uv.
  * @param stored The name of each bundle in the run. Both maps have the same keys.

@@ -24,6 +24,15 @@ export function decodeText(bytes: Uint8Array): Decoded {
 }
 
 /**
+ * Decodes UTF-8 or UTF-16, and replaces invalid bytes. It is for secrets that are validated
+ * afterwards, because the errors of `decodeText` quote the text.
+ */
+export function lenientText(bytes: Uint8Array): string {
+  const encoding = encodingOf(bytes);
+  return new TextDecoder(encoding === 'utf-32' ? 'utf-8' : encoding).decode(bytes);
+}
+
+/**
  * Detects the encoding. JSON, YAML and code start with an ASCII character, which has a zero byte in
  * UTF-16.
  */

@@ -5,7 +5,7 @@ import {
   secretTooLarge,
 } from '../../../core/cell/secrets/checks.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { CliIo } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 
 interface Terminal {
   readonly isTTY?: boolean;
@@ -22,6 +22,17 @@ const PASTE_MS = 100;
 
 /** Returns the value without its final newline, or undefined after Ctrl-C at the prompt. */
 export async function readSecretValue(io: CliIo, name: string): Promise<string | undefined> {
+  const value = await readValue(io, name);
+  // A value of several lines, such as a private key, may need its white space.
+  if (value !== undefined && value !== value.trim() && /^.+$/.test(value.trim()))
+    line(
+      io.stderr,
+      `warning: the value of ${name} ${value === value.trimEnd() ? 'starts' : 'ends'} with a space or a line break. If that is a mistake, set it again`,
+    );
+  return value;
+}
+
+async function readValue(io: CliIo, name: string): Promise<string | undefined> {
   const terminal = io.stdin as Terminal;
   if (terminal.isTTY !== true) return (await readPiped(io.stdin)).replace(/\r?\n$/, '');
   terminal.setRawMode?.(true);

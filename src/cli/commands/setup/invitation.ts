@@ -28,11 +28,14 @@ export function encodeInvitation({ key, clusterName, profile, addresses }: Invit
 
 /**
  * @param text The word, or the whole line that `skein invite` printed. White space is ignored,
- * because terminals and mail programs break long lines.
+ * because terminals and mail programs break long lines. So are quotes and a final full stop.
  * @throws SkeinError OPTION_INVALID
  */
 export function decodeInvitation(text: string): Invitation {
-  const word = text.replace(/^.*?\bjoin\s/s, '').replaceAll(/[\s'"]/g, '');
+  const word = text
+    .replace(/^.*?\bjoin\s/s, '')
+    .replaceAll(/[\s\p{Quotation_Mark}\p{Cf}`]/gu, '')
+    .replace(/[.,;]$/, '');
   if (word === '') throw invalid('No invitation was given');
   if (!word.startsWith(PREFIX))
     throw invalid(
@@ -41,6 +44,9 @@ export function decodeInvitation(text: string): Invitation {
         : `This is not an invitation, which begins with "${PREFIX}"`,
     );
   const encoded = word.slice(PREFIX.length, INVITATION_LENGTH_MAX);
+  const odd = /[^\w-]/u.exec(encoded)?.[0];
+  if (odd !== undefined)
+    throw invalid(`The invitation is mistyped: it cannot contain ${JSON.stringify(odd)}`);
   const bytes = Buffer.from(encoded, 'base64url');
   const body = bytes.subarray(0, -CHECKSUM_BYTES);
   const [clusterName = '', profile = '', ...addresses] = body

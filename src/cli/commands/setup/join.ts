@@ -8,6 +8,7 @@ import { resolveOptions } from '../../../options.ts';
 import { editedConfig, writeConfig } from '../../../options/config-edit.ts';
 import { configPath, parseConfig, readConfigText } from '../../../options/config-file.ts';
 import { parseAddress } from '../../../options/values.ts';
+import { lenientText } from '../../../pipeline/text/decode-text.ts';
 import { Client } from '../../client/client.ts';
 import { findEndpoints } from '../../client/endpoints.ts';
 import { runningNodeKey } from '../../client/node-key.ts';
@@ -95,9 +96,11 @@ export const joinCommand = defineCommand({
 /** Reads up to the end of the first line that is not empty, so that a pasted line needs no Ctrl-D. */
 async function readLine(io: CliIo): Promise<string> {
   if (io.stderr.isTTY) line(io.stderr, 'Paste the line that `skein invite` printed:');
+  const chunks: Buffer[] = [];
   let text = '';
   for await (const chunk of io.stdin) {
-    text += chunk.toString();
+    chunks.push(Buffer.from(chunk));
+    text = lenientText(Buffer.concat(chunks)).replace(/^\s*```\w*\r?\n/, '');
     if (/\S\s*\n/.test(text) || text.length > INVITATION_LENGTH_MAX) break;
   }
   return text;
