@@ -38,6 +38,7 @@ import { flat, invalid, type Reader, type Surplus } from './reader.ts';
 import { codecOf } from './record-codec.ts';
 import { SlicedReader } from './sliced-reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
+import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
@@ -337,8 +338,10 @@ function readLogIndex(reader: Reader): NonNullable<LogRef['index']> {
 const filesKinds = ['file', 'program', 'tree'] as const;
 
 export function filesRefFields(files: FilesRef): unknown[] {
-  const { kind, cid, name, size, count } = files;
-  return [filesKinds.indexOf(kind), cid, name, size, count, ...knownFields(files)];
+  const { kind, cid, name, size, count, share } = files;
+  const fields = [filesKinds.indexOf(kind), cid, name, size, count, ...knownFields(files)];
+  // Metadata always takes two fields, so a single further one is the share.
+  return share === undefined ? fields : [...fields, share];
 }
 
 export function readFilesRef(reader: Reader): FilesRef {
@@ -351,11 +354,16 @@ export function readFilesRef(reader: Reader): FilesRef {
   };
   if (reader.remaining === 0) return ref;
   const known: Partial<FilesRef> =
-    ref.kind === 'tree'
-      ? { details: { cid: readName(reader), digest: reader.string() } }
-      : { marks: { mode: reader.int(), changedUs: reader.int() } };
+    reader.remaining === 1
+      ? {}
+      : ref.kind === 'tree'
+        ? { details: { cid: readName(reader), digest: reader.string() } }
+        : { marks: { mode: reader.int(), changedUs: reader.int() } };
+  if (reader.remaining === 0) return { ...ref, ...known };
+  const share = reader.json();
   reader.end();
-  return { ...ref, ...known };
+  if (!isSoundShare(share, ref.kind)) throw invalid('a path on a share is not valid');
+  return { ...ref, ...known, share };
 }
 
 function readName(reader: Reader): Cid {

@@ -39,14 +39,14 @@ interface Input {
 
 /**
  * Yields the inputs of a module. For a `foreach` item, the item's own file from the list is not
- * included.
+ * included, and neither are files on a share, which no node fetches.
  */
 function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Generator<Input> {
   const { run } = module;
   for (const input of filesOf(specOf(module)).inputs) {
     if ('param' in input) {
       const files = filesOfParam(run.spec.params, input.param);
-      if (files !== undefined) yield { files, holders: [] };
+      if (files !== undefined && files.share === undefined) yield { files, holders: [] };
       continue;
     }
     for (const source of producersOf(run, input.module)) {
@@ -84,7 +84,8 @@ export function inputLocations(
     }
   }
   // The log does not record the size of each file in a list, so use the average.
-  if (file !== undefined) add(file.files.size / Math.max(1, file.files.count), file.holders);
+  if (file !== undefined && file.files.share === undefined)
+    add(file.files.size / Math.max(1, file.files.count), file.holders);
   return { totalBytes, here, thereAt };
 }
 

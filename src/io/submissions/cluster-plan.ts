@@ -19,6 +19,7 @@ import {
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
 import type { RunJson } from '../../http/views/runs.ts';
+import type { FilesRef } from '../../core/cell/spec/run-types.ts';
 
 interface PlayedNode {
   readonly name: string;
@@ -223,8 +224,12 @@ function filesOfRun(
       ...filesOf(module).inputs.flatMap((input) => ('param' in input ? [input.param] : [])),
       ...(module.foreach?.source.type === 'param' ? [module.foreach.source.param] : []),
     ])) {
-      take(-1, name, filesOfParam(params, name)?.size ?? 0, taker);
+      take(-1, name, fetchedBytes(filesOfParam(params, name)), taker);
     }
   }
   return { files: [...files.values()].filter(({ bytes }) => bytes > 0), unknown };
+}
+
+function fetchedBytes(files: FilesRef | undefined): number {
+  return files === undefined || files.share !== undefined ? 0 : files.size;
 }

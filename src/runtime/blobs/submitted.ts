@@ -53,7 +53,7 @@ export function gatherSubmitted(
       data: { file: ref.name },
       code: 'PIPELINE_INVALID',
     })),
-  ];
+  ].filter(({ ref }) => ref.share === undefined || ref.kind === 'tree');
   const next = (position: number, awaitsFiles: boolean): void => {
     const one = brought[position];
     if (one === undefined) return done(undefined, awaitsFiles);
@@ -94,7 +94,7 @@ function gatherTree(
   fetchAll(blobs, ref.details === undefined ? [] : [ref.details.cid], {}, (missing) => {
     if (missing !== undefined) return done(missing);
     readFiles(context, blobs, ref, (error, { files }) => {
-      if (error !== undefined) return done(error);
+      if (error !== undefined || ref.share !== undefined) return done(error);
       const cids = files.map(({ cid }) => cid);
       if (isAwaited === true && cids.some((cid) => blobs.get(cid) === undefined))
         return done(undefined, true);

@@ -30,6 +30,7 @@ import type {
   TreeDetails,
 } from './types.ts';
 import { sentence } from './sentences.ts';
+import { isSoundShare, shareFilesText } from './shares/share-files.ts';
 
 const kinds = ['file', 'program', 'tree'] as const;
 
@@ -46,9 +47,13 @@ export interface BlobRef {
   readonly tree: boolean;
 }
 
-/** Yields the blobs of a file reference, including the details blob of a tree. */
-export function* blobsOf({ kind, cid, details }: FilesRef): Generator<BlobRef> {
-  yield { cid, tree: kind === 'tree' };
+/**
+ * Yields the blobs of a file reference, including the details blob of a tree. Files on a share are
+ * not blobs, so their list counts as a plain blob.
+ */
+export function* blobsOf({ kind, cid, details, share }: FilesRef): Generator<BlobRef> {
+  if (share === undefined) yield { cid, tree: kind === 'tree' };
+  else if (kind === 'tree') yield { cid, tree: false };
   if (details !== undefined) yield { cid: details.cid, tree: false };
 }
 
@@ -85,7 +90,7 @@ export function filesOfParam(
 ): FilesRef | undefined {
   const value = own(params, name);
   if (!isRecord(value)) return undefined;
-  const { kind, cid, name: fileName, size, count, marks, details } = value;
+  const { kind, cid, name: fileName, size, count, marks, details, share } = value;
   if (
     typeof kind !== 'string' ||
     typeof cid !== 'string' ||
@@ -103,7 +108,9 @@ export function filesOfParam(
     ...(marks === undefined ? {} : { marks: marks as FileMarks }),
     ...(details === undefined ? {} : { details: details as TreeDetails }),
   };
-  return isSound(ref) ? ref : undefined;
+  if (!isSound(ref)) return undefined;
+  if (share === undefined) return ref;
+  return isSoundShare(share, ref.kind) ? { ...ref, share } : undefined;
 }
 
 /**
@@ -268,10 +275,14 @@ export function specialMode(executable: boolean, marks: FileMarks | undefined): 
  * Returns the text by which two file references are compared. It covers everything except
  * timestamps, so a rebuilt file with the same content and mode is equal.
  */
-export function contentText({ kind, cid, marks, details }: FilesRef): string {
+export function contentText({ kind, cid, marks, details, share }: FilesRef): string {
   const special =
     kind === 'tree' ? (details?.digest ?? '') : (specialMode(kind === 'program', marks) ?? '');
-  return special === '' ? cid : `${cid} ${special}`;
+  const text = special === '' ? cid : `${cid} ${special}`;
+  // A module sees the real path of a file or a whole directory on a share.
+  return share === undefined || share.patterns !== undefined
+    ? text
+    : `${text} ${shareFilesText(share)}`;
 }
 
 /**
@@ -341,13 +352,16 @@ function isSoundDetails(details: unknown): details is TreeDetails {
   );
 }
 
-export function isSound({ kind, cid, name, size, count, marks, details }: FilesRef): boolean {
+/** Whether a reference to blobs is valid. Only a parameter may refer to a share instead. */
+export function isSound(ref: FilesRef): boolean {
+  const { kind, cid, name, size, count, marks, details, share } = ref;
   const within = (value: number, max: number): boolean =>
     Number.isSafeInteger(value) && value >= 0 && value <= max;
   const text = (value: string, max: number): boolean => value.length <= max && value.isWellFormed();
   const named =
     kind === 'tree' ? name === '' : text(name, NAME_LENGTH_MAX) && !/^\.{0,2}$|[/\\\0]/.test(name);
   return (
+    share === undefined &&
     (kinds as readonly string[]).includes(kind) &&
     (kind === 'tree' || count === 1) &&
     (marks === undefined || (kind !== 'tree' && isSoundMarks(marks))) &&

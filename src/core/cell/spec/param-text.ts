@@ -6,6 +6,7 @@ import { fitWidth } from '../../text/phrase.ts';
 import { filesOfParam } from './files.ts';
 import { declaredParams } from './source.ts';
 import type { Json, RunSpec } from './types.ts';
+import { shareFilesText } from './shares/share-files.ts';
 
 /** Length of the parameter summary in a list of runs. */
 const SUMMARY_LENGTH_MAX = 200;
@@ -17,6 +18,7 @@ type Params = Readonly<Record<string, Json>>;
 /** Returns a parameter's value as text. A file is shown by name, and a directory by its file count. */
 export function paramText(params: Params, name: string): string {
   const files = filesOfParam(params, name);
+  if (files?.share !== undefined) return shareFilesText(files.share);
   if (files?.kind === 'tree') return `(${formatCount(files.count, 'file')})`;
   if (files !== undefined) return files.name;
   const value = params[name] ?? null;

@@ -95,7 +95,12 @@ class SpecCheck extends TextCheck {
       }
       // A bundle that is stored inline in the log has no blob.
       const blob = filesOfParam(bundles, name);
-      if (blob === undefined || blob.kind !== 'file' || blob.count !== 1 || blob.cid !== name)
+      if (
+        blob === undefined ||
+        blob.kind !== 'file' ||
+        blob.share !== undefined ||
+        blob.cid !== name
+      )
         throw new Problem(
           'PIPELINE_INVALID',
           `bundle ${name} must be inline text, or a blob whose CID is that name`,

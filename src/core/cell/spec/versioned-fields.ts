@@ -7,7 +7,7 @@ import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
-import { bareParams } from './files.ts';
+import { bareParams, submittedFiles } from './files.ts';
 import {
   indexesOfItems,
   needsIndexes,
@@ -200,6 +200,14 @@ const features: readonly VersionedFeature[] = [
   { since: 6, name: EVERY_NODE_FEATURE, usage: ofModules(offlinePolicyOf) },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
   { since: 6, name: '`approvers`', usage: ofModules(({ wait }) => wait?.approvers) },
+  {
+    since: 6,
+    name: 'a file on a share',
+    usage: ({ params }) =>
+      [...submittedFiles(params).values()].some(({ share }) => share !== undefined)
+        ? true
+        : undefined,
+  },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
 ];

@@ -17,7 +17,8 @@ export interface BlobRoot extends BlobRef {
   /** The size of the file, or the total size of the files in a file list. */
   readonly size: number;
   /**
-   * The number of files that the blob represents; 0 for the blob that holds a list's permissions.
+   * The number of files that the blob represents; 0 for the blob that holds a list's permissions,
+   * and for a list of files on a share.
    */
   readonly files: number;
   /** The nodes that have or had the blob, according to the log. */
@@ -73,7 +74,7 @@ function ofPacks(run: RunRecord): BlobRoot[] {
 
 function ofFiles(ref: FilesRef, holders: readonly NodeId[]): BlobRoot[] {
   return Array.from(blobsOf(ref), ({ cid, tree }) =>
-    cid === ref.cid
+    cid === ref.cid && ref.share === undefined
       ? { cid, tree, size: ref.size, files: ref.count, holders }
       : { cid, tree, size: 0, files: 0, holders },
   );
