@@ -1,10 +1,19 @@
-/** Reads the resource limits of a process (`ulimit`). They are available only on Linux. */
+/** Reads the resource limits of a process (`ulimit`) and of its cgroup. Only Linux has them. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../errors.ts';
+import { groupDirectories, unifiedGroups, type OwnCgroup } from '../options/own-cgroups.ts';
+import type { ReadText } from '../options/read-text.ts';
 
 /** A node whose cgroup was delegated to it moves into a child with this name. */
 export const NODE_CGROUP = 'skein-node';
+
+/** Returns the cgroup v2 that holds the node and its modules, followed by its visible ancestors. */
+export function nodeGroups(read?: ReadText): OwnCgroup[] {
+  const groups = unifiedGroups(read);
+  // The node has moved already, or an earlier node has moved the script that starts it.
+  return groups[0]?.directory.endsWith(`/${NODE_CGROUP}`) === true ? groups.slice(1) : groups;
+}
 
 export interface Limit {
   /** The effective limit, which the process may raise up to `hard`. Infinity means unlimited. */
@@ -41,11 +50,23 @@ export function processesLeft(): number {
 
 /** Returns how many more processes the cgroup of the service or container allows. */
 function leftInGroup(): number {
-  const group = /^0::(.*)$/m.exec(textOf('/proc/self/cgroup'))?.[1] ?? '/';
-  const folder = join('/sys/fs/cgroup', group, group.endsWith(`/${NODE_CGROUP}`) ? '..' : '');
+  const folder = nodeGroups()[0]?.directory;
+  if (folder === undefined) return Infinity;
   const max = Number.parseInt(textOf(join(folder, 'pids.max')), 10);
   const current = Number.parseInt(textOf(join(folder, 'pids.current')), 10);
   return Number.isNaN(max) || Number.isNaN(current) ? Infinity : max - current;
+}
+
+/**
+ * Returns the files in which Linux counts OOM kills, in order of preference. This process's cgroup
+ * comes first, because the modules run in it too. The count for the whole system comes last.
+ */
+export function oomCounterFiles(): string[] {
+  const ofGroups = groupDirectories('memory').flatMap((directory) => [
+    `${directory}/memory.events`,
+    `${directory}/memory.oom_control`,
+  ]);
+  return [...ofGroups, '/proc/vmstat'];
 }
 
 function threadsOf(user: number): number {

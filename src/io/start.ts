@@ -160,6 +160,8 @@ interface Basis {
   readonly elastic: ElasticInit | undefined;
   readonly confinement: Confinement;
   readonly cgroups: CgroupTree | undefined;
+  /** Why there are no `cgroups`, or ''. */
+  readonly cgroupsProblem: string;
   /** The executor's directory. */
   readonly workDir: string;
   /** The cleanup functions for everything opened so far, in opening order. */
@@ -258,6 +260,7 @@ async function assemble(
           isTrusted: access.isTrusted,
           userOf: access.userOf,
           traceRatio: basis.traces?.ratio,
+          cgroupsProblem: basis.cgroupsProblem,
           ...listen,
         });
   if (http !== undefined) {
@@ -377,7 +380,7 @@ async function settle(
       skipsStandardTools: extras.isPrivate === true,
       slots,
       memory: confinement.enforcesLimits
-        ? Math.min(offered.memory, cgroups!.total.memory)
+        ? Math.min(offered.memory, cgroups.tree!.total.memory)
         : offered.memory,
       user: confinement.user,
       labels: options.labels,
@@ -400,7 +403,7 @@ async function settle(
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
     ...(options.roaming === true && { roaming: true }),
-    ...(cgroups && { hasCgroups: true }),
+    ...(cgroups.tree && { hasCgroups: true }),
     ...(confinement.enforcesLimits && { enforcesLimits: true }),
     ...(confinement.user && { moduleUser: confinement.user.name }),
     ...((!trustsLocalUsers(options) || options.httpToken !== '') && { noLocalTrust: true }),
@@ -423,7 +426,8 @@ async function settle(
     traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
     confinement,
-    cgroups,
+    cgroups: cgroups.tree,
+    cgroupsProblem: cgroups.problem,
     workDir,
     opened,
   };

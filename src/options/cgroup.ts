@@ -3,13 +3,8 @@
  * Node.js sees only the innermost group, so it misses a limit on a systemd slice.
  */
 import { availableParallelism } from 'node:os';
-import { posix } from 'node:path';
-import { readText } from './read-text.ts';
-
-/** Returns the content of a file, or '' if it cannot be read. */
-type ReadText = (file: string) => string;
-
-const USUAL_MOUNT = '/sys/fs/cgroup';
+import { groupDirectories } from './own-cgroups.ts';
+import { readText, type ReadText } from './read-text.ts';
 
 export interface MemoryLimit {
   readonly bytes: number;
@@ -44,7 +39,8 @@ export function cgroupCores(read: ReadText = readText): number {
  */
 export function cgroupMemory(read: ReadText = readText): MemoryLimit | undefined {
   let lowest: MemoryLimit | undefined;
-  for (const directory of groupDirectories('memory', read))
+  // Of two groups with the same limit, the outer one reaches it first.
+  for (const directory of groupDirectories('memory', read).toReversed())
     for (const file of ['memory.max', 'memory.high', 'memory.limit_in_bytes']) {
       const bytes = Number(read(`${directory}/${file}`));
       if (bytes > 0 && bytes < (lowest?.bytes ?? Infinity))
@@ -66,48 +62,4 @@ function memoryUsedIn(directory: string, read: ReadText, excluded: readonly stri
   let bytes = Number(used);
   for (const name of excluded) bytes -= Number(field(`total_${name}`) ?? field(name) ?? 0);
   return Math.max(0, bytes);
-}
-
-/** Returns the directories of this process's groups and their ancestors. Some may not exist. */
-function groupDirectories(controller: 'cpu' | 'memory', read: ReadText): string[] {
-  const mountTable = read('/proc/self/mountinfo');
-  const directories = new Set<string>();
-  for (const [, controllers = '', group = ''] of read('/proc/self/cgroup').matchAll(
-    /^\d+:([^:\n]*):(\/.*)$/gm,
-  )) {
-    const isV2 = controllers === '';
-    if (!isV2 && !controllers.split(',').includes(controller)) continue;
-    for (const { root, point } of mountsOf(isV2 ? '' : controller, mountTable)) {
-      // A container may have only its own part of the hierarchy mounted.
-      const names = posix.relative(root, group).split('/');
-      if (names[0] === '..' || group.startsWith('/..')) continue;
-      for (let depth = 0; depth <= names.length; depth++)
-        directories.add(posix.join(point, ...names.slice(0, depth)));
-    }
-  }
-  return [...directories];
-}
-
-interface Mount {
-  /** The group that is visible at the mount point. */
-  readonly root: string;
-  readonly point: string;
-}
-
-/** @param controller The controller of a v1 hierarchy, or '' for the v2 hierarchy. */
-export function mountsOf(controller: string, mountTable: string): Mount[] {
-  const mounts: Mount[] = [{ root: '/', point: posix.join(USUAL_MOUNT, controller) }];
-  for (const [, root = '', point = '', type, options = ''] of mountTable.matchAll(
-    /^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm,
-  ))
-    if (controller === '' ? type === 'cgroup2' : options.split(',').includes(controller))
-      mounts.push({ root: unescaped(root), point: unescaped(point) });
-  return mounts;
-}
-
-/** The mount table writes spaces and backslashes as octal escapes. */
-function unescaped(path: string): string {
-  return path.replaceAll(/\\([0-7]{3})/g, (_all, octal: string) =>
-    String.fromCodePoint(Number.parseInt(octal, 8)),
-  );
 }

@@ -91,7 +91,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     keyCheck,
     ...host.flat(),
     disk,
-    ...isolationChecks(node?.nodes ?? []),
+    ...isolationChecks(node?.nodes ?? [], node?.status.cgroupsProblem),
     ...(node === undefined ? [] : automationChecks(node.status)),
     ...links,
   ];

@@ -8,11 +8,15 @@ const NODES_SHOWN_MAX = 5;
 
 type Node = Pick<NodeJson, 'name' | 'self' | 'capabilities'>;
 
-/** @param nodes All nodes that the running node knows, including itself and those that are offline. */
-export function isolationChecks(nodes: readonly Node[]): Check[] {
+/**
+ * @param nodes All nodes that the running node knows, including itself and those that are offline.
+ * @param cgroupsProblem Why the running node has no cgroups. Older versions do not report it.
+ */
+export function isolationChecks(nodes: readonly Node[], cgroupsProblem?: string): Check[] {
   const own = nodes.find(({ self }) => self)?.capabilities;
   if (own === undefined) return [];
-  const limits = (own.enforcesLimits ? pass : skip)('limits', limitsText(own));
+  const reason = cgroupsProblem === undefined ? '' : ` (${cgroupsProblem})`;
+  const limits = (own.enforcesLimits ? pass : skip)('limits', `${limitsText(own)}${reason}`);
   const open = nodes.filter(({ capabilities }) => capabilities.moduleUser === undefined);
   if (open.length === nodes.length) return [limits, skip('isolation', isolationText(own))];
   if (open.length === 0) return [limits, pass('isolation', isolationText(own))];

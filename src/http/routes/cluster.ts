@@ -24,7 +24,10 @@ export const clusterOperations = [
     summary: 'Show the leader, the voters and how many nodes can fail',
     role: 'viewer',
     answer: view.statusSchema,
-    handle: ({ api, httpUrl }) => view.presentStatus(api.status(), httpUrl()),
+    handle: ({ api, httpUrl, cgroupsProblem = '' }) => ({
+      ...view.presentStatus(api.status(), httpUrl()),
+      ...(cgroupsProblem !== '' && { cgroupsProblem }),
+    }),
   }),
   operation('GET /api/v1/join', {
     summary: 'Get the commands for adding a node',

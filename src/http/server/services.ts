@@ -131,6 +131,8 @@ export interface HttpInit {
    * @default none
    */
   readonly joinCommands?: () => readonly string[];
+  /** Why this node's modules have no cgroups, or ''. */
+  readonly cgroupsProblem?: string;
   /**
    * Gives access to the cluster key.
    * @default none

@@ -328,6 +328,10 @@ export const statusSchema = z
         description: 'Retained artifacts, logs and submitted files that lack a second copy',
       }),
     httpUrl: z.string(),
+    cgroupsProblem: z
+      .string()
+      .exactOptional()
+      .meta({ description: "Why this node's modules have no cgroups. Event streams omit it" }),
   })
   .meta({ id: 'Status' });
 

@@ -1,8 +1,7 @@
 /** Derives the restrictions of modules from a node's options, and refuses those that cannot hold. */
 import { usageError } from '../../errors.ts';
-import { claimCgroups } from '../../executor/process/cgroups/delegation.ts';
+import { claimCgroups, type CgroupSupport } from '../../executor/process/cgroups/delegation.ts';
 import { moduleUserProblem } from '../../executor/process/module-spawner.ts';
-import type { CgroupTree } from '../../executor/shared/messages.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { Confinement, ModuleUser } from '../../executor/shared/confinement.ts';
 import {
@@ -11,7 +10,7 @@ import {
   parseUser,
   type IsolationOptions,
 } from '../../options/isolation.ts';
-import { textOf } from '../process-limits.ts';
+import { ownCgroupName } from '../../options/own-cgroups.ts';
 import { findUser, groupNames } from './users.ts';
 
 /** The groups whose members can become root, or read any file, without a password. */
@@ -50,7 +49,7 @@ export async function confinementOf(options: IsolationOptions): Promise<Confinem
 }
 
 /**
- * Returns the cgroups for modules, if the node has any. A program that embeds a node keeps its
+ * Returns the cgroups for modules, or why there are none. A program that embeds a node keeps its
  * cgroup as it is, unless it asks for limits.
  * @throws SkeinError OPTION_INVALID if limits are required and cannot be enforced
  */
@@ -58,9 +57,12 @@ export function cgroupsOf(
   { enforcesLimits }: Confinement,
   ownsProcess: boolean,
   observer: Observer,
-): CgroupTree | undefined {
-  if (process.platform !== 'linux' || !(ownsProcess || enforcesLimits)) return undefined;
-  const { tree, problem, limitsProblem } = claimCgroups({ enforcesLimits });
+): Pick<CgroupSupport, 'tree' | 'problem'> {
+  if (process.platform !== 'linux') return { problem: 'this system is not Linux' };
+  if (!ownsProcess && !enforcesLimits)
+    return { problem: 'the node is embedded in a program that has not set `enforceLimits`' };
+  const support = claimCgroups({ enforcesLimits });
+  const { problem, limitsProblem } = support;
   if (enforcesLimits && limitsProblem !== '')
     throw usageError(
       `Cannot enforce limits: ${limitsProblem}`,
@@ -72,11 +74,11 @@ export function cgroupsOf(
       event: 'no-cgroups',
       message: `modules get no cgroups: ${problem}`,
     });
-  return tree;
+  return support;
 }
 
 function limitsAdvice(): string {
-  return /^\d+:[^:]*\bmemory\b/m.test(textOf('/proc/self/cgroup'))
+  return ownCgroupName('memory') !== undefined
     ? 'This host controls memory with cgroup v1. Boot it with systemd.unified_cgroup_hierarchy=1 and run `skein service install --system`'
     : 'Run the node in a delegated cgroup v2, as `skein service install --system` does';
 }

@@ -101,5 +101,6 @@ scenario('reports triggers that do not do their work', { size: 1 }, async (clust
     assert.equal(code, 1);
     assert.match(stdout, /secrets +secrets are encrypted with another cluster key/);
     assert.match(stdout, /warn +triggers +ci: the secret HOOK/);
+    assert.match(stdout, /limits +not enforced; modules have no cgroups.* \(.+\)/);
   });
 });

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cgroupCores, cgroupMemory } from '../../../src/options/cgroup.ts';
+import { groupDirectories } from '../../../src/options/own-cgroups.ts';
+import { nodeGroups } from '../../../src/io/process-limits.ts';
 import { offeredResources } from '../../../src/io/capabilities/resources.ts';
 import { resolveOptions } from '../../../src/options.ts';
 
@@ -42,6 +44,21 @@ test('cgroup v1 detection in a container resolves mount points and ignores the s
   });
   assert.equal(cgroupCores(read), 1);
   assert.equal(cgroupMemory(read)?.bytes, 4 * GIB);
+});
+
+test("the node's cgroup is found where only a part of the hierarchy is mounted", () => {
+  const read = reader({
+    '/proc/self/cgroup': '0::/box/skein.service/skein-node',
+    '/proc/self/mountinfo': [
+      '40 36 0:36 /box /groups rw - cgroup2 cgroup2 rw',
+      '41 36 0:36 /other /others rw - cgroup2 cgroup2 rw',
+    ].join('\n'),
+  });
+  assert.deepEqual(nodeGroups(read), [
+    { name: '/box/skein.service', directory: '/groups/skein.service' },
+    { name: '/box', directory: '/groups' },
+  ]);
+  assert.equal(groupDirectories('memory', read)[0], '/groups/skein.service/skein-node');
 });
 
 test('no resource limit is detected on a host without cgroups or quotas', () => {

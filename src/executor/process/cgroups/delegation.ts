@@ -11,8 +11,7 @@ import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs'
 import { posix } from 'node:path';
 import { errorMessage, tryOr } from '../../../errors.ts';
 import { usableMemory } from '../../../io/capabilities/resources.ts';
-import { unifiedGroups } from '../../../io/isolation/unified-groups.ts';
-import { NODE_CGROUP, textOf } from '../../../io/process-limits.ts';
+import { NODE_CGROUP, nodeGroups, textOf } from '../../../io/process-limits.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { CgroupTree } from '../../shared/messages.ts';
 import { findStarter } from '../module-spawner.ts';
@@ -66,10 +65,7 @@ const thisHost: CgroupHost = {
 export function probeCgroups(request: CgroupRequest, host = thisHost): CgroupSupport {
   const starter = findStarter(process.env['PATH'] ?? '');
   if (typeof starter === 'string') return unsupported(starter);
-  const groups = unifiedGroups(host.read);
-  // The node has moved already, or an earlier node has moved the script that starts it.
-  const hasMoved = groups[0]?.directory.endsWith(`/${NODE_CGROUP}`) === true;
-  const [own, ...above] = hasMoved ? groups.slice(1) : groups;
+  const [own, ...above] = nodeGroups(host.read);
   if (own === undefined) return unsupported('this system does not use cgroup v2');
   const { name, directory } = own;
   if (above.length === 0 || !isDelegated(name, directory, host))
