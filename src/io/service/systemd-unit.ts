@@ -7,6 +7,18 @@ import {
   STOP_TIMEOUT_S,
   type ServiceDefinition,
 } from './definition.ts';
+import { withNotifyConnection } from './notify.ts';
+
+const NOTIFY_FROM_CHILD = [
+  '# The node reports that it is ready through a child process, systemd-notify.',
+  'NotifyAccess=all',
+];
+
+const NOTIFY_FROM_NODE = [
+  '# A notification can stop the service, so modules must not send any. Perl opens the socket',
+  '# through which the node reports that it is ready, and then becomes the node.',
+  'NotifyAccess=main',
+];
 
 const ISOLATION = [
   '# The node switches to the module user, and manages the processes and files of that user.',
@@ -22,8 +34,9 @@ export function systemdUnit(
   { command, environment, secrets, user, isolates }: ServiceDefinition,
   secretsFile: string,
 ): string {
+  const start = isolates === true ? withNotifyConnection(command, environment['PATH']) : command;
   // systemd expands `$NAME` in the arguments, but not in the path of the program.
-  const words = command.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$')));
+  const words = start.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$')));
   const isSystem = user !== undefined;
   return [
     `# ${GENERATED_MARK}, which overwrites this file.`,
@@ -36,8 +49,7 @@ export function systemdUnit(
     '',
     '[Service]',
     'Type=notify',
-    '# The node reports that it is ready through a child process, systemd-notify.',
-    'NotifyAccess=all',
+    ...(isolates === true ? NOTIFY_FROM_NODE : NOTIFY_FROM_CHILD),
     ...(isSystem ? [`User=${user}`] : []),
     `ExecStart=${words.join(' ')}`,
     ...Object.entries(environment).map(

@@ -118,7 +118,14 @@ modules:
       setsid -f env -i sh -c 'echo $$ > started; exec sleep infinity' < /dev/null > /dev/null 2>&1
       read -r pid < started
       kill -0 "$pid" && echo "daemon $pid"
+  notifies:
+    run: NOTIFY_SOCKET=/run/systemd/notify systemd-notify --status=module
 `);
+
+  await t.test('systemd ignores the notifications of a module', async () => {
+    assertResult(run, 'notifies', 'succeeded');
+    assert.equal(await machine.run('systemctl show -p StatusText skein'), 'StatusText=\n');
+  });
 
   await t.test('the number of processes of a module is bounded', () => {
     const count = Number(/forked (\d+): Resource temporarily unavailable/.exec(run.log)?.[1]);

@@ -154,6 +154,7 @@ test(
       stdout,
       /^Delegate=yes$[^]*^AmbientCapabilities=CAP_SETUID[^]*^StateDirectory=skein-scratch$/m,
     );
+    assert.match(stdout, /^NotifyAccess=main$/m);
     const plain = await bed.run([...install, '--no-isolate']);
     assert.match(plain.stdout, /^Delegate=yes$/m);
     assert.doesNotMatch(plain.stdout, /Capabilities|module-user/);
