@@ -98,7 +98,7 @@ class CachesHook implements Hook {
           if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
           unpacked.push(names);
         }
-        await unpackCache(folder.work, archive, over);
+        await unpackCache(folder.work, archive, over, this.#tools.cgroups);
         restored.push(cache);
       }
       if (restored.length === 0) return true;
@@ -165,8 +165,14 @@ class CachesHook implements Hook {
         continue;
       files ??= await this.#built.describe();
       const archive = join(this.#tools.folder, `c${this.#id}-${cache}`);
-      const problem = await packCache(folder, paths, files, archive, this.#hurry.signal, (remark) =>
-        this.#tools.onRemark?.(this.#id, { remark }),
+      const problem = await packCache(
+        folder,
+        paths,
+        files,
+        archive,
+        this.#hurry.signal,
+        (remark) => this.#tools.onRemark?.(this.#id, { remark }),
+        this.#tools.cgroups,
       );
       this.#tools.onCached(this.#id, {
         cache,

@@ -3,6 +3,7 @@
  * before an execution starts or after it exits. The same hooks serve every driver that has files.
  */
 import type { ErrorCode } from '../../errors.ts';
+import type { Cgroups } from '../process/cgroups/cgroups.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
 import type {
   CachedHead,
@@ -77,6 +78,8 @@ export interface HookTools {
   readonly sources?: SourcePool;
   /** Without it, every execution has a different path. */
   readonly stablePaths?: StablePaths;
+  /** Without it, helper programs stay in the node's cgroup. */
+  readonly cgroups?: Cgroups | undefined;
   /** Reports to the node that a cache was packed, or that packing or unpacking failed. */
   readonly onCached: (id: number, cached: CachedHead) => void;
   /** Reports to the node that a checkpoint was copied, or that copying failed. */

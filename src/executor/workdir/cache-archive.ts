@@ -11,7 +11,9 @@ import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
-import { failureText, runProgram, type Program } from '../../process/run-program.ts';
+import { failureText, type Program } from '../../process/run-program.ts';
+import type { Cgroups } from '../process/cgroups/cgroups.ts';
+import { runLimited } from '../process/cgroups/limited-program.ts';
 import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
@@ -46,6 +48,7 @@ export async function packCache(
   archive: string,
   over: AbortSignal,
   report?: (remark: string) => void,
+  cgroups?: Cgroups,
 ): Promise<string> {
   try {
     const names = await namesOf(work, patterns, report);
@@ -56,7 +59,7 @@ export async function packCache(
     const name = path.basename(directory);
     const pack = async (...options: readonly string[]): Promise<boolean> => {
       const search = new Search((bytes) => bytes.includes(name));
-      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, {
+      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, cgroups, {
         output: (output) =>
           pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
       });
@@ -73,13 +76,18 @@ export async function packCache(
 }
 
 /** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
-export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
+export async function unpackCache(
+  work: string,
+  archive: string,
+  over: AbortSignal,
+  cgroups?: Cgroups,
+): Promise<void> {
   const undoing = await decompressing(archive);
   grantAccess(path.dirname(work), 'enter');
   await handOver(work);
   const content = readContent(archive);
   // Do not restore owners (-o), because the archive may come from another node.
-  await tar(['-x', '-o', '-f', '-', '-C', work], over, {
+  await tar(['-x', '-o', '-f', '-', '-C', work], over, cgroups, {
     input: (input) =>
       pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
         // tar may close its input as soon as it has read the end marker. Its exit code shows
@@ -135,6 +143,7 @@ class Search extends Transform {
 async function tar(
   args: readonly string[],
   over: AbortSignal,
+  cgroups: Cgroups | undefined,
   streams: Pick<Program, 'input' | 'output'>,
 ): Promise<void> {
   const program: Program = {
@@ -145,7 +154,7 @@ async function tar(
     timeoutMs: Infinity,
     signal: over,
   };
-  const result = await runProgram(confined(program, isolation()));
+  const result = await runLimited(confined(program, isolation()), cgroups);
   if ('error' in result) throw result.error;
   if (!result.ok) throw new Error(`tar: ${failureText(result).slice(0, MESSAGE_LENGTH_MAX)}`);
 }

@@ -6,12 +6,14 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
+import { Cgroups } from '../../../../src/executor/process/cgroups/cgroups.ts';
 import { claimCgroups } from '../../../../src/executor/process/cgroups/delegation.ts';
 import { childrenOf, writeControl } from '../../../../src/executor/process/cgroups/files.ts';
+import { packCache, unpackCache } from '../../../../src/executor/workdir/cache-archive.ts';
 import { encodeServices } from '../../../../src/records/stored-services.ts';
 import { lacksPython, outputsOf, python } from '../../drivers/python/support.ts';
 import { bench, bundled, command, lives, steps, temporaryFolder, until } from '../../harness.ts';
@@ -168,3 +170,25 @@ test(
     }
   },
 );
+
+test("the tar of a cache is held to the modules' memory", { skip: cannotLimit }, async (t) => {
+  const claimed = claimCgroups({ enforcesLimits: true }).tree!;
+  const total = { memory: 16 * MIB, processes: 100 };
+  const cgroups = new Cgroups({ ...claimed, total }, 'tar-', true);
+  const [work, restored] = [temporaryFolder(t), temporaryFolder(t)];
+  const archive = join(work, 'archive');
+  const pack = (): Promise<string> =>
+    packCache({ path: work, work }, ['tar'], [], archive, t.signal, undefined, cgroups);
+  const greedy = `#!/bin/sh\n${allocate(20)}\n`;
+  writeFileSync(join(work, 'tar'), greedy, { mode: 0o755 });
+  assert.equal(await pack(), '');
+  await unpackCache(restored, archive, t.signal, cgroups);
+  assert.equal(readFileSync(join(restored, 'tar'), 'utf8'), greedy);
+
+  const { PATH } = process.env;
+  process.env['PATH'] = `${work}:${PATH}`;
+  t.after(() => void (process.env['PATH'] = PATH));
+  await assert.rejects(unpackCache(restored, archive, t.signal, cgroups), /ran out of memory/);
+  assert.equal(await pack(), 'tar: it ran out of memory');
+  assert.ok(await until(() => childrenOf(claimed.directory, 'tar-').length === 0));
+});
