@@ -7,6 +7,8 @@ import type { ReadText } from '../options/read-text.ts';
 
 /** A node whose cgroup was delegated to it moves into a child with this name. */
 export const NODE_CGROUP = 'skein-node';
+/** Its sibling, which holds the groups of modules. */
+export const MODULES_CGROUP = 'skein-modules';
 
 /** Returns the cgroup v2 that holds the node and its modules, followed by its visible ancestors. */
 export function nodeGroups(read?: ReadText): OwnCgroup[] {

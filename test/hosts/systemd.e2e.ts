@@ -96,8 +96,14 @@ test('the node runs as a systemd service', { skip, timeout: TEST_MS_MAX }, async
   await box.skein('run', 'held.yaml', '--detach', '--data-dir', DATA_DIR);
   await until('the module starts', () => starts().length === 1);
   assert.match(starts()[0]!, /\/mnt\/bin:.*:unset$/);
-  await box.run('user', 'sh', '-c', `kill -9 ${await box.pid()}`);
+  const pid = await box.pid();
+  // The user's systemd cannot signal this process, which stands for one that sudo has started.
+  const leave = `group=/sys/fs/cgroup$(sed -n s/^0:://p /proc/${pid}/cgroup)/../skein-modules/left
+    mkdir $group; sleep 1000 > /dev/null 2>&1 & echo $! > $group/cgroup.procs`;
+  await box.run('root', 'sh', '-ec', leave);
+  await box.run('user', 'sh', '-c', `kill -9 ${pid}`);
   await until('the module starts after kill -9', () => starts().length === 2);
+  await assert.rejects(box.run('root', 'pgrep', '-fx', 'sleep 1000'));
   await box.skein('stop', '--now');
   await until('the service stays stopped', async () =>
     /inactive \(dead\)/.test(await box.skein('service', 'status').catch(String)),

@@ -1,5 +1,6 @@
 /** Writes the text of a systemd unit. */
 import { basename } from 'node:path/posix';
+import { MODULES_CGROUP, NODE_CGROUP } from '../process-limits.ts';
 import {
   GENERATED_MARK,
   RESTART_DELAY_S,
@@ -20,6 +21,21 @@ const NOTIFY_FROM_NODE = [
   'NotifyAccess=main',
 ];
 
+/** systemd runs this script in the child group `.control` of a delegated unit. */
+const KILL_GROUPS = [
+  'own=$(sed -n s/^0:://p /proc/self/cgroup)',
+  `for group in ${NODE_CGROUP} ${MODULES_CGROUP}`,
+  'do file=/sys/fs/cgroup${own%/.control}/$group/cgroup.kill',
+  '[ ! -e "$file" ] || echo 1 > "$file"',
+  'done',
+].join('; ');
+
+const USER_CLEANUP = [
+  "# A user's systemd cannot signal a process that was started with sudo, and cannot start the unit",
+  '# again while that process lives. The kernel can kill it.',
+  `ExecStopPost=-${commandLine(['/bin/sh', '-c', KILL_GROUPS])}`,
+];
+
 const ISOLATION = [
   '# The node switches to the module user, and manages the processes and files of that user.',
   '# Modules get none of these capabilities.',
@@ -35,8 +51,6 @@ export function systemdUnit(
   secretsFile: string,
 ): string {
   const start = isolates === true ? withNotifyConnection(command, environment['PATH']) : command;
-  // systemd expands `$NAME` in the arguments, but not in the path of the program.
-  const words = start.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$')));
   const isSystem = user !== undefined;
   return [
     `# ${GENERATED_MARK}, which overwrites this file.`,
@@ -51,7 +65,7 @@ export function systemdUnit(
     'Type=notify',
     ...(isolates === true ? NOTIFY_FROM_NODE : NOTIFY_FROM_CHILD),
     ...(isSystem ? [`User=${user}`] : []),
-    `ExecStart=${words.join(' ')}`,
+    `ExecStart=${commandLine(start)}`,
     ...Object.entries(environment).map(
       ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
     ),
@@ -66,6 +80,7 @@ export function systemdUnit(
     'OOMPolicy=continue',
     '# The node gives each module a cgroup.',
     'Delegate=yes',
+    ...(isSystem ? [] : USER_CLEANUP),
     ...(isolates === true ? ISOLATION : []),
     '',
     '[Install]',
@@ -84,6 +99,11 @@ export function environmentFile(variables: Readonly<Record<string, string>>): st
   return Object.entries(variables)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, String.raw`\$&`)}"\n`)
     .join('');
+}
+
+function commandLine(command: readonly string[]): string {
+  // systemd expands `$NAME` in the arguments, but not in the path of the program.
+  return command.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$'))).join(' ');
 }
 
 /** Quotes a word as systemd.syntax(7) describes, and keeps `%` from starting a specifier. */

@@ -11,7 +11,7 @@ import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs'
 import { posix } from 'node:path';
 import { errorMessage, tryOr } from '../../../errors.ts';
 import { usableMemory } from '../../../io/capabilities/resources.ts';
-import { NODE_CGROUP, nodeGroups, textOf } from '../../../io/process-limits.ts';
+import { MODULES_CGROUP, NODE_CGROUP, nodeGroups, textOf } from '../../../io/process-limits.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { CgroupTree } from '../../shared/messages.ts';
 import { findStarter } from '../module-spawner.ts';
@@ -19,7 +19,6 @@ import { commonProgram, systemCalls } from '../start-program.ts';
 import { readControl, writeControl } from './files.ts';
 import { NODE_CPU_WEIGHT, nodeMemoryOf, totalLimitsOf } from './limits.ts';
 
-const MODULES_CGROUP = 'skein-modules';
 const CONTROLLERS = ['memory', 'cpu', 'pids'];
 /** The node may start a helper while its processes are being moved, so the move is repeated. */
 const MOVES_MAX = 5;
