@@ -101,6 +101,13 @@ export interface Execution {
   readonly item?: ExecutionItem;
   /** The input files, each with the environment variable that gives the command their path. */
   readonly inputs: readonly ExecutionInput[];
+  /** Set if some of the files are on shares. */
+  readonly shares?: {
+    /** The directories at which this node has those shares. */
+    readonly roots: readonly string[];
+    /** Identifies the state of those files, apart from the item's. */
+    readonly version: string;
+  };
   /**
    * The parts of the working directory to restore from and save to caches.
    * @default none
@@ -137,7 +144,12 @@ export interface ExecutionItem {
    */
   readonly written?: Json;
   /** The file that this item refers to, or null if the item is a value. */
-  readonly file: BlobFile | null;
+  readonly file: InputFile | null;
+}
+
+export interface InputFile extends BlobFile {
+  /** The absolute path of a file that stays on a share. It has no blob. */
+  readonly realPath?: string;
 }
 
 /**
@@ -182,7 +194,9 @@ export interface ExecutionInput {
    * files.
    */
   readonly single: boolean;
-  readonly files: readonly BlobFile[];
+  /** The file or directory on a share that the variable holds. `files` is then empty. */
+  readonly realPath?: string;
+  readonly files: readonly InputFile[];
   /**
    * Directories of the input.
    * @default the parent directories of the files

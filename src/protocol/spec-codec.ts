@@ -228,6 +228,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     packages,
     memoryExact,
     cpuMs,
+    outcome.inputsDiffered,
   ];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
@@ -244,7 +245,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 11) fields.push((images ?? []).map(({ name, arch, id }) => [name, arch, id]));
   if (last >= 12) fields.push(packages ?? '');
   if (last >= 13) fields.push(memoryExact === true);
-  if (last >= 14) fields.push(cpuMs);
+  if (last >= 14) fields.push(cpuMs ?? null);
+  if (last >= 15) fields.push(outcome.inputsDiffered === true);
   return fields;
 }
 
@@ -278,7 +280,8 @@ export function readOutcome(reader: Reader): Outcome {
   const images = reader.remaining === 0 ? undefined : reader.list(readImage, IMAGES_PER_RUN_MAX);
   const packages = reader.remaining === 0 ? undefined : reader.string();
   const memoryExact = reader.remaining > 0 && reader.boolean();
-  const cpuMs = reader.remaining === 0 ? undefined : reader.int();
+  const cpuMs = reader.remaining === 0 ? null : reader.intOrNull();
+  const inputsDiffered = reader.remaining > 0 && reader.boolean();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -297,7 +300,8 @@ export function readOutcome(reader: Reader): Outcome {
     ...(images && (images.length > 0 || packages === undefined) && { images }),
     ...(packages === undefined || packages === '' ? {} : { packages }),
     ...(memoryExact && { memoryExact }),
-    ...(cpuMs === undefined ? {} : { cpuMs }),
+    ...(cpuMs === null ? {} : { cpuMs }),
+    ...(inputsDiffered && { inputsDiffered }),
   };
 }
 

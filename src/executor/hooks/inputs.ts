@@ -6,6 +6,7 @@ import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 import { isIsolated } from '../workdir/isolation/module-user.ts';
+import { addShareRoots, linkToShare } from '../workdir/share-links.ts';
 
 /**
  * The inputs that hold the pickles of a Python executor. Only Skein's own code reads them, and many
@@ -15,11 +16,12 @@ const PICKLE_VARIABLE = /^SKEIN_CALL_[0-9A-F]{32}$/;
 const LINKED_PICKLE_BYTES_MIN = 4 * 1024 * 1024;
 
 export const inputsHook: HookFactory = (head) => {
-  // The source, and the item of a program, go into the working directory instead.
+  addShareRoots(head.shareRoots);
+  // The source, and the uploaded item of a program, go into the working directory instead.
   const inputs = head.inputs.filter(
-    ({ variable }) =>
+    ({ variable, realPath }) =>
       variable !== SOURCE_VARIABLE &&
-      (variable !== ITEM_PATH_VARIABLE || head.program === undefined),
+      (variable !== ITEM_PATH_VARIABLE || head.program === undefined || realPath !== undefined),
   );
   if (inputs.length === 0) return undefined;
   let placement: Placement | undefined;
@@ -66,12 +68,19 @@ export async function placeInputs(
   if (platform === 'win32') inputs.forEach(checkForWindows);
   await checkInputNames(folder, inputs);
   const pickles = new Placer(true, LINKED_PICKLE_BYTES_MIN);
-  for (const { variable, single, files } of inputs) {
+  for (const { variable, single, files, realPath } of inputs) {
     over.throwIfAborted();
+    if (realPath !== undefined) {
+      variables[variable] = realPath;
+      continue;
+    }
     const root = path.join(folder, variable);
     const [first] = files;
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);
-    await (PICKLE_VARIABLE.test(variable) ? pickles : placer).place(root, files, over);
+    const linked = files.filter(({ isOnShare }) => isOnShare);
+    const copied = linked.length === 0 ? files : files.filter(({ isOnShare }) => !isOnShare);
+    await (PICKLE_VARIABLE.test(variable) ? pickles : placer).place(root, copied, over);
+    if (linked.length > 0) await linkToShare(root, linked, over);
   }
   const warning = sharingWarning(placer.shared.map((file) => path.relative(folder, file)));
   return { variables, changed: () => placer.changed() || pickles.changed(), warning };

@@ -105,7 +105,10 @@ function evaluatedItem(item: ExecutionItem, spec: ModuleSpec, folder: () => stri
   const portable = portableItem(item, spec);
   return item.file === null
     ? portable
-    : { ...portable, path: inputPath(folder(), ITEM_PATH_VARIABLE, item.file.path) };
+    : {
+        ...portable,
+        path: item.file.realPath ?? inputPath(folder(), ITEM_PATH_VARIABLE, item.file.path),
+      };
 }
 
 /** Returns the properties of `item` that are the same on every node. */

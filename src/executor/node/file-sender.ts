@@ -14,7 +14,7 @@ import { RECENT_SOURCE_FILES_MAX, type RecentSources } from '../shared/recent-so
 type Entries = readonly (BlobFile | BlobFolder)[];
 
 interface FileLists {
-  readonly head: Pick<JobHead, 'inputs' | 'checkpoint'>;
+  readonly head: Pick<JobHead, 'inputs' | 'checkpoint' | 'shareRoots'>;
   /**
    * The `files` messages to send before the `start` message. There are none if all files fit into
    * `head`. Send `start` in the turn in which the iterator ends.
@@ -54,9 +54,11 @@ export function fileListsOf(
   }
   return {
     head: {
-      inputs: inputs.map(({ variable, single }, list) => ({
+      ...(execution.shares && { shareRoots: execution.shares.roots }),
+      inputs: inputs.map(({ variable, single, realPath }, list) => ({
         variable,
         single,
+        ...(realPath !== undefined && { realPath }),
         files: filesOf(list),
         ...(list === source ? { recent } : {}),
       })),

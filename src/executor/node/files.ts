@@ -17,7 +17,7 @@ import type {
 import type { Cid } from '../../core/lib/ids.ts';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
-import type { ExecutionInput, Execution } from '../../ports/executor.ts';
+import type { ExecutionInput, Execution, InputFile } from '../../ports/executor.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
@@ -67,8 +67,10 @@ interface Named {
  * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
  * directory.
  */
-export function placedFile(entry: BlobFile | BlobFolder, shelf: () => BlobFileStore): PlacedFile {
+export function placedFile(entry: InputFile | BlobFolder, shelf: () => BlobFileStore): PlacedFile {
   const { path: where, marks, link } = entry;
+  if ('realPath' in entry)
+    return { path: where, source: entry.realPath, executable: false, isOnShare: true };
   return {
     path: where,
     source: 'cid' in entry ? shelf().pathOf(entry.cid) : '',
@@ -80,9 +82,10 @@ export function placedFile(entry: BlobFile | BlobFolder, shelf: () => BlobFileSt
 
 /** Returns the execution's inputs, plus its `foreach` item if that is a file. */
 export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionInput[] {
-  return item === undefined || item.file === null
-    ? inputs
-    : [...inputs, { variable: ITEM_PATH_VARIABLE, single: true, files: [item.file] }];
+  if (item === undefined || item.file === null) return inputs;
+  const { realPath } = item.file;
+  const content = realPath === undefined ? { files: [item.file] } : { files: [], realPath };
+  return [...inputs, { variable: ITEM_PATH_VARIABLE, single: true, ...content }];
 }
 
 /**

@@ -78,6 +78,8 @@ export interface JobHead {
   /** The reserved bytes, or 0 for none. It is set only if limits are enforced. */
   readonly memory?: number;
   readonly inputs: readonly PlacedInput[];
+  /** The roots of the shares that have some of the inputs. */
+  readonly shareRoots?: readonly string[];
   readonly outputs: readonly ResolvedOutput[];
   /** Whether outputs are also collected when the module fails. */
   readonly outputsOnFailure?: boolean;
@@ -153,6 +155,8 @@ export interface PlacedFile {
   readonly path: string;
   /** The absolute path of the local blob, or '' for a directory. */
   readonly source: string;
+  /** Set if `source` is a file on a share instead, which is linked and never opened. */
+  readonly isOnShare?: true;
   readonly executable: boolean;
   readonly marks?: FileMarks;
   /** If the entry is a symlink, the path of its target within the same input. */
@@ -163,6 +167,8 @@ export interface PlacedFile {
 export interface PlacedInput {
   readonly variable: string;
   readonly single: boolean;
+  /** See `ExecutionInput.realPath`. */
+  readonly realPath?: string;
   readonly files: readonly PlacedFile[];
   /** The ID of the list in `RecentSources`. If the supervisor has the list, no files are sent. */
   readonly recent?: number;

@@ -17,6 +17,7 @@ import { isSafePath } from '../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
+import { leadsToShare } from './share-links.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -100,7 +101,19 @@ export class OutputFinder {
   constructor(root: string, skipsInvalid = false) {
     this.#root = root;
     this.#skipsInvalid = skipsInvalid;
-    this.#search = new GlobSearch(root, (directory) => listPinned(root, directory));
+    this.#search = new GlobSearch(root, (directory) => this.#list(directory));
+  }
+
+  async #list(directory: string): ReturnType<typeof listPinned> {
+    this.#refuseShare(directory);
+    return await listPinned(this.#root, directory);
+  }
+
+  #refuseShare(file: string): void {
+    if (leadsToShare(this.#root, file))
+      throw new InvalidEntry(
+        `${JSON.stringify(path.relative(this.#root, file).slice(0, 200))} links to a share, so it cannot be an output: copy it with \`cp -L\``,
+      );
   }
 
   /**
@@ -151,7 +164,7 @@ export class OutputFinder {
     const folder = path.posix.dirname(pattern);
     const wanted = path.posix.basename(pattern);
     if (!isSafePath(pattern) || /[*?[{(]/.test(folder)) return '';
-    const entries = await listPinned(this.#root, this.#absolute(folder)).catch(() => []);
+    const entries = await this.#list(this.#absolute(folder)).catch(() => []);
     const others = entries.map(({ name }) => name).filter((name) => name !== wanted);
     const ending = /^\*(\.\w+)$/.exec(wanted)?.[1]?.toLowerCase();
     const near =
@@ -169,6 +182,7 @@ export class OutputFinder {
    */
   #kindOf(where: string): FileKind | undefined {
     const file = this.#absolute(where);
+    this.#refuseShare(file);
     let own: FileKind | undefined;
     try {
       own = lstatSync(file, { throwIfNoEntry: false });
@@ -222,6 +236,7 @@ export class OutputFinder {
     if (kind.isFile()) return found.addFile(where, { real: file });
     if (!kind.isSymbolicLink())
       throw found.refuse(where, 'is neither a regular file nor a symlink to one');
+    this.#refuseShare(file);
     const real = await realpath(file).catch(() => '');
     if (real === '') throw found.refuse(where, 'is a broken symlink');
     if (!isWithin(this.#root, real))
@@ -253,6 +268,7 @@ export class OutputFinder {
 
   #folder(folder: string): { readonly real: string; readonly marks: FileMarks } | undefined {
     if (this.#folders.has(folder)) return this.#folders.get(folder);
+    this.#refuseShare(folder);
     const real = realpathSync.native(folder);
     const known = isWithin(this.#root, real)
       ? { real, marks: readFileMetadata(statSync(real, { bigint: true })) }

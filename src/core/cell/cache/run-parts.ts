@@ -296,7 +296,7 @@ function surroundingsOf(state: CellState, { run, template }: ModuleRecord): stri
 function isWorkUnknown(record: ModuleRecord): boolean {
   const { run, template, reusedFrom } = record;
   const { resumes } = run.spec;
-  if (openNeeds(record) !== 0) return true;
+  if (openNeeds(record) !== 0 || record.outcome?.inputsDiffered === true) return true;
   if (reusedFrom === 0) return false;
   // Resumes and reruns take results over without comparing secrets.
   const takesOver = resumes !== undefined || run.rerunOfId !== '';

@@ -124,7 +124,8 @@ function lookUpResult(
     return session && lookUp(state, module, session, { images, packages });
   if (!outcome.ok || !isCached(specOf(module))) return undefined;
   const facts = { images, packages, secretsVersion };
-  const isCacheable = session !== undefined && !mayLackInputs(state, module);
+  const isCacheable =
+    session !== undefined && outcome.inputsDiffered !== true && !mayLackInputs(state, module);
   const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
   const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;

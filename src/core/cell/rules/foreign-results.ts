@@ -186,7 +186,10 @@ function recordAt(state: CellState, module: ModuleRecord, result: ForeignResult)
  * Whether a module's inputs have changed since its result was computed. A rerun does not reuse such
  * a result.
  */
-export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean {
+export function isOutdated(module: ModuleRecord): boolean {
+  const { acceptedFence, staleFence, outcome } = module;
+  // A changed file on a share is no reason to repeat an effect.
+  if (outcome?.inputsDiffered === true && !specOf(module).effectful) return true;
   return acceptedFence !== 0 && acceptedFence <= staleFence;
 }
 

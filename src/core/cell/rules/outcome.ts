@@ -228,6 +228,7 @@ export function keptOutcome(
   const unread = (reported.unread ?? 0) & STORED_UNREAD;
   if (unread !== 0 && ok && module.item !== -1 && supports(level, 'unreadOfItems'))
     outcome.unread = unread;
+  if (reported.inputsDiffered === true) outcome.inputsDiffered = true;
   if (files !== undefined) outcome.files = files;
   if (digests !== undefined) outcome.digests = digests;
   if (names !== undefined) outcome.names = names;

@@ -56,8 +56,8 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
 function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
   const { packedValues, packedLog, unread } = outcome;
-  const { memoryExact, cpuMs, milliCpuAsked = 0 } = outcome;
-  const hasUsage = (memoryExact ?? cpuMs) !== undefined;
+  const { memoryExact, cpuMs, milliCpuAsked = 0, inputsDiffered } = outcome;
+  const hasUsage = (memoryExact ?? cpuMs ?? inputsDiffered) !== undefined;
   const isLevel6 = hasUsage || (packedValues ?? packedLog ?? unread) !== undefined;
   if (logIndex !== undefined || isLevel6)
     return [
@@ -69,7 +69,8 @@ function lastPlain(outcome: Outcome): EncodedValue[] {
       ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
       ...(unread !== undefined || hasUsage ? [unread ?? 0] : []),
       ...(hasUsage ? [memoryExact === true] : []),
-      ...(cpuMs === undefined ? [] : [cpuMs, milliCpuAsked]),
+      ...((cpuMs ?? inputsDiffered) === undefined ? [] : [cpuMs ?? null, milliCpuAsked]),
+      ...(inputsDiffered ? [true] : []),
     ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
@@ -134,7 +135,9 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const packedLog = readPackRef(reader);
   const unread = reader.remaining === 0 ? 0 : reader.count();
   const memoryExact = reader.remaining > 0 && reader.flag();
-  const cpu = reader.remaining > 0 && { cpuMs: reader.count(), milliCpuAsked: reader.count() };
+  const [cpuMs, milliCpuAsked] =
+    reader.remaining === 0 ? [null, 0] : [reader.numberOrNull(), reader.count()];
+  const inputsDiffered = reader.remaining > 0 && reader.flag();
   reader.end();
   return {
     ok,
@@ -157,7 +160,8 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(packedLog && { packedLog }),
     ...(unread !== 0 && { unread }),
     ...(memoryExact && { memoryExact }),
-    ...cpu,
+    ...(cpuMs !== null && { cpuMs, milliCpuAsked }),
+    ...(inputsDiffered && { inputsDiffered }),
   };
 }
 

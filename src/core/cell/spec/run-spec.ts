@@ -26,6 +26,7 @@ import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts'
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import { EVENT_NAME } from '../../../records/automation/wait.ts';
 import { WAITS_PER_RUN_MAX } from '../../../records/automation/wait-limits.ts';
+import { shareInputsProblem } from './shares/share-inputs.ts';
 
 /** Checking a module costs 50 `Slice` steps, plus one per 64 characters of text. */
 const MODULE_STEPS = 50;
@@ -280,7 +281,10 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
     if (module.needs.length > 0) yield* check.needsOf(module, index, slice);
     const before = check.length;
     check.template(module);
-    const wrong = inputsProblem(spec, module) || foreachProblem(spec, module);
+    const wrong =
+      inputsProblem(spec, module) ||
+      foreachProblem(spec, module) ||
+      shareInputsProblem(spec, module);
     if (wrong !== '') throw new Problem('PIPELINE_INVALID', wrong);
     if (names.add(module.name).size <= index)
       throw new Problem('PIPELINE_INVALID', `two modules are named ${module.name}`);

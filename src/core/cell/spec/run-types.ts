@@ -262,6 +262,11 @@ export interface Outcome {
    * @default it may have read all of them
    */
   readonly unread?: number;
+  /**
+   * Set if files on a share may have differed from those that the run lists, so that the result
+   * must not be reused. It exists from level 6 on.
+   */
+  readonly inputsDiffered?: true;
   /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */
   readonly packages?: string;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */

@@ -40,6 +40,8 @@ export interface CommandTools extends JobTools {
   readonly launchers: Launchers;
   /** The cgroup of the job that has these tools. */
   readonly cgroup?: Cgroup;
+  /** The shares that the job's sandbox or containers must see. */
+  readonly shareRoots?: readonly string[] | undefined;
   /** Whether the job that has these tools runs its shells in a sandbox. */
   readonly isSandboxed?: boolean;
   /** Whether those shells get a throwaway home directory. A sandbox always has one. */
@@ -157,7 +159,7 @@ function startOnNode(init: CommandInit): Start {
   if (tools.hasTemporaryHome === true) return startWith(withTemporaryHome(tools.init.env, folder));
   if (tools.isSandboxed !== true) return startOf(init);
   const start = startWith(sandboxEnvironment(tools.init.env, folder));
-  return { ...start, argv: sandboxArguments(start.argv, folder, tools.init) };
+  return { ...start, argv: sandboxArguments(start.argv, folder, tools.init, tools.shareRoots) };
 }
 
 /**

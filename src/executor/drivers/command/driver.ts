@@ -59,9 +59,12 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
 };
 
 export function toolsOfJob(head: RunHead, common: CommandTools): CommandTools {
-  const { sandbox, temporaryHome } = head;
+  const { sandbox, temporaryHome, shareRoots } = head;
   const cgroup = common.cgroups?.create(head, head.driver === 'run' && head.services === undefined);
-  const tools = cgroup === undefined ? common : { ...common, cgroup };
+  const tools =
+    (cgroup ?? shareRoots) === undefined
+      ? common
+      : { ...common, ...(cgroup && { cgroup }), shareRoots };
   if (sandbox === true) return { ...tools, isSandboxed: true };
   return temporaryHome === true ? { ...tools, hasTemporaryHome: true } : tools;
 }

@@ -30,7 +30,10 @@ export function programOf(spec: InvocationSpec, given: ExecutionItem | undefined
     const [, name, value] = ASSIGNMENT.exec(assignment) ?? refuse('a variable has no valid name');
     variables.set(name!, value!);
   }
-  const itemPath = item && given.file !== null ? posix.join(directory, item.argument) : '';
+  const itemPath =
+    item && given.file !== null && given.file.realPath === undefined
+      ? posix.join(directory, item.argument)
+      : '';
   for (const path of [directory, ...directories, ...[stdin, stdout, itemPath].filter(Boolean)])
     if (!isSafePath(path)) refuse(`${JSON.stringify(path)} is not a path in the working directory`);
   const env = Object.fromEntries(variables);
@@ -41,6 +44,7 @@ function decodeItem(
   { file, value, index }: ExecutionItem,
   { isNumbered }: InvocationSpec,
 ): ExecItem | undefined {
+  if (file?.realPath !== undefined) return { argument: file.realPath, number: index + 1 };
   if (file !== null) return itemOfListedPath(file.path);
   if (typeof value !== 'string') return undefined;
   return isNumbered ? itemOfNumberedValue(value) : { argument: value, number: index + 1 };

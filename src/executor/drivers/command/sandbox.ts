@@ -34,6 +34,7 @@ export function sandboxArguments(
   argv: readonly string[],
   { work }: ExecutionDirectory,
   node: { readonly env: Variables; readonly workDir: string },
+  shareRoots: readonly string[] = [],
 ): string[] {
   const bwrap = findTool('bwrap', node.env['PATH'] ?? '');
   if (bwrap === undefined)
@@ -48,6 +49,8 @@ export function sandboxArguments(
     ['--bind', '/proc', '/proc'],
     ['--bind', tmp, '/tmp'],
     ['--bind', tmp, '/var/tmp'],
+    // A share may be below /tmp or /dev.
+    shareRoots.flatMap((root) => ['--ro-bind', root, root]),
     // The node's directory may be below /tmp, and has links to the execution's directory.
     ['--ro-bind', node.workDir, node.workDir],
     ['--bind', own, own],

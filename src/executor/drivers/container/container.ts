@@ -138,7 +138,12 @@ export class Container implements Enclosure {
     if (this.#closing !== undefined) return;
     const { args, restoresOwner, limits } = runArguments(
       engine,
-      { ...this.#init, network: this.#init.network(), ...restrictionsOf(engine, tools) },
+      {
+        ...this.#init,
+        network: this.#init.network(),
+        shareRoots: tools.shareRoots,
+        ...restrictionsOf(engine, tools),
+      },
       folder,
     );
     const record = { mark, path: engine.path, restoresOwner };

@@ -23,6 +23,8 @@ export interface ContainerSettings {
   readonly mark: string;
   /** Whether the container works in the execution's directory, as the node's user or as root. */
   readonly sharesFiles: boolean;
+  /** The shares with the module's inputs. They are mounted together with the execution's directory. */
+  readonly shareRoots?: readonly string[] | undefined;
   /** The options that connect the container, including `--network` unless it gets the default. */
   readonly network: readonly string[];
   readonly gpus: readonly GpuDevice[] | undefined;
@@ -54,6 +56,11 @@ export function runArguments(
       ? { options: request.options, limits: undefined }
       : allowOptions(request.options, confinement, settings.limits);
   const volumes = allowVolumes(request.volumes, confinement ?? { allowedVolumes: [] });
+  // An engine refuses two mounts at one path, and the module may have mounted a share itself.
+  const shares = (settings.shareRoots ?? []).filter(
+    (root) =>
+      sharesFiles && !volumes.some(({ source, target }) => source === root && target === root),
+  );
   const moduleUser = confinement?.user;
   const user = moduleUser === undefined ? nodeUser : `${moduleUser.uid}:${moduleUser.gid}`;
   const isRoot = isRootUser(optionValue(options, '--user') ?? '');
@@ -62,7 +69,10 @@ export function runArguments(
   const owner = engine.isRootless ? '0:0' : user;
   // The module user's primary group suffices for the execution's directory.
   const usesNode =
-    (sharesFiles && moduleUser === undefined) || mountsFromNode(request) || (gpus?.length ?? 0) > 0;
+    (sharesFiles && moduleUser === undefined) ||
+    shares.length > 0 ||
+    mountsFromNode(request) ||
+    (gpus?.length ?? 0) > 0;
   const args = [
     ['run', '--interactive', '--rm', '--pull=never'],
     // Without an init process, nothing would reap the orphans inside.
@@ -83,6 +93,7 @@ export function runArguments(
     // Root needs the operator's consent, and could not use the working directory without capabilities.
     moduleUser === undefined || isRoot ? [] : ['--cap-drop=ALL'],
     usesNode ? groupOptions(engine, request, moduleUser?.groups ?? nodeGroups) : [],
+    shares.map((root) => mount('bind', root, root, true)),
     volumes.map((volume) => volumeMount(volume, folder.work)),
     network,
     gpuOptions(engine.name, gpus),

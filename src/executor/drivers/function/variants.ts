@@ -31,6 +31,7 @@ export function cachedCallOf({ execution, needs }: Task, needsKey?: string): Cac
     spec.env,
     trigger,
     withheld?.index,
+    execution.shares?.version,
   ];
   return {
     given: hash('sha256', JSON.stringify(given)),
