@@ -47,6 +47,7 @@ import {
 } from './options/values.ts';
 import { resolveElastic, type ElasticOptions } from './options/elastic.ts';
 import { resolveIsolation, type IsolationOptions } from './options/isolation.ts';
+import { parseShare, sharesByName } from './options/shares.ts';
 
 type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 type LogFormat = 'pretty' | 'json';
@@ -222,6 +223,11 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
    */
   readonly tools: readonly string[];
   /**
+   * The absolute path of each share on this host, by name.
+   * @default {}
+   */
+  readonly shares?: Readonly<Record<string, string>>;
+  /**
    * The timing profile.
    * @default 'default'
    */
@@ -372,6 +378,7 @@ export function resolveOptions(
     throw optionError('hook-host', '--hook-host needs --hook-port');
   const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
   const scratchDir = one<string | undefined>('scratch-dir', parsePath, undefined);
+  const shares = many('share', parseShare);
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
     name: one('name', parseName, fallback.name),
@@ -407,6 +414,7 @@ export function resolveOptions(
     key: env['SKEIN_KEY']?.trim() ?? '',
     keyFile: one('key-file', parsePath, fallback.keyFile),
     tools: [...new Set(many('tool', parseTool))],
+    ...(shares.length > 0 && { shares: sharesByName(shares) }),
     profile,
     timing: resolveTiming(profile, one),
     announce: [...new Set(many('announce', parseAddress))],

@@ -53,6 +53,16 @@ const optionDefinitions = [
     meaning: 'Add a label that modules can require.',
   },
   {
+    flag: 'share',
+    env: 'SKEIN_SHARE',
+    value: 'NAME=PATH',
+    repeatable: true,
+    group: 'Node',
+    fallback: 'none',
+    meaning:
+      'Offer a directory, such as a mounted NAS, whose files pipelines use in place as `share:NAME/FILE`.',
+  },
+  {
     flag: 'slots',
     env: 'SKEIN_SLOTS',
     value: 'N',

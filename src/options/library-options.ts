@@ -20,6 +20,10 @@ const isPort = (value: unknown): boolean =>
 
 const text: Kind = ['a string', isText];
 const texts: Kind = ['a list of strings', (value) => Array.isArray(value) && value.every(isText)];
+const textsByName: Kind = [
+  'an object of strings',
+  (value) => isRecord(value) && Object.values(value).every(isText),
+];
 const amount: Kind = ['a non-negative number', isAmount];
 const flag: Kind = ['true or false', isFlag];
 const port: Kind = ['{ port: 0 to 65535, fixed: true or false }', isPort];
@@ -32,10 +36,8 @@ const word = (...words: readonly string[]): Kind => [
 const kinds = {
   bootstrap: texts,
   name: text,
-  labels: [
-    'an object of strings',
-    (value) => isRecord(value) && Object.values(value).every(isText),
-  ],
+  labels: textsByName,
+  shares: textsByName,
   slots: amount,
   reserve: [
     '{ cpu: SLOTS, memory: BYTES }',

@@ -65,6 +65,8 @@ export const nodeCapabilities = struct({
   moduleUser: added(6, name),
   /** Whether even the node's own user needs a token over TCP (`--no-local-trust`). */
   noLocalTrust: added(6, flag),
+  /** The directory of each share (`--share`), by name. A usable one is also among the `tools`. */
+  shares: added(6, textMap(text(limits.SHARE_ROOT_LENGTH_MAX), limits.SHARES_MAX)),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

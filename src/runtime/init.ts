@@ -42,6 +42,7 @@ import type { RuntimeMutant } from './mutants.ts';
 import type { NodeConditions } from './node-conditions.ts';
 import type { nextTime } from '../core/schedule/cron.ts';
 import type { ElasticInit, SendWakePacket } from '../ports/elastic.ts';
+import type { Shares } from '../ports/shares.ts';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -77,6 +78,8 @@ export interface NodePorts {
   readonly imageEngine?: ImageEngine;
   /** Without it, the node cannot run modules with `packages`. */
   readonly packages?: Packages;
+  /** If it is undefined, the node has no shares. */
+  readonly shares?: Shares;
   /** If it is undefined, this node cannot wake others. */
   readonly sendWakePacket?: SendWakePacket;
   /** Set if the node's cluster key was replaced, and no member is known to have the new one. */
