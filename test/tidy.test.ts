@@ -359,6 +359,7 @@ const exceptions = new Set([
   // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
   'sim/history/http-client.ts → src/cli/client/client.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
+  'src/web/run/run-params.ts → src/core/cell/spec/shares/share-files.ts',
   'src/web/logs/log-text.ts → src/core/lib/terminal-text.ts',
   'src/web/run/results/sweep.ts → src/cli/output/result-table.ts',
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',

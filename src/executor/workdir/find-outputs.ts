@@ -101,12 +101,11 @@ export class OutputFinder {
   constructor(root: string, skipsInvalid = false) {
     this.#root = root;
     this.#skipsInvalid = skipsInvalid;
-    this.#search = new GlobSearch(root, (directory) => this.#list(directory));
-  }
-
-  async #list(directory: string): ReturnType<typeof listPinned> {
-    this.#refuseShare(directory);
-    return await listPinned(this.#root, directory);
+    this.#search = new GlobSearch(
+      root,
+      (directory) => listPinned(root, directory),
+      (directory) => leadsToShare(root, directory),
+    );
   }
 
   #refuseShare(file: string): void {
@@ -164,7 +163,8 @@ export class OutputFinder {
     const folder = path.posix.dirname(pattern);
     const wanted = path.posix.basename(pattern);
     if (!isSafePath(pattern) || /[*?[{(]/.test(folder)) return '';
-    const entries = await this.#list(this.#absolute(folder)).catch(() => []);
+    this.#refuseShare(this.#absolute(folder));
+    const entries = await listPinned(this.#root, this.#absolute(folder)).catch(() => []);
     const others = entries.map(({ name }) => name).filter((name) => name !== wanted);
     const ending = /^\*(\.\w+)$/.exec(wanted)?.[1]?.toLowerCase();
     const near =

@@ -52,12 +52,19 @@ const readEntries: DirectoryReader = (directory) => readdir(directory, { withFil
 /** Searches below one directory. It reads each directory once, so it does not see later changes. */
 export class GlobSearch {
   readonly #root: string;
+  readonly #isClosed: ((directory: string) => boolean) | undefined;
   readonly #read: DirectoryReader;
   readonly #listings = new Map<string, readonly Dirent[]>();
   #hasSeenHidden = false;
 
   /** @param read Lists a directory. A SkeinError that it throws ends the search. */
-  constructor(root: string, read: DirectoryReader = readEntries) {
+  /** @param isClosed Whether the search must not look into a directory. */
+  constructor(
+    root: string,
+    read: DirectoryReader = readEntries,
+    isClosed?: (directory: string) => boolean,
+  ) {
+    this.#isClosed = isClosed;
     this.#root = root;
     this.#read = read;
   }
@@ -116,6 +123,7 @@ export class GlobSearch {
       const takesFile = !needsDirectory && (mayBeFile || segment === undefined);
       if (isEnd && (takesFile || !kind.isFile())) yield [where, kind];
       if (segment === undefined || kind.isFile()) continue;
+      if (kind.isSymbolicLink() && this.#isClosed?.(path.resolve(this.#root, where))) continue;
       if (typeof segment === 'string') {
         // The file system looks the name up, so it follows symlinks and has its own rule for case.
         const inner = path.posix.join(where, segment);

@@ -67,7 +67,7 @@ export function namesOf(files: FilesRef): Cid[] {
 export function inputsFrom(
   spec: ModuleSpec,
   given: ClaimFiles,
-  lists: readonly FileTree[],
+  lists: readonly (FileTree & Pick<ExecutionInput, 'realPath'>)[],
 ): readonly ExecutionInput[] {
   let at = 0;
   const { inputs } = filesOf(spec);
@@ -75,7 +75,9 @@ export function inputsFrom(
     inputs.map((input, position) => {
       const refs = given.inputs[position]!;
       const withheld = input.variable === SOURCE_VARIABLE ? withheldFile(spec) : '';
-      const own = lists.slice(at, (at += refs.length)).map((tree) => placedPartOf(tree, withheld));
+      const own = lists
+        .slice(at, (at += refs.length))
+        .map((tree) => (tree.realPath === undefined ? placedPartOf(tree, withheld) : tree));
       const isGathered = 'module' in input && given.gathered.has(input.module);
       return { variable: input.variable, isGathered, refs, own };
     }),

@@ -28,6 +28,7 @@ import { SpecCache } from './spec-cache.ts';
 import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
 import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
+import { SHARE_LOST } from './share-guard.ts';
 
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
@@ -533,6 +534,8 @@ export class Executions {
       item,
       item: { fence },
     } = running;
+    const isShareLost = outcome.error?.code === SHARE_LOST;
+    if (isShareLost) outcome = { ...outcome, error: { ...outcome.error!, code: 'NODE_EXHAUSTED' } };
     if (this.#foreign.get(fence) === running) return this.#finishedOnTheWay(running, outcome);
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);
@@ -548,7 +551,7 @@ export class Executions {
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
-    if (code === 'NODE_EXHAUSTED')
+    if (code === 'NODE_EXHAUSTED' && !isShareLost)
       this.#takeRest('exhausted', outcome.error?.message ?? '', running.needsEngine);
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&

@@ -10,7 +10,7 @@ import type { BlobFile, FilesRef, FileTree, Outcome } from '../../core/cell/spec
 import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
-import type { Execution, Executor } from '../../ports/executor.ts';
+import type { Execution, Executor, InputFile } from '../../ports/executor.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from '../blobs/blobs.ts';
@@ -33,6 +33,8 @@ import {
 import { namingItem } from './named-item.ts';
 import { RecentTrees } from './recent-trees.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
+import { locateShareFiles, type ShareUse } from './share-files.ts';
+import { ShareGuard } from './share-guard.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -75,6 +77,8 @@ interface Gathering extends Fetcher {
   readonly startedWall: number;
   readonly startedAt: number;
   timeout: Timer | undefined;
+  /** Set once the files are listed, if some of them are on shares. */
+  shares?: { readonly roots: readonly string[]; readonly uses: readonly ShareUse[] };
 }
 
 export class InputGate {
@@ -83,6 +87,7 @@ export class InputGate {
   readonly #caches: Caches;
   readonly #images: ClaimImages;
   readonly #recent: RecentTrees;
+  readonly #shares: ShareGuard;
   readonly #gathering = new Map<Fence, Gathering>();
 
   constructor(context: NodeContext, blobs: Blobs, caches: Caches, images: ClaimImages) {
@@ -90,6 +95,7 @@ export class InputGate {
     this.#blobs = blobs;
     this.#caches = caches;
     this.#images = images;
+    this.#shares = new ShareGuard(context);
     this.#recent = new RecentTrees(context, blobs);
   }
 
@@ -178,7 +184,7 @@ export class InputGate {
     if (names.length > 0 && (yield* this.#fetch(fetcher, names, named.every(isSmallRef)))) return;
     const lists: FileTree[] = [];
     for (const ref of refs) {
-      const list = yield* this.#lookInto(ref);
+      const list = ref.share === undefined ? yield* this.#lookInto(ref) : EMPTY_TREE;
       if (list instanceof Error) return;
       lists.push(list);
     }
@@ -198,6 +204,7 @@ export class InputGate {
   }
 
   cancel(fence: Fence, mode: 'grace' | 'now', code: Parameters<Executor['cancel']>[2]): void {
+    this.#shares.cancel(fence, code);
     const gathering = this.#gathering.get(fence);
     if (gathering === undefined) this.#context.ports.executor.cancel(fence, mode, code);
     else
@@ -238,7 +245,7 @@ export class InputGate {
     const lack = yield* this.#fetch(gathering, named.flatMap(namesOf), named.every(isSmallRef));
     if (lack !== undefined) return this.#fail(gathering, lack);
     if (code !== undefined) this.#recent.codeChecked(code, execution.runId);
-    const lists: FileTree[] = [];
+    let lists: FileTree[] = [];
     for (const ref of refs) {
       const list = yield* this.#lookInto(ref);
       if (list instanceof Error) return this.#fail(gathering, { error: list });
@@ -248,7 +255,7 @@ export class InputGate {
     const { item } = given;
     // `refsOf` puts the list that contains the item's file last.
     const listed = item?.source.type === 'file' ? lists.pop()!.files[item.source.position] : null;
-    const file = listed && unlinked(listed);
+    let file = listed && unlinked(listed);
     if (file === undefined) {
       const error = new SkeinError(
         'MODULE_INPUT',
@@ -257,6 +264,15 @@ export class InputGate {
       return this.#fail(gathering, { error });
     }
     const { spec, item: own } = execution;
+    const roots = this.#shares.rootsOf(refs);
+    if ('code' in roots) return this.#endUnstarted(gathering, { error: roots });
+    if (roots.size > 0) {
+      if (file !== null) lists.push({ files: [file], folders: [] });
+      const located = locateShareFiles(spec, given, lists, roots);
+      gathering.shares = { roots: [...new Set(roots.values())], uses: located.uses };
+      ({ lists } = located);
+      file &&= lists.pop()!.files[0]!;
+    }
     const listedExecution: Execution = {
       ...execution,
       inputs: inputsFrom(spec, given, lists),
@@ -300,6 +316,17 @@ export class InputGate {
     };
     const taken = yield* this.#takeCaches(gathering, complete);
     if (taken instanceof Error) return this.#fail(gathering, { error: taken });
+    const { shares } = gathering;
+    const check =
+      shares &&
+      (yield* this.#shares.before(
+        complete,
+        shares.uses,
+        (abandon) => void (gathering.giveUp = abandon),
+      ));
+    if (check && 'code' in check) return this.#endUnstarted(gathering, { error: check });
+    // A checkpoint belongs to the files that the run lists.
+    const differs = check !== undefined && check.differing !== '';
     if (!told.mayBegin()) return this.#fence(gathering);
     this.#end(gathering);
     const timeoutMs = this.#timeLeft(gathering);
@@ -308,6 +335,8 @@ export class InputGate {
       caches: taken.caches,
       spec: { ...spec, timeoutMs },
       wholeTimeoutMs: spec.timeoutMs,
+      ...(shares && check && { shares: { roots: shares.roots, version: check.version } }),
+      ...(differs && { checkpoint: [], checkpointFolders: [] }),
     };
     const warnings = (pinned?.warnings ?? []).map((warning) => sentence('warning', { warning }));
     const done = (outcome: Outcome): void =>
@@ -315,7 +344,13 @@ export class InputGate {
         ...withRemarks(outcome, warnings, [...taken.statusLines(), ...(pinned?.remarks ?? [])]),
         ...(pinned && outcome.ok && { images: pinned.images }),
       });
-    this.#execute(ready, { ...told, done }, this.#context.now() - gathering.startedAt);
+    const kept = differs ? (): void => undefined : told.kept;
+    const checked = check === undefined ? done : this.#shares.during(ready, check, done);
+    this.#execute(
+      ready,
+      { ...told, kept, done: checked },
+      this.#context.now() - gathering.startedAt,
+    );
   }
 
   /** Fetches the execution's caches. Returns an error if a cache key cannot be evaluated. */
@@ -358,7 +393,8 @@ export class InputGate {
     });
   }
 
-  #fetchFiles(fetcher: Fetcher, files: readonly BlobFile[]): Flow<Failure | undefined> {
+  #fetchFiles(fetcher: Fetcher, all: readonly InputFile[]): Flow<Failure | undefined> {
+    const files = all.filter(({ realPath }) => realPath === undefined);
     const cids = files.map(({ cid }) => cid);
     const isSmall = files.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
     return this.#fetch(fetcher, cids, isSmall);

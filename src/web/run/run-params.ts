@@ -1,5 +1,6 @@
 /** Selects the parameters of a run that users know. */
 import type { RunTableJson } from '../../http/views/runs.ts';
+import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 
 /**
  * Returns the parameters, with uploaded files shown by name. Names with a slash, such as
@@ -10,7 +11,13 @@ export function shownParams({ params }: RunTableJson): Record<string, unknown> {
     Object.entries(params)
       .filter(([name]) => !name.includes('/'))
       .map(([name, value]) => {
-        const file = (value ?? {}) as { readonly cid?: string; readonly name?: string };
+        const file = (value ?? {}) as {
+          readonly cid?: string;
+          readonly name?: string;
+          readonly share?: Parameters<typeof shareFilesText>[0];
+        };
+        if (file.cid !== undefined && file.share !== undefined)
+          return [name, shareFilesText(file.share)];
         return [name, file.cid === undefined ? value : file.name || file.cid];
       }),
   );

@@ -186,11 +186,15 @@ function recordAt(state: CellState, module: ModuleRecord, result: ForeignResult)
  * Whether a module's inputs have changed since its result was computed. A rerun does not reuse such
  * a result.
  */
-export function isOutdated(module: ModuleRecord): boolean {
-  const { acceptedFence, staleFence, outcome } = module;
-  // A changed file on a share is no reason to repeat an effect.
-  if (outcome?.inputsDiffered === true && !specOf(module).effectful) return true;
+export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean {
   return acceptedFence !== 0 && acceptedFence <= staleFence;
+}
+
+/** Whether another run must not take a result. A changed file on a share repeats no effect. */
+export function isUnreusable(module: ModuleRecord): boolean {
+  return (
+    isOutdated(module) || (module.outcome?.inputsDiffered === true && !specOf(module).effectful)
+  );
 }
 
 export function isValidSuccess(module: ModuleRecord): boolean {

@@ -11,7 +11,7 @@ import type { Slice } from '../../lib/slice.ts';
 import { inheritedPins, mixedUsers } from '../images/pins.ts';
 import { specOf } from '../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../state/conditions.ts';
-import { isOutdated } from './foreign-results.ts';
+import { isUnreusable } from './foreign-results.ts';
 import { valuesBytes } from './summary.ts';
 import { appendItems, countItems, itemsOf, producersOf } from '../state/foreach.ts';
 import { orderInSlices } from '../spec/needs.ts';
@@ -286,7 +286,7 @@ function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSp
   // An item with outdated inputs may belong to a different list, so it runs again even if it is
   // effectful.
   const mayRepeat = !effectful || module.item !== -1;
-  if (supports(state.level, 'tables') && mayRepeat && isOutdated(module)) return false;
+  if (supports(state.level, 'tables') && mayRepeat && isUnreusable(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
   return outcome.files === undefined || holders.length > 0 || effectful;
 }

@@ -19,7 +19,7 @@ import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.t
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { seesItsPlace } from '../cache/legacy-key.ts';
-import { isOutdated } from './foreign-results.ts';
+import { isUnreusable } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
@@ -94,7 +94,7 @@ export function earlierResult(
   const readsIndex = (spec: ModuleSpec): boolean =>
     usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
-    comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
+    comparison.hasSameInputs && !isUnreusable(source) && !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
   if (specOf(module).wait !== undefined)
     return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;

@@ -1,0 +1,200 @@
+/**
+ * Compares an execution's files on shares with the run's list before it starts, and again when it
+ * has ended. The comparison also rejects a path that leads out of its share.
+ */
+import { sentence } from '../../core/cell/spec/sentences.ts';
+import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
+import { skippedLinksProblem } from '../../core/cell/spec/shares/skipped-links.ts';
+import type { FilesRef, ModuleError, Outcome } from '../../core/cell/spec/types.ts';
+import { Hasher } from '../../core/lib/hash.ts';
+import type { Fence } from '../../core/lib/ids.ts';
+import type { Execution } from '../../ports/executor.ts';
+import type { StampedFile, Stamps } from '../../ports/shares.ts';
+import { scriptOf } from '../../records/actions.ts';
+import type { NodeContext } from '../context.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { ShareUse } from './share-files.ts';
+
+/** The worker requeues a module with this code, and keeps offering its slots for other work. */
+export const SHARE_LOST = 'SHARE_LOST';
+
+/** A running module is stopped if its share is unavailable at two looks that are this far apart. */
+const LOOK_EVERY_MS = 30_000;
+
+/** The failures that a changed or missing file may have caused. */
+const OWN_FAILURE = /^MODULE_(?!CANCELLED|FENCED)/;
+
+/** The state of an execution's files just before it starts. */
+export interface ShareCheck {
+  readonly uses: readonly ShareUse[];
+  readonly stamps: readonly (readonly StampedFile[])[];
+  /** A file that differs from the run's list, or ''. */
+  readonly differing: string;
+  /** See `Execution.shares`. */
+  readonly version: string;
+}
+
+type Stamped = readonly Stamps[] | Error;
+
+export class ShareGuard {
+  readonly #context: NodeContext;
+  /** Ends the last comparison of an execution early. */
+  readonly #ending = new Map<Fence, (code: string) => void>();
+  /** Counts the executions that may have read a changing file. Their processes may remember it. */
+  #disturbed = 0;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  /** Returns the directories of the shares that have these files, by name. */
+  rootsOf(refs: readonly FilesRef[]): ReadonlyMap<string, string> | ModuleError {
+    const roots = new Map<string, string>();
+    for (const { share } of refs) {
+      if (share === undefined) continue;
+      const root = this.#context.ports.shares?.root(share.name);
+      if (root === undefined) return lost(share.name);
+      roots.set(share.name, root);
+    }
+    return roots;
+  }
+
+  /** @param begun Receives a function that abandons the check. */
+  *before(
+    { spec, inputs }: Execution,
+    uses: readonly ShareUse[],
+    begun: (abandon: () => void) => void,
+  ): Flow<ShareCheck | ModuleError> {
+    for (const { variable, files } of inputs) {
+      if (files.every(({ realPath }) => realPath === undefined)) continue;
+      const message = skippedLinksProblem(scriptOf(spec.action) ?? '', variable);
+      if (message !== '') return { code: 'MODULE_INPUT', message };
+    }
+    const stamps = filesOrError(yield* wait<Stamped>((done) => begun(this.#stamp(uses, done))));
+    if ('code' in stamps) return stamps;
+    const hasher = new Hasher().word(this.#disturbed);
+    let differing = '';
+    for (const [at, use] of uses.entries()) {
+      differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
+      if (!use.isItem) for (const { path, cid } of stamps[at]!) hasher.text(path).text(cid);
+    }
+    return { uses, stamps, differing, version: hasher.hex() };
+  }
+
+  /** Watches the shares of a starting execution. Pass its outcome to the returned function. */
+  during(
+    { fence, spec }: Execution,
+    check: ShareCheck,
+    done: (outcome: Outcome) => void,
+  ): (outcome: Outcome) => void {
+    const { shares, executor } = this.#context.ports;
+    let missing: string | undefined;
+    let stop: ModuleError | undefined;
+    const look = (): void => {
+      const before = missing;
+      missing = check.uses.find(({ share }) => shares!.root(share.name) === undefined)?.share.name;
+      timer = this.#context.after(LOOK_EVERY_MS, look);
+      if (missing === undefined || before === undefined || spec.effectful) return;
+      stop = lost(missing);
+      executor.cancel(fence, 'now', 'NODE_EXHAUSTED');
+    };
+    let timer = this.#context.after(LOOK_EVERY_MS, look);
+    return (outcome) => {
+      timer.cancel();
+      const end = (error: ModuleError | undefined): void => {
+        this.#ending.delete(fence);
+        if (error !== undefined) this.#disturbed++;
+        done(judged(outcome, check, error, spec.effectful));
+      };
+      if (outcome.error !== null && !OWN_FAILURE.test(outcome.error.code)) return end(stop);
+      const abandon = this.#stamp(check.uses, (result) => end(changeSince(check, result)));
+      this.#ending.set(fence, (code) => {
+        abandon();
+        end({ code, message: 'stopped while its files on a share were being checked' });
+      });
+    };
+  }
+
+  cancel(fence: Fence, code: string): void {
+    if (this.#ending.has(fence)) this.#context.defer(() => this.#ending.get(fence)?.(code));
+  }
+
+  #stamp(uses: readonly ShareUse[], done: (result: Stamped) => void): () => void {
+    const requests = uses.map(({ share, files, isWhole }) =>
+      isWhole ? { share } : { share, paths: files.map(({ path }) => path) },
+    );
+    return this.#context.ports.shares!.stamp(requests, done);
+  }
+}
+
+function lost(name: string): ModuleError {
+  return { code: SHARE_LOST, message: `share ${name} is not available on this node` };
+}
+
+function filesOrError(result: Stamped): ShareCheck['stamps'] | ModuleError {
+  if (result instanceof Error) return { code: SHARE_LOST, message: result.message };
+  const files: (readonly StampedFile[])[] = [];
+  for (const stamps of result) {
+    if ('problem' in stamps) return { code: 'MODULE_INPUT', message: stamps.problem };
+    files.push(stamps.files);
+  }
+  return files;
+}
+
+/** Names a file that was added, changed or removed, or returns ''. */
+function firstChange<File extends { readonly path: string }>(
+  { share }: ShareUse,
+  before: readonly File[],
+  now: readonly File[],
+  stampOf: (file: File) => string,
+): string {
+  const left = new Map(before.map((file) => [file.path, stampOf(file)]));
+  const changed = now.find((file) => left.get(file.path) !== stampOf(file));
+  for (const { path } of now) left.delete(path);
+  const below = changed?.path ?? left.keys().next().value;
+  if (below === undefined) return '';
+  return sharePathText({ name: share.name, path: [share.path, below].filter(Boolean).join('/') });
+}
+
+function changeSince({ uses, stamps }: ShareCheck, result: Stamped): ModuleError | undefined {
+  const now = filesOrError(result);
+  if ('code' in now) return { ...now, message: `after the module ran, ${now.message}` };
+  for (const [at, use] of uses.entries()) {
+    const file = firstChange(use, stamps[at]!, now[at]!, ({ cid, version }) => cid + version);
+    if (file === '') continue;
+    const what = use.isWhole ? 'was added, changed or removed' : 'changed';
+    return {
+      code: 'MODULE_INPUT',
+      message: `${file} ${what} while the module ran, so its outputs cannot be trusted`,
+    };
+  }
+  return undefined;
+}
+
+/** @param error Why the files are not known to have stayed as they were. */
+function judged(
+  outcome: Outcome,
+  { differing }: ShareCheck,
+  error: ModuleError | undefined,
+  isEffectful: boolean,
+): Outcome {
+  if (error === undefined)
+    return differing === ''
+      ? outcome
+      : unreusable(outcome, `${differing} changed after the run was submitted`);
+  // Any other code would requeue the module, and so repeat its effects.
+  if (isEffectful && error.code !== 'MODULE_INPUT') return unreusable(outcome, error.message);
+  const { files: _files, ...rest } = outcome;
+  const hasOwnError = outcome.error !== null && error.code === 'MODULE_INPUT';
+  const message = hasOwnError ? `${outcome.error.message}; ${error.message}` : error.message;
+  return { ...rest, ok: false, values: {}, error: { ...error, message } };
+}
+
+function unreusable(outcome: Outcome, why: string): Outcome {
+  const warning = sentence('warning', { warning: `${why}, so this result will not be reused` });
+  return {
+    ...outcome,
+    inputsDiffered: true,
+    remark: [warning, outcome.remark ?? []].flat().join('; '),
+  };
+}
