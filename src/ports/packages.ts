@@ -5,6 +5,8 @@ export interface PackageRequest {
   readonly specs: readonly string[];
   /** Channels that precede the node's own. `nodefaults` leaves the node's own out. */
   readonly channels: readonly string[];
+  /** Whether the module uses GPUs, so that builds for this node's CUDA driver are preferred. */
+  readonly usesGpus?: boolean;
 }
 
 /** The result of a solve. It has no credentials, and works on other nodes of its platform. */
@@ -12,8 +14,8 @@ export interface PackageLock {
   /** `sha256:` and a hash of the packages' file names and checksums, without their channels. */
   readonly id: string;
   /**
-   * A line `CHANNEL/SUBDIR/NAME-VERSION-BUILD.conda#CHECKSUM` for each package (or `.tar.bz2`), and
-   * a line such as `__glibc >=2.28` for each requirement on the host.
+   * A line `CHANNEL/SUBDIR/NAME-VERSION-BUILD.conda#CHECKSUM` for each package (or `.tar.bz2`).
+   * Lines that begin with `#` record the request.
    */
   readonly text: string;
 }
@@ -36,6 +38,8 @@ export type ResolvedPackages =
 export interface PackageEnvironment {
   /** The environment's directory. */
   readonly prefix: string;
+  /** Whether it has Python, whose interpreter is then `bin/python`. */
+  readonly hasPython?: boolean;
   /** The directories that activation puts at the start of PATH. */
   readonly path?: readonly string[];
   /** The other environment variables that activation sets. */
@@ -51,10 +55,30 @@ export type LocalPackages =
     }
   | PackageFailure;
 
+/** An environment, or the downloaded index of the channels. Times are wall-clock ms. */
+export interface StoredPackages {
+  readonly key: string;
+  readonly about: string;
+  readonly size: number;
+  readonly keptAt: number;
+  readonly usedAt: number;
+  readonly isEvictable: boolean;
+}
+
+/** The disk space that packages take, which counts towards the quota of the node's caches. */
+export interface PackageStorage {
+  list(): readonly StoredPackages[];
+  /** Unlists an entry at once, and deletes its files when they are no longer in use. */
+  remove(key: string): void;
+  /** Called when the entries have grown, or when one may have become evictable. */
+  onChange: () => void;
+}
+
 /** Each method calls `done` once and asynchronously. Concurrent equal calls share their work. */
 export interface Packages {
   /** The node's conda platform, such as `linux-64`. */
   readonly platform: string;
+  readonly storage?: PackageStorage;
   /** Finds the builds that satisfy a request now. */
   resolve(request: PackageRequest, done: (result: ResolvedPackages) => void): void;
   /** Installs exactly these builds, unless this node already has them. */
