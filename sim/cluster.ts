@@ -46,6 +46,7 @@ import { SimNode } from './sim-node.ts';
 import type { SyncedLog } from './synced-log.ts';
 import { Trace } from './kernel/trace.ts';
 import { simulatedNextTime } from './ports/schedule.ts';
+import { simShares } from './ports/shares.ts';
 
 export interface ClusterInit {
   readonly seed: string;
@@ -272,6 +273,7 @@ export class Cluster {
         imageEngine: new SimImageEngine(node.images, node.blobs, process, (cid, size) =>
           node.runtime?.blobs.added(cid, size),
         ),
+        shares: simShares(node.name, node.shares, process),
         sealer: node.sealer,
         ...(node.keyState !== 'confirmed' && { newKey: node.newKey }),
         compressor: node.compresses

@@ -18,6 +18,7 @@ import { SyncedLog } from './synced-log.ts';
 import type { SimTransport } from './ports/transport.ts';
 import type { NewKey } from '../src/ports/new-key.ts';
 import type { ElasticInit } from '../src/ports/elastic.ts';
+import type { SimShare } from './ports/shares.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
 
@@ -41,6 +42,7 @@ export class SimNode implements NodeView {
   disk: SimDisk;
   readonly blobs = new BlobDisk();
   readonly images = new ImageDisk();
+  readonly shares = new Map<string, SimShare>();
   readonly sealer = new SimSealer();
   boot = 0;
   /** Whether the node was asked to leave gracefully and has not exited yet. */

@@ -166,9 +166,11 @@ export function requiredBlobsOf({
 }: Execution): RequiredBlob[] {
   const code = action.type === 'bundle' ? bundle(action.bundle) : undefined;
   const taken: RequiredBlob[] = inputs.flatMap(({ variable, files }) =>
-    files.map(({ cid }) => ({ cid, what: `input ${variable}` })),
+    files
+      .filter(({ realPath }) => realPath === undefined)
+      .map(({ cid }) => ({ cid, what: `input ${variable}` })),
   );
-  if (item !== undefined && item.file !== null)
+  if (item !== undefined && item.file !== null && item.file.realPath === undefined)
     taken.push({ cid: item.file.cid, what: 'the file of the item' });
   if (typeof code === 'object') taken.push({ cid: code.cid, what: 'its bundle' });
   for (const { cid } of checkpoint) taken.push({ cid, what: 'its checkpoint' });

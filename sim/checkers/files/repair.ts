@@ -79,7 +79,8 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
 
 function* retainedIn({ runs }: CellState): Generator<Retained> {
   for (const { spec, modules, shortId } of runs.values()) {
-    for (const { cid, kind } of submittedBlobs(spec)) yield { cid, kind, owner: `run ${shortId}` };
+    for (const { cid, kind, share } of submittedBlobs(spec))
+      yield { cid, kind: share === undefined ? kind : 'list of a share', owner: `run ${shortId}` };
     for (const cid of packsOf(modules).keys()) yield { cid, kind: 'pack', owner: `run ${shortId}` };
     for (const { index, outcome, executions, checkpoint } of modules) {
       const owner = `module ${index} of run ${shortId}`;

@@ -82,6 +82,7 @@ export interface CommandInit {
     | 'memory'
     | 'gpus'
     | 'isSandboxed'
+    | 'shareRoots'
     | 'hasTemporaryHome'
   > & {
     readonly launchers: Pick<Launchers, 'launch'>;

@@ -58,7 +58,7 @@ export interface ContainerInit extends Omit<
   /** Returns `ContainerSettings.network`. It is called when the container is opened. */
   readonly network: () => readonly string[];
   readonly isEffectful: boolean;
-  readonly tools: Pick<CommandTools, 'init' | 'killer' | 'cgroup'>;
+  readonly tools: Pick<CommandTools, 'shareRoots' | 'init' | 'killer' | 'cgroup'>;
 }
 
 interface Started {
