@@ -3,7 +3,7 @@
  * cgroups have no controllers, so the test in the virtual machine covers limits that do apply.
  */
 import assert from 'node:assert/strict';
-import { chmodSync, existsSync, mkdirSync, statSync, symlinkSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
@@ -14,7 +14,12 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { ENGINE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { bench, execution, temporaryFolder } from '../../executor/harness.ts';
+import {
+  bench,
+  execution,
+  temporaryFolder,
+  type ExecutionOptions,
+} from '../../executor/harness.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { TEST_IMAGE } from '../support/engine-box.ts';
 
@@ -24,12 +29,27 @@ const user = { name: 'job', uid: 4300, gid: 4301, groups: [4301], home: '/nonexi
 function runner(t: TestContext, options: Partial<ExecutorInit>) {
   const { run, workDir } = bench(t, { evaluate: evaluateEnv, ...options });
   chmodSync(workDir, 0o711);
-  return async (module: object) => {
+  return async (module: object, given?: ExecutionOptions) => {
     const text = JSON.stringify({ modules: { a: module } });
     const [spec] = (await compileRun(await loadPipeline({ text, file: 'p.json' }))).modules;
-    return run(execution(spec!.action, { spec: spec! }));
+    return run(execution(spec!.action, { ...given, spec: spec! }));
   };
 }
+
+test('the module user sees a share read-only at the same path', async (t) => {
+  const root = temporaryFolder(t);
+  chmodSync(root, 0o777);
+  writeFileSync(join(root, 'a'), 'content\n');
+  const confinement = { enforcesLimits: false, user, allowedOptions: [], allowedVolumes: [] };
+  const { tail } = await runner(t, { confinement })(
+    { container: TEST_IMAGE, run: 'cat "$IN/a"; touch "$IN/b" 2> /dev/null || echo refused' },
+    {
+      shares: { roots: [root], version: '' },
+      inputs: [{ variable: 'IN', single: false, files: [], realPath: root }],
+    },
+  );
+  assert.equal(tail, 'content\nrefused\n');
+});
 
 test('containers run as the module user, and get only what the operator allows', async (t) => {
   const shared = temporaryFolder(t);

@@ -1,0 +1,80 @@
+/** Files on a share in run specs, results and cache keys. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { isSound } from '../../../../src/core/cell/spec/files.ts';
+import { encodeOutcome, readOutcome } from '../../../../src/core/cell/spec/outcome-encoding.ts';
+import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
+import { skippedLinksProblem } from '../../../../src/core/cell/spec/shares/skipped-links.ts';
+import type { Json, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
+import { ownFailure } from '../../../../src/core/cell/rules/outcome.ts';
+import { submittedWith } from '../../../../src/core/cell/state/blob-refs.ts';
+import { EncodedReader } from '../../../../src/core/lib/encoded-value.ts';
+import { Bed, cached } from '../support/cache-bed.ts';
+import { module, spec, type ModuleSketch } from '../support/cells.ts';
+import { cids } from '../support/foreach-cells.ts';
+
+const share = { name: 'lab', path: 'in/a' };
+const file = { kind: 'file', cid: cids[0]!, name: 'a', size: 2 ** 40, count: 1, share } as const;
+
+function taking(data: Json, sketch: ModuleSketch = {}): RunSpec {
+  const files = { inputs: [{ variable: 'IN', param: 'data' }], outputs: [] };
+  const requires = { tools: { 'share:lab': '*' } };
+  return { ...spec([module('a', [], { files, requires, ...sketch })]), params: { data } };
+}
+
+test('the only blob of files on a share is their list', () => {
+  assert.deepEqual(submittedWith(taking(file)), []);
+  assert.deepEqual(submittedWith(taking({ ...file, kind: 'tree', name: '' })), [
+    { cid: file.cid, tree: false, size: 0, files: 0, holders: [] },
+  ]);
+});
+
+test('refuses a path that could leave its share, and a module that cannot get the files', () => {
+  assert.equal(specProblem(taking(file)), undefined);
+  for (const path of ['../a', 'in/../../a', '/a', 'a\0', ''])
+    assert.match(
+      specProblem(taking({ ...file, share: { ...share, path } }))!.message,
+      /not a file/,
+    );
+  assert.match(specProblem(taking(file, { requires: {} }))!.message, /must require the tool/);
+  assert.equal(unknownAt(5, taking(file)), 'a file on a share');
+  assert.equal(isSound(file), false, 'an output cannot be on a share');
+});
+
+test('caches neither a result of changed files nor that of a dependent which gets no outputs', () => {
+  const bed = new Bed();
+  const modules = [cached('a', []), cached('b', [0])];
+  let results = 0;
+  const run = (): string[] =>
+    bed.run(modules, {}, () => (results++ === 0 ? { inputsDiffered: true } : {}));
+  assert.deepEqual([run(), run(), run()], [['a', 'b'], ['a', 'b'], []]);
+});
+
+test('a snapshot keeps the mark of such a result', () => {
+  for (const usage of [{}, { cpuMs: 5, milliCpuAsked: 1000 }]) {
+    const outcome = { ...ownFailure('', ''), error: null, inputsDiffered: true, ...usage } as const;
+    assert.deepEqual(readOutcome(new EncodedReader(encodeOutcome(outcome), 'outcome')), outcome);
+  }
+});
+
+test('recognises commands that would skip the symlinks of an input', () => {
+  const skips = (script: string): boolean => skippedLinksProblem(script, 'IN') !== '';
+  const wrong = [
+    'n=$(find "$IN" -type f | wc -l)',
+    'cd "${IN}" && find . -type f',
+    'tar czf a.tgz -C "$IN" .',
+    'rsync -a "$IN"/ out',
+    'grep -rl x $IN',
+  ];
+  const right = [
+    'find -L "$IN" -type f',
+    'find "$IN" -name "*.mov"',
+    'find "$INDEX" -type f',
+    'tar -chf a.tar "$IN"',
+    'tar xf "$IN"/c.tar',
+    'rsync -aL "$IN" out',
+    '# find $IN -type f',
+  ];
+  assert.deepEqual([...wrong, ...right].filter(skips), wrong);
+});
