@@ -66,6 +66,7 @@ import { realNotifier } from './notify/notifier.ts';
 import { compileTextWith } from './submissions/compile-text.ts';
 import { submissionStore } from './submissions/store.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
+import { openPackages } from './packages/conda-packages.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 import { traceSettings, type TraceSettings } from './tracing/settings.ts';
@@ -516,6 +517,7 @@ function createRuntime(
     elastic,
     confinement,
     isRehearsal,
+    workDir,
   }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
@@ -541,6 +543,13 @@ function createRuntime(
       executor,
       blobs: blobStore,
       imageEngine: realImageEngine(blobStore, stopped.signal),
+      packages: openPackages({
+        workDir,
+        env: process.env,
+        user: confinement.user,
+        observer,
+        stopped: stopped.signal,
+      }),
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       isRejectedBy: (node) => transport.isRejectedBy(node),

@@ -3,9 +3,10 @@ import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts
 import { GPU_PROBE } from '../../core/plan/explain/probe-failures.ts';
 import { canSandbox } from '../../io/capabilities/bubblewrap.ts';
 import { probeGpus } from '../../io/capabilities/gpus/probe.ts';
+import { findMicromamba, MICROMAMBA_ADVICE } from '../../io/capabilities/micromamba.ts';
 import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
 import { probeEngine } from '../../io/containers/engine.ts';
-import { fail, pass, warn, type Check } from './check.ts';
+import { fail, pass, skip, warn, type Check } from './check.ts';
 
 /**
  * @param named The tools that the node is configured to offer.
@@ -48,7 +49,16 @@ export async function programChecks(
         ),
       ),
     ...bashChecks(bash ?? ''),
+    packagesCheck(path),
   ];
+}
+
+function packagesCheck(path: string): Check {
+  if (process.platform === 'win32') return skip('packages', 'they need Linux or macOS');
+  const file = findMicromamba({ ...process.env, PATH: path });
+  return file === undefined
+    ? skip('packages', `modules with \`packages\` need micromamba. ${MICROMAMBA_ADVICE}`)
+    : pass('packages', `installed with ${file}`);
 }
 
 function toolsCheck(named: readonly string[], found: readonly string[]): Check {

@@ -68,6 +68,8 @@ export interface Hook {
 
 /** The services that the supervisor offers to hooks. */
 export interface HookTools {
+  /** Has the variables that modules inherit from the node. */
+  readonly init?: { readonly env: Variables };
   /** The working directories of failed modules. Without it, none is kept. */
   readonly kept?: KeptDirectories;
   /** The supervisor's directory, in which hooks stage files for the node. */

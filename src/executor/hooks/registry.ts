@@ -3,6 +3,7 @@ import { checkpointHook } from './checkpoint.ts';
 import type { HookFactory } from './hook.ts';
 import { inputsHook } from './inputs.ts';
 import { outputsHook } from './outputs.ts';
+import { packagesHook } from './packages.ts';
 import { programHook } from './program.ts';
 import { sourceHook } from './source.ts';
 import { tempHook } from './temp.ts';
@@ -19,6 +20,7 @@ export const hookFactories: readonly HookFactory[] = [
   sourceHook,
   cachesHook,
   checkpointHook,
+  packagesHook,
   programHook,
   outputsHook,
 ];

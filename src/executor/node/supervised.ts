@@ -166,6 +166,7 @@ export class SupervisedExecutions {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),
         }),
         ...(execution.secrets !== undefined && { secrets: execution.secrets }),
+        ...(execution.environment && { environment: execution.environment }),
         ...(readsPaths(execution) && { readsPaths: true }),
         ...(execution.gpus !== undefined && { gpus: execution.gpus }),
         ...(this.#init.confinement?.enforcesLimits === true && {

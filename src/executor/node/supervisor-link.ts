@@ -429,6 +429,6 @@ function compileCacheVariable(): Record<string, string> {
 }
 
 /** Returns the prefix of SKEIN_EXECUTION that all processes started from this `workDir` share. */
-function scopeOf(workDir: string): string {
+export function scopeOf(workDir: string): string {
   return createHash('sha256').update(workDir).digest('hex').slice(0, 16);
 }

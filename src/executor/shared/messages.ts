@@ -7,6 +7,7 @@
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
  *                         service, absent, end, gpus-freed, idle
  */
+import type { PackageEnvironment } from '../../ports/packages.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { SecretValue } from '../../ports/executor.ts';
@@ -85,6 +86,7 @@ export interface JobHead {
   readonly outputsOnFailure?: boolean;
   /** The name under which the working directory is kept if the module fails. */
   readonly keepAs?: string;
+  readonly environment?: PackageEnvironment;
   readonly secrets?: readonly SecretValue[];
   /** Whether the module's expressions read `paths`, so that its directories must exist. */
   readonly readsPaths?: boolean;

@@ -7,6 +7,8 @@ import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { CacheMessage } from '../../protocol/blob-codec.ts';
+import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
+import { CACHES_MAX } from '../../protocol/limits.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
@@ -17,6 +19,8 @@ import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
 
 type Question = Omit<Message<'findCaches'>, 'id'> | Omit<Message<'dropCaches'>, 'id'>;
+
+const ENVIRONMENT_ABOUT_LENGTH_MAX = 100;
 
 export class Caches {
   readonly #context: NodeContext;
@@ -37,6 +41,8 @@ export class Caches {
 
   start(): void {
     this.#table.read();
+    const storage = this.#context.ports.packages?.storage;
+    if (storage !== undefined) storage.onChange = () => this.#evict();
   }
 
   /**
@@ -90,19 +96,40 @@ export class Caches {
     if (entry.size > this.#quotaBytes)
       return `not kept: ${sizeText(entry.size)} exceeds this node's cache quota of ${sizeText(this.#quotaBytes)} (--cache-quota)`;
     this.#table.set(entry);
-    const own = this.#own();
-    // Deduplicate by CID, because two cache keys may refer to the same blob.
-    const others = [...new Set(own.map(({ cid }) => cid))]
-      .filter((cid) => cid !== entry.cid)
-      .map((cid) => this.#blobs.get(cid)!)
-      .toSorted((a, b) => a.usedAt - b.usedAt);
-    let bytes = others.reduce((sum, { size }) => sum + size, entry.size);
-    for (const { cid, size } of others) {
-      if (bytes <= this.#quotaBytes) break;
-      bytes -= size;
-      this.#drop(own.filter((each) => each.cid === cid));
-    }
+    this.#evict(entry);
     return '';
+  }
+
+  /** Evicts caches and package environments until they fit the quota, except for a new cache. */
+  #evict(added?: CacheEntry): void {
+    const own = this.#own();
+    const storage = this.#context.ports.packages?.storage;
+    // Deduplicate by CID, because two cache keys may refer to the same blob.
+    const blobs = [...new Set(own.map(({ cid }) => cid))]
+      .filter((cid) => cid !== added?.cid)
+      .map((cid) => this.#blobs.get(cid)!);
+    const others = [...blobs, ...(storage?.list() ?? [])].toSorted((a, b) => a.usedAt - b.usedAt);
+    let bytes = others.reduce((sum, { size }) => sum + size, added?.size ?? 0);
+    for (const other of others) {
+      if (bytes <= this.#quotaBytes) break;
+      if ('cid' in other) this.#drop(own.filter(({ cid }) => cid === other.cid));
+      else if (other.isEvictable) storage?.remove(other.key);
+      else continue;
+      bytes -= other.size;
+    }
+  }
+
+  /** Describes the package environments as caches, in a scope from which no module restores. */
+  #environments(): CacheEntry[] {
+    const { packages, clock } = this.#context.ports;
+    return (packages?.storage?.list() ?? []).map(({ key, about, size, keptAt }) => ({
+      key,
+      scope: 'packages',
+      about: about.slice(0, ENVIRONMENT_ABOUT_LENGTH_MAX),
+      cid: cidOf('raw', new Uint8Array(DIGEST_BYTES)),
+      size,
+      ageMs: Math.max(0, Math.round(clock.wall() - keptAt)),
+    }));
   }
 
   /**
@@ -162,13 +189,13 @@ export class Caches {
       type: 'caches',
       id,
       name,
-      entries,
+      entries: entries.slice(0, CACHES_MAX),
       removed: this.#table.removed(),
     });
   }
 
   #fitting({ scope, keys }: Message<'findCaches'>): readonly CacheEntry[] {
-    return this.#own().filter(
+    return [...this.#own(), ...this.#environments()].filter(
       (entry) =>
         (scope === '' || entry.scope === scope) && keys.some((key) => entry.key.startsWith(key)),
     );
@@ -178,7 +205,9 @@ export class Caches {
     const gone = this.#own().filter(({ key }) => keys.includes(key));
     this.#table.remove(keys);
     this.#drop(gone);
-    return gone;
+    const environments = this.#environments().filter(({ key }) => keys.includes(key));
+    for (const { key } of environments) this.#context.ports.packages?.storage?.remove(key);
+    return [...gone, ...environments];
   }
 
   #drop(entries: readonly CacheEntry[]): void {

@@ -10,6 +10,7 @@ import type { ErrorCode } from '../../../errors.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
+import { activation } from '../../hooks/packages.ts';
 import { gpuKeysOf, withGpus } from '../../shared/gpus.ts';
 import { killQuietly } from '../../process/process-killer.ts';
 import { treeOf, type JobTools } from '../job.ts';
@@ -162,6 +163,7 @@ export class PooledHost implements JobHost {
         cwd: this.#folder,
         env: {
           ...withGpus(program.env, head.gpus),
+          ...activation(head, this.#folder, program.env),
           [MARKER_VARIABLE]: this.#mark,
           [WAIT_FILE_VARIABLE]: this.#childWaits.path,
         },

@@ -43,7 +43,8 @@ export function cachedCallOf({ execution, needs }: Task, needsKey?: string): Cac
 
 /** Returns text that is equal for calls that may share a process, in any language. */
 export function variantOf(head: CallHead): string {
-  return JSON.stringify([head.owner, digestOf(sourceFilesOf(head.inputs))]) + cachedVariantOf(head);
+  const source = digestOf(sourceFilesOf(head.inputs));
+  return JSON.stringify([head.owner, source, head.environment?.prefix]) + cachedVariantOf(head);
 }
 
 function cachedVariantOf({ cached, inputs, export: name }: CallHead): string {

@@ -6,6 +6,7 @@
 import { statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { tryOr } from '../../../errors.ts';
+import { LAYER_NAME } from '../../hooks/packages.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import type { PlacedFile } from '../../shared/messages.ts';
 import { digestOf, moveFiles, type FileMove } from '../../workdir/move-files.ts';
@@ -24,13 +25,14 @@ export async function adoptWrittenFiles(
   { entryDirectory, byImports, byCall }: WrittenHead,
   home: string,
   work: string,
-  { inputs, sourceName }: CallHead,
+  { inputs, sourceName, environment }: CallHead,
 ): Promise<void> {
   const originals = new Map(sourceFilesOf(inputs).map((file) => [file.path, file]));
   const beside = directoryAmongSources(sourceName, work);
   const called = new Set(byCall);
   const moves: FileMove[] = [];
   for (const written of new Set([...byImports, ...byCall])) {
+    if (environment && written.split('/')[0] === LAYER_NAME) continue;
     const path = written.startsWith('source/')
       ? posix.relative('/source', `/${written}`)
       : posix.join(beside, posix.relative(`/${entryDirectory}`, `/${written}`));

@@ -50,10 +50,15 @@ const python: Language = {
   },
 
   programOf(head, bundleFile, init) {
-    const { env, threads } = head as PythonHead;
-    // Use the node's PATH, because the planner has matched the version of that interpreter.
-    const file = findTool('python3', init.env['PATH'] ?? '');
-    if (file === undefined) throw new Error("python3 is not on the node's PATH");
+    const { env, threads, environment } = head as PythonHead;
+    // The module's PATH is ignored, because the planner has matched the node's interpreter.
+    const file = environment?.hasPython
+      ? join(environment.prefix, 'bin', 'python')
+      : findTool('python3', init.env['PATH'] ?? '');
+    if (file === undefined)
+      throw new Error(
+        `python3 is not on the node's PATH${environment ? ': add python to `packages`' : ''}`,
+      );
     const scripts = join(init.workDir, 'python-scripts');
     // The runner creates the directory when it needs it, but a module user cannot.
     if (isIsolated()) makeModuleDirectory(scripts);
