@@ -13,6 +13,8 @@ export type {
   NotifyDefinition,
   OutputDefinition,
   FileParam,
+  TableDefinition,
+  TableParam,
   FileValue,
   ParamDefinition,
   ParamValues,

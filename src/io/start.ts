@@ -493,6 +493,8 @@ async function openPorts(
     cgroups,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
+    withRows: async (...given) =>
+      (await import('../pipeline/tables/output-rows.ts')).withOutputRows(...given),
     traceRatio: traces?.ratio,
     files: executorFileStore(blobStore, { crossesMounts: dirname(workDir) !== dataDir.path }),
     maxPooled: pooledMax(slots),

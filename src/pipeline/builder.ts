@@ -54,7 +54,38 @@ export interface FileParam extends ParamBase {
   /** The path or pattern to use if none is given, relative to the pipeline file. */
   readonly default?: string;
 }
-export type ParamDefinition = StringParam | IntegerParam | NumberParam | BooleanParam | FileParam;
+
+type ColumnType = 'string' | 'integer' | 'number' | 'file';
+
+/** How a table is read. */
+export interface TableDefinition {
+  /** The types of columns, by name. All other columns are text. */
+  readonly columns?: Readonly<
+    Record<
+      string,
+      | ColumnType
+      | { readonly type?: ColumnType; readonly required?: boolean; readonly checksum?: boolean }
+    >
+  >;
+  /** The character between cells. By default it is detected. */
+  readonly delimiter?: string;
+  /** The decimal mark. By default it is detected. */
+  readonly decimal?: '.' | ',';
+  /** The encoding of a file that is neither UTF-8 nor UTF-16, such as `windows-1252`. */
+  readonly encoding?: string;
+}
+
+/** A CSV, TSV, JSON or JSON Lines file whose rows a `foreach` iterates over. */
+export interface TableParam extends Omit<FileParam, 'type'>, TableDefinition {
+  readonly type: 'table';
+}
+export type ParamDefinition =
+  | StringParam
+  | IntegerParam
+  | NumberParam
+  | BooleanParam
+  | FileParam
+  | TableParam;
 
 /** The value of a file parameter, as a `modules` function receives it. */
 export interface FileValue {
@@ -169,7 +200,7 @@ export interface LimitDefinition {
   readonly max: number;
 }
 
-export interface OutputDefinition {
+export interface OutputDefinition extends TableDefinition {
   /** A path or pattern inside the working directory. */
   readonly path: string;
   /**
@@ -177,6 +208,8 @@ export interface OutputDefinition {
    * @default false
    */
   readonly optional?: boolean;
+  /** Reads the file as a table, so that a `foreach` iterates over its rows. */
+  readonly type?: 'table';
 }
 
 export interface HedgeDefinition {
@@ -631,7 +664,7 @@ type ParamValueOf<P extends ParamDefinition> = P extends { readonly type: 'integ
   ? number
   : P extends { readonly type: 'boolean' }
     ? boolean
-    : P extends { readonly type: 'file' | 'files' }
+    : P extends { readonly type: 'file' | 'files' | 'table' }
       ? FileValue
       : string;
 /**

@@ -145,6 +145,8 @@ export interface ExecutionItem {
   readonly written?: Json;
   /** The file that this item refers to, or null if the item is a value. */
   readonly file: InputFile | null;
+  /** If the item is a row of a table, the input that has the file of each of its file columns. */
+  readonly rowFiles?: readonly { readonly column: string; readonly variable: string }[];
 }
 
 export interface InputFile extends BlobFile {

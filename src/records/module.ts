@@ -192,6 +192,8 @@ const output = struct({
    * this output reads them.
    */
   listsPaths: added(5, flag),
+  /** If the file is a table, the JSON text of how to read it (`pipeline/tables/output-rows.ts`). */
+  table: added(6, text(limits.ENV_VALUE_LENGTH_MAX)),
 });
 
 const moduleFiles = struct({
@@ -493,6 +495,11 @@ export const moduleTemplate = struct({
   strictCache: added(6, flag),
   /** The command of `skein exec`. An older cell or node drops it, and runs `action` instead. */
   invocation: added(6, invocation),
+  /**
+   * Set if the items are the rows of a table (`core/cell/spec/lists/rows.ts`). `param` names the
+   * table, and is '' if a module wrote it.
+   */
+  rows: added(6, struct({ param: text(limits.NAME_LENGTH_MAX) })),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -1,6 +1,7 @@
 /** Stores and fetches blobs through a node. */
 import path from 'node:path';
 import type { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { shortSize } from '../../core/text/size.ts';
@@ -81,6 +82,10 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
     },
     files: async (cid) =>
       (await client.call('GET /api/v1/blobs/{cid}/files', { cid })).files as BlobFile[],
+    bytes: async (cid) => {
+      await waitForBlob(() => undefined, client, cid);
+      return buffer(await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`));
+    },
   };
 }
 

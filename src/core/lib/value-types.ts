@@ -31,14 +31,21 @@ export function typesName(output: string): string {
   return TYPES_PREFIX + output;
 }
 
-function isTypesName(name: string): boolean {
-  return name.startsWith(TYPES_PREFIX);
+/** The rows of an artifact that is a table are stored, and hidden, in the same way as types. */
+const ROWS_PREFIX = '#rows:';
+
+export function rowsName(output: string): string {
+  return ROWS_PREFIX + output;
+}
+
+function isHiddenName(name: string): boolean {
+  return name.startsWith(TYPES_PREFIX) || name.startsWith(ROWS_PREFIX);
 }
 
 /** Returns output values without their types. It is the same object if they have none. */
 export function withoutTypes<T>(values: Readonly<Record<string, T>>): Readonly<Record<string, T>> {
-  if (!Object.keys(values).some(isTypesName)) return values;
-  return Object.fromEntries(Object.entries(values).filter(([name]) => !isTypesName(name)));
+  if (!Object.keys(values).some(isHiddenName)) return values;
+  return Object.fromEntries(Object.entries(values).filter(([name]) => !isHiddenName(name)));
 }
 
 /** Returns the types of all output values as those of one map. */

@@ -64,7 +64,9 @@ export function expressionContextOf(
     needs: needsOf(execution),
     run: { id: runId, name: runName },
     ...(execution.trigger && { trigger: execution.trigger }),
-    ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
+    ...(item === undefined
+      ? {}
+      : { item: evaluatedItem(withRowPaths(item, execution, folderOf), spec, folderOf) }),
     ...identityOf(execution, nodeName),
     // A registered function runs inside the node, and has no directories.
     ...(readsPaths(execution) && {
@@ -109,6 +111,20 @@ function evaluatedItem(item: ExecutionItem, spec: ModuleSpec, folder: () => stri
         ...portable,
         path: item.file.realPath ?? inputPath(folder(), ITEM_PATH_VARIABLE, item.file.path),
       };
+}
+
+/** Replaces the cells in the file columns of a row with the paths of their files on this node. */
+function withRowPaths(
+  { rowFiles, ...item }: ExecutionItem,
+  { inputs }: Execution,
+  folder: () => string,
+): ExecutionItem {
+  if (rowFiles === undefined) return item;
+  const paths = rowFiles.map(({ column, variable }) => {
+    const { files, realPath } = inputs.find((input) => input.variable === variable)!;
+    return [column, realPath ?? inputPath(folder(), variable, files[0]!.path)] as const;
+  });
+  return { ...item, value: { ...(item.value as object), ...Object.fromEntries(paths) } };
 }
 
 /** Returns the properties of `item` that are the same on every node. */

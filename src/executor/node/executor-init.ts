@@ -5,6 +5,7 @@ import type { Confinement } from '../shared/confinement.ts';
 import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
 import type { CgroupTree } from '../shared/messages.ts';
 import type { BlobFileStore } from './files.ts';
+import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
 
 export interface ExecutorInit {
   /**
@@ -25,6 +26,12 @@ export interface ExecutorInit {
   readonly evaluate?: EvaluateEnv;
   /** Returns a note for the user about the values that a module reads, or ''. */
   readonly remarkOn?: RemarkOnEnv;
+  /** Adds the rows of the tables among its outputs to a success. It must not reject. */
+  readonly withRows?: (
+    outcome: Outcome,
+    outputs: readonly OutputSpec[],
+    pathOf: BlobFileStore['pathOf'],
+  ) => Promise<Outcome>;
   /**
    * The maximum number of processes that run bundled functions. Each takes about 45 MB, and
    * functions wait when all are busy. If functions mostly wait for I/O, use at least the number of

@@ -386,18 +386,20 @@ export class SupervisedExecutions {
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached, services } = active;
+    const withRows = outputs.some(({ table }) => table) ? this.#init.withRows : undefined;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
     const checkpoints = isResumable(outcome.error?.code) ? active.checkpointing : undefined;
     if ((kept ?? services ?? checkpoints) === undefined && cached.length === 0) {
       if (!hasFiles) return this.#finish(active, outcome);
       const empty = active.taken.length === 0 && emptyOutputs(outputs, this.blobStore);
-      if (empty) return this.#finish(active, { ...outcome, files: empty });
+      if (empty && withRows === undefined)
+        return this.#finish(active, { ...outcome, files: empty });
     }
     // The execution counts as running until its files are stored, so it can be cancelled and its
     // fence cannot be reused.
     active.recording = hasFiles ? 'files' : 'output';
     const caches = recordCaches(active.execution, cached, () => this.blobStore);
-    const files = recordAll(
+    const stored = recordAll(
       outcome,
       active.taken,
       hasFiles ? (active.outputs ?? outputs) : [],
@@ -405,6 +407,12 @@ export class SupervisedExecutions {
       this.blobStore,
       observer,
     );
+    const files =
+      withRows === undefined
+        ? stored
+        : stored.then((whole) =>
+            whole.ok ? withRows(whole, outputs, (cid) => this.blobStore.pathOf(cid)) : whole,
+          );
     const all = services?.record(files, this.blobStore, observer) ?? files;
     void Promise.all([all, caches, checkpoints]).then(([whole]) => {
       if (!this.#told.has(active.id)) return;

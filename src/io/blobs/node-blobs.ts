@@ -377,11 +377,11 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `fetch` does; BLOB_INVALID if the blob is not a file list.
    */
   async files(text: string, signal?: AbortSignal): Promise<BlobFile[]> {
-    const bytes = await this.#whole(text, signal);
+    const bytes = await this.bytes(text, signal);
     return inSlices((slice) => decodeTreeInSlices(bytes, slice));
   }
 
-  async #whole(text: string, signal: AbortSignal | undefined): Promise<Uint8Array> {
+  async bytes(text: string, signal?: AbortSignal): Promise<Uint8Array> {
     const { cid } = await this.fetch(text, signal === undefined ? {} : { signal });
     return new Promise((resolve, reject) =>
       this.#blobs.readWhole(cid, (error, read) =>
@@ -410,7 +410,7 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `files` does
    */
   async tree(files: readonly BlobFile[], text: string, signal?: AbortSignal): Promise<FileTree> {
-    const bytes = await this.#whole(text, signal);
+    const bytes = await this.bytes(text, signal);
     return withoutLinked(await inSlices((slice) => decodeDetailsInSlices(bytes, files, slice)));
   }
 

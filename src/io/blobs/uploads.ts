@@ -113,6 +113,10 @@ export class Uploads implements BlobPlace {
   files(cid: string): Promise<readonly BlobFile[]> {
     return this.#door.files(cid);
   }
+
+  bytes(cid: string): Promise<Uint8Array> {
+    return this.#door.bytes(cid);
+  }
 }
 
 export function sized(files: readonly string[]): SizedFile[] {

@@ -37,6 +37,7 @@ const place: SubmissionStore = {
   putBytes: (bytes) => ask('putBytes', bytes),
   fetch: (cid) => ask('fetch', cid),
   files: (cid) => ask('files', cid),
+  bytes: (cid) => ask('bytes', cid),
   beside: (run) => ask('beside', run),
 };
 

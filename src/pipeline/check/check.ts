@@ -212,6 +212,7 @@ function refuseFiles(fields: Fields, drafts: readonly ModuleDraft[], problems: P
 function itemScope(
   { foreach, hasItems }: ModuleDraft,
   files: ReadonlySet<string>,
+  tables: ReadonlySet<string>,
   params: Pipeline['params'],
 ): Pick<Scope, 'item' | 'list' | 'isEveryNode'> {
   if (foreach === undefined) return { item: hasItems ? 'value' : 'none', list: '' };
@@ -219,9 +220,12 @@ function itemScope(
   if (source.type === 'nodes') return { item: 'value', list: '', isEveryNode: true };
   const param = source.type === 'expression' ? fileParam(source.text) : undefined;
   if (param !== undefined && Object.hasOwn(params, param) && isFileType(params[param]!.type))
-    return { item: 'file', list: '' };
+    return { item: params[param]!.table ? 'value' : 'file', list: '' };
   const list = source.type === 'need' ? `${source.module} ${source.output}` : '';
-  return { item: files.has(list) ? 'file' : 'value', list: files.has(list) ? '' : list };
+  return {
+    item: files.has(list) && !tables.has(list) ? 'file' : 'value',
+    list: files.has(list) ? '' : list,
+  };
 }
 
 function checkExpressions(
@@ -252,6 +256,11 @@ function checkExpressions(
   };
   for (const field of pipelineReadOrder) field.check?.(top, { scope: outer, text, problems });
   checkEnvCycles(top.env, outer.env, '`env`', problems);
+  const tables = new Set(
+    drafts.flatMap(({ module }) =>
+      module.files.outputs.flatMap(({ name, table }) => (table ? `${module.name} ${name}` : [])),
+    ),
+  );
   for (const draft of drafts) {
     const { module, env, foreach } = draft;
     const scope: Scope = {
@@ -260,7 +269,7 @@ function checkExpressions(
       needs: new Set(module.needs),
       env: env.size === 0 ? outer.env : new Set([...outer.env, ...env.keys()]),
       hasSource: module.source !== null,
-      ...itemScope(draft, outer.files, params),
+      ...itemScope(draft, outer.files, tables, params),
       ...(foreach?.matrix === undefined ? {} : { matrix: foreach.matrix }),
     };
     const context = { scope, text, problems };

@@ -20,12 +20,14 @@ import {
   SOURCE_TOOL,
   STEPS_TOOL,
   STRICT_CACHE_TOOL,
+  TABLES_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
 import { hasLongDigests } from '../../core/cell/spec/lists/long-lists.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
 import { containersOf } from '../../records/container.ts';
+import { usesTables } from '../../core/cell/spec/lists/rows.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -45,6 +47,7 @@ export function withBuiltinTools(
   const own = {
     ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
     ...(runsOnEveryNode(module) && { [EVERY_NODE_TOOL]: '*' }),
+    ...(usesTables(module) && { [TABLES_TOOL]: '*' }),
     ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true

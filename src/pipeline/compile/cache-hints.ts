@@ -165,7 +165,7 @@ async function sourceHints(
   };
 }
 
-function filesIn(
+export function filesIn(
   { folder, paths }: SourceSelection,
   { source }: Pick<HintSources, 'source'>,
 ): LocalFile[] {

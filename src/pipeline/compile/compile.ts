@@ -53,6 +53,7 @@ import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
 import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
+import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -256,9 +257,19 @@ async function compileWith(
         ? await unfetchedSources(expanded, files.place)
         : (sent?.sources ?? (await putSource(expanded, source, files.place, files.onSource)));
   const paths = await pathsOfLists(expanded, wanted, files.place);
-  const context: CompileContext = {
+  const { rowFiles, ...tables } = await tablesOf(expanded, {
     params,
     standIns,
+    wanted,
+    source,
+    isOnlySeen,
+    place: files.place,
+    earlier: beside?.sources ?? {},
+    onDoubt: warn,
+  });
+  const context: CompileContext = {
+    params,
+    ...tables,
     onDoubt,
     file: expanded.origin.file,
     paramSpecs: expanded.params,
@@ -283,7 +294,7 @@ async function compileWith(
   const items = selectedItems(expanded, only);
   const spec: RunSpec = {
     name: expanded.name,
-    params: { ...params, ...sources },
+    params: { ...params, ...sources, ...rowFiles },
     env: withWrittenNumbers(expanded.env, context.numbers),
     modules: new WorkLimit().run(expanded.origin.file, () =>
       withTodos(
@@ -296,7 +307,13 @@ async function compileWith(
               ...compileModule(module, context),
               ...(cacheHints && { cacheHints }),
             };
-            return withOnlyItems(compiled, module, items.get(module.name), standIns, onDoubt);
+            return withOnlyItems(
+              compiled,
+              module,
+              items.get(module.name),
+              context.standIns,
+              onDoubt,
+            );
           }),
           paths,
         ),
@@ -327,7 +344,7 @@ function compileModule(module: PipelineModule, context: CompileContext): ModuleS
   const spec: Partial<ModuleSpec> = {};
   for (const field of compileOrder)
     if (field.compile !== undefined) Object.assign(spec, field.compile(module, context, spec));
-  return withAwaitedStop(spec as ModuleSpec);
+  return withRowShares(withAwaitedStop(spec as ModuleSpec));
 }
 
 /** Returns the file paths in each parameter that a `foreach` iterates over. */

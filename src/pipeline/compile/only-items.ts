@@ -6,7 +6,7 @@ import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
-import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
+import { legacyValueName, valueNames, rowNames } from '../../core/cell/state/names/value-names.ts';
 import { SkeinError, usageError } from '../../errors.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { withStepTemplates } from '../../records/steps.ts';
@@ -45,7 +45,7 @@ export function withOnlyItems(
   const { source } = foreach;
   if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
   // Look up the names even if all items will run, so that a typo is reported.
-  const places = placesOf(module.name, source, wanted.names);
+  const places = placesOf(module, source, wanted.names);
   if (wanted.isWhole) return module;
   const moved = places.findIndex((place, at) => place !== at);
   if (moved !== -1)
@@ -87,9 +87,10 @@ export function withItems(module: ModuleSpec, source: List, places: readonly num
 }
 
 /** Returns the indexes of the named items, in list order and without duplicates. */
-function placesOf(module: string, list: List, names: readonly string[]): number[] {
+function placesOf(spec: ModuleSpec, list: List, names: readonly string[]): number[] {
+  const module = spec.name;
   const { values, written = values, fields } = list;
-  const titles = itemTitles(module, list);
+  const titles = itemTitles(spec, list);
   const legacyTitles = titlesOf(
     module,
     written.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, fields)),
@@ -109,8 +110,11 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
 }
 
 /** Returns the display name of every item of a list, such as `test (linux, 22)` or `test[1]`. */
-export function itemTitles(module: string, { values, written = values, fields }: List): string[] {
-  return titlesOf(module, valueNames(written, ITEM_NAME_LENGTH_MAX, fields));
+export function itemTitles(
+  { name, rows }: ModuleSpec,
+  { values, written = values, fields }: List,
+): string[] {
+  return titlesOf(name, (rows ? rowNames : valueNames)(written, ITEM_NAME_LENGTH_MAX, fields));
 }
 
 function titlesOf(module: string, names: readonly string[]): string[] {
@@ -124,7 +128,7 @@ function titlesOf(module: string, names: readonly string[]): string[] {
  * version. Any other module gets `indexes`. A cached one must keep the text that is in its key.
  */
 function isRewritable(module: ModuleSpec): boolean {
-  return module.cache !== true && hasIndexOnlyInText(module);
+  return module.cache !== true && module.rows === undefined && hasIndexOnlyInText(module);
 }
 
 /** Whether a module can get its item's index only through text that can be rewritten. */
@@ -143,7 +147,7 @@ function withIndexes(
   places: readonly number[],
   values: readonly Json[],
 ): ModuleSpec {
-  if (places.every((place, at) => place === at)) return module;
+  if (module.rows !== undefined || places.every((place, at) => place === at)) return module;
   const { condition } = module;
   const rename = indexRename(module, places, values);
   // The leader evaluates a condition with the positions in the run's own list.

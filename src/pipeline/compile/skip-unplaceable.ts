@@ -38,7 +38,7 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
     const unmet = (list?.requires ?? [module.requires]).map((each) => lacksOf(action, each));
     const kept = unmet.flatMap((lacks, at) => (lacks === '' ? [at] : []));
     if (kept.length === unmet.length) return module;
-    const titles = list === undefined ? [] : itemTitles(name, list);
+    const titles = list === undefined ? [] : itemTitles(module, list);
     // What may fail without consequences may also be skipped without them.
     const excused = new Set(module.excusedItems);
     const first = unmet.findIndex((lacks, at) => lacks !== '' && !excused.has(at));

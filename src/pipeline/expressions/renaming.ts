@@ -26,15 +26,20 @@ export interface Renamed {
  * Returns the replacement for a reference, or undefined to keep it.
  * @param path The property names after the context, such as `['crf']` for `params.crf`. The path
  * ends before the first computed index.
+ * @param rest The text of the expression after that path.
  */
-export type Rename = (context: string, path: readonly string[]) => Renamed | undefined;
+export type Rename = (
+  context: string,
+  path: readonly string[],
+  rest?: string,
+) => Renamed | undefined;
 
 /** Renames the references in an expression that is given without `${{ }}`. */
 export function renamed(text: string, rename: Rename): string {
   let result = '';
   let copied = 0;
   for (const { context, path, start, ends } of namesIn(text)) {
-    const found = rename(context, path);
+    const found = rename(context, path, text.slice(ends.at(-1)));
     if (found === undefined) continue;
     // Charge for the inserted text. Nested reusable pipelines that each use a parameter twice would
     // otherwise grow exponentially.

@@ -76,4 +76,9 @@ export interface BlobPlace {
    * @throws SkeinError as `fetch` does, and BLOB_INVALID if the blob is not a file list.
    */
   files(cid: string): Promise<readonly BlobFile[]>;
+  /**
+   * Returns the content of a small blob, such as a table.
+   * @throws SkeinError as `fetch` does.
+   */
+  bytes?(cid: string): Promise<Uint8Array>;
 }

@@ -2,6 +2,7 @@
 import type { Json } from '../../records/json.ts';
 import { valueFault } from '../text/map-reader.ts';
 import { isLargeInteger } from '../../core/lib/spelled-numbers.ts';
+import type { TableSpec } from '../tables/declaration.ts';
 
 /** `file` is one file from the submitter's machine. `files` is any number of files with paths. */
 export type ParamType = 'string' | 'integer' | 'number' | 'boolean' | 'file' | 'files';
@@ -11,6 +12,8 @@ export type ParamSpecs = Readonly<Record<string, ParamSpec>>;
 
 export interface ParamSpec {
   readonly type: ParamType;
+  /** Set for `type: table`, which is a `file` whose rows a `foreach` iterates over. */
+  readonly table?: TableSpec;
   readonly description: string;
   /** Whether a run without this parameter is refused. A required parameter has no default. */
   readonly required: boolean;

@@ -181,7 +181,8 @@ function itemsOf(
             ? { type: 'list' as const, ...combinations(module, source.text, known) }
             : sourceOfParams(module, source.text, params, known)
           : source;
-    if (list.type !== 'list') return refuse('file');
+    if (list.type !== 'list')
+      return refuse(list.type === 'param' && params[list.param]!.table ? 'row of a table' : 'file');
     return list.values.map((value, at) => ({ value, written: list.written?.[at] ?? value }));
   } catch (error) {
     // Before submission, the list is computed from default parameter values. Ignore errors then,

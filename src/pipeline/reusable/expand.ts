@@ -3,6 +3,7 @@
  * `build` includes a module `compile`, it becomes `build/compile`. References to the reusable
  * pipeline's parameters are replaced with the values of `with`, so nodes see only ordinary modules.
  */
+import { isDeepStrictEqual } from 'node:util';
 import path from 'node:path';
 import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
 import { ordinaryRun } from '../../core/cell/spec/policy.ts';
@@ -463,18 +464,20 @@ class Assembly {
       given !== undefined && isSingleReference(given.value) ? namesOf(given.value) : [];
     const [first = '', section, output = ''] = reference?.path ?? [];
     if (reference?.context === 'params' && section === undefined) {
-      const { type } = this.#pipeline.params[first]!;
-      if (type === spec.type) return { type: 'param', param: first };
+      const { type, table } = this.#pipeline.params[first]!;
+      const isSameTable = spec.table === undefined || isDeepStrictEqual(table, spec.table);
+      if (type === spec.type && isSameTable) return { type: 'param', param: first };
     }
-    if (reference?.context === 'needs' && section === 'outputs')
+    if (reference?.context === 'needs' && section === 'outputs' && spec.table === undefined)
       return { type: 'output', from: this.#filesOf({ module: first, output }) };
     if (given !== undefined && hasExpression(given.value))
       this.#problems.add(
         given.span,
-        `module ${quote(name)}: \`with\`: ${quote(param)} must be ${spec.type === 'file' ? 'a file' : 'files'}`,
+        `module ${quote(name)}: \`with\`: ${quote(param)} must be ${spec.table ? 'a table' : spec.type === 'file' ? 'a file' : 'files'}`,
         {
-          allowed:
-            '${{ params.NAME }} of the same type, ${{ needs.MODULE.outputs.NAME }}, or a path',
+          allowed: spec.table
+            ? '${{ params.NAME }} with the same `columns` and format, or a path'
+            : '${{ params.NAME }} of the same type, ${{ needs.MODULE.outputs.NAME }}, or a path',
         },
       );
     return { type: 'param', param: this.#ownParam(part, param, spec, given?.value) };

@@ -31,6 +31,13 @@ import {
   typesOf,
 } from '../../core/lib/value-types.ts';
 import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
+import {
+  cellsOf,
+  filesOfRow,
+  submittedRows,
+  type RowFile,
+} from '../../core/cell/spec/lists/rows.ts';
+import { filesOf } from '../../core/cell/spec/files.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
   const { item: own } = item;
@@ -42,6 +49,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
       withoutTypes(item.needs[position] ?? {}),
     ]),
   );
+  const rowFiles = rowFilesOf(template, item);
   const trigger = visibleTrigger(spec, templateOf(item));
   const trustedTrigger = trustedTriggerOf(spec);
   return {
@@ -52,7 +60,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     submitter: item.submitter ?? runId,
     ...(trustedTrigger !== undefined && { trustedTrigger }),
     module: item.module,
-    spec: module,
+    spec: withRowInputs(module, rowFiles),
     fence: item.fence,
     generation: item.generation,
     attempt: item.attempt,
@@ -80,7 +88,12 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(own === null
       ? {}
       : {
-          item: { index: indexOfItem(template, own.number), ...valueOf(own.source), file: null },
+          item: {
+            index: indexOfItem(template, own.number),
+            ...valueOf(own.source, template),
+            file: null,
+            ...(rowFiles.length > 0 && { rowFiles }),
+          },
         }),
     inputs: [],
     checkpoint: [],
@@ -115,11 +128,24 @@ function untypedOf({ item }: AssignItem, { origin }: RunSpec): Pick<Execution, '
   return param === undefined ? {} : { untyped: `parameter ${param[0]}` };
 }
 
-function valueOf(source: ItemSource): SpelledValue {
+/** Only submitted rows have files. Those in a module's result would not be retained or checked. */
+function rowFilesOf(module: ModuleSpec, { item }: AssignItem): readonly RowFile[] {
+  return filesOfRow(submittedRows(module)[item?.number ?? -1] ?? null);
+}
+
+/** Adds an input for each file of a row. `filesOfClaim` supplies them in the same order. */
+function withRowInputs(module: ModuleSpec, rowFiles: readonly RowFile[]): ModuleSpec {
+  if (rowFiles.length === 0) return module;
+  const files = filesOf(module);
+  const added = rowFiles.map(({ variable }) => ({ variable, param: module.rows!.param }));
+  return { ...module, files: { ...files, inputs: [...files.inputs, ...added] } };
+}
+
+function valueOf(source: ItemSource, { rows }: ModuleSpec): SpelledValue {
   if (source.type !== 'value') return { value: null };
   const { value, written } = source;
   return {
-    value: inOrder(value),
+    value: inOrder(rows === undefined ? value : cellsOf(value)),
     ...(written === undefined ? {} : { written: inOrder(written) }),
   };
 }
@@ -139,7 +165,7 @@ export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): ClaimFile
   const template = templateOf(claim);
   const gathered = modules[template]!.needs.filter((need) => modules[need]!.foreach !== undefined);
   return {
-    inputs,
+    inputs: [...inputs, ...rowFilesOf(modules[template]!, claim).map(({ ref }) => [ref!])],
     inputHolders,
     item,
     checkpoint,

@@ -4,7 +4,7 @@
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/foreach-spec.ts';
-import { valueNames } from '../../core/cell/state/names/value-names.ts';
+import { valueNames, rowNames } from '../../core/cell/state/names/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 
@@ -28,7 +28,7 @@ export function namingItem(
 ): Outcome {
   const { error } = outcome;
   if (item === undefined || error === null || ofNodes.has(error.code)) return outcome;
-  const name = itemText(item, spec.foreach);
+  const name = itemText(item, spec);
   return { ...outcome, error: { ...error, message: `${name}: ${error.message}` } };
 }
 
@@ -37,7 +37,7 @@ const namesOfLists = new WeakMap<ForeachSpec, readonly string[]>();
 
 function itemText(
   { index, value, written = value, file }: ExecutionItem,
-  foreach: ForeachSpec | undefined,
+  { foreach, rows }: Execution['spec'],
 ): string {
   if (file !== null) return clip(file.path, ITEM_LENGTH_MAX);
   // A worker does not know the other items of a list that a module produced.
@@ -45,7 +45,11 @@ function itemText(
   const { source } = foreach;
   const names =
     namesOfLists.get(foreach) ??
-    valueNames(source.written ?? source.values, ITEM_LENGTH_MAX, fieldsOfItems(foreach));
+    (rows ? rowNames : valueNames)(
+      source.written ?? source.values,
+      ITEM_LENGTH_MAX,
+      fieldsOfItems(foreach),
+    );
   namesOfLists.set(foreach, names);
   return names[index] ?? '';
 }

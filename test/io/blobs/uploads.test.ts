@@ -76,6 +76,7 @@ class Bed implements BlobClient {
   missing: BlobClient['missing'] = async (cids) => cids.filter((cid) => !this.stored.has(cid));
   fetch = (): never => assert.fail('nothing is fetched');
   files = this.fetch;
+  bytes = this.fetch;
   uploadFile: BlobClient['uploadFile'] = async (file) => this.upload(await buffer(file.from(0)));
 
   upload(bytes: Uint8Array) {

@@ -181,18 +181,27 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const inScripts = isFunction ? [] : (module.cacheHints?.reads ?? []);
   const readsModule = hasContext(newerNamesOf(module, spec.env), 'module');
   const namesModule = readsModule || text.includes('SKEIN_MODULE') || inScripts.includes('name');
+  // Every property of a row is a column, even `item.index`.
+  const hasIndex = (some: string): boolean =>
+    mentionsIndex(module.rows === undefined ? some : some.replaceAll(/\bitem\b/gi, ''));
   // The name of an item contains its position.
   const namesIndex = isStrict
-    ? readsModule || mentionsIndex(code)
-    : namesModule || mentionsIndex(text) || inScripts.includes('index');
+    ? readsModule || hasIndex(code)
+    : namesModule || hasIndex(text) || inScripts.includes('index');
   const declared = Object.entries(declaredParams(spec.params));
   const lists = isFunction && !isStrict ? (module.cacheHints?.listParams ?? []) : [];
+  // A command does not see the table that its row is from, even if its text has the same word.
+  const table = module.rows?.param;
+  const hidesTable =
+    table !== undefined && !isFunction && !namesParam(table) && !inScripts.includes('params');
   return {
     fields,
     runFields: { ...without(restOf(spec), unhashedRunFields), ...given.runFields },
     visibleParams: isStrict
       ? Object.fromEntries(declared.filter(([name]) => namesParam(name)))
-      : given.visibleParams,
+      : hidesTable
+        ? (without(given.visibleParams, [table]) as RunSpec['params'])
+        : given.visibleParams,
     namesParam,
     watchedParams: lists.filter((name) => !namesParam(name)),
     namesValue: namesIn(code, NEEDS_REFERENCE),

@@ -29,6 +29,9 @@ export const LONG_LISTS_TOOL = 'skein:long-lists';
 /** The tool that a node advertises if it can read a module with `foreach: nodes`. */
 export const EVERY_NODE_TOOL = 'skein:every-node';
 
+/** The tool that a node advertises if it can read a table that a module wrote, and run its rows. */
+export const TABLES_TOOL = 'skein:tables';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -100,6 +103,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [EVERY_NODE_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
+  [TABLES_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',

@@ -7,6 +7,7 @@ import type { ForeachSpec, OfflinePolicy } from '../../../records/module.ts';
 export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
 export { offlinePolicies } from '../../../records/module.ts';
 import { kindOf } from '../../../records/actions.ts';
+import { rowsProblem } from './lists/rows.ts';
 
 /**
  * Checks that a `foreach` refers to a file parameter, or to an output of one of the dependencies.
@@ -14,9 +15,10 @@ import { kindOf } from '../../../records/actions.ts';
  */
 export function foreachProblem(
   { modules, params }: Pick<RunSpec, 'modules' | 'params'>,
-  { name, needs, foreach, action }: ModuleSpec,
+  spec: ModuleSpec,
 ): string {
-  if (foreach === undefined || foreach.source.type === 'list') return '';
+  const { name, needs, foreach, action } = spec;
+  if (foreach === undefined || foreach.source.type === 'list') return rowsProblem(spec);
   const { source } = foreach;
   if (source.type === 'nodes') return '';
   if (source.type !== 'value' && !kindOf(action).hasFiles)

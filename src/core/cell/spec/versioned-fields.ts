@@ -20,6 +20,7 @@ import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
 import { withoutNumberTypesTool } from './python/number-types.ts';
+import { usesTables } from './lists/rows.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -199,6 +200,7 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 6, name: EVERY_NODE_FEATURE, usage: ofModules(offlinePolicyOf) },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
+  { since: 6, name: 'a table', usage: ofModules((module) => usesTables(module) || undefined) },
   { since: 6, name: '`approvers`', usage: ofModules(({ wait }) => wait?.approvers) },
   {
     since: 6,

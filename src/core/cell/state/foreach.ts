@@ -28,7 +28,7 @@ import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
 import { omitsFailedValues } from './failed-values/rule.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
-import { typedNumbersText, typesName, withoutTypes } from '../../lib/value-types.ts';
+import { typedNumbersText, typesName, withoutTypes, rowsName } from '../../lib/value-types.ts';
 import {
   isProblem,
   listFor,
@@ -487,11 +487,12 @@ export function isOnlyList(spec: ModuleSpec, need: number, output: string): bool
     foreach === undefined ||
     !('module' in foreach.source) ||
     foreach.source.module !== need ||
-    (foreach.source.output !== output && typesName(foreach.source.output) !== output)
+    (![output, rowsName(output)].includes(foreach.source.output) &&
+      typesName(foreach.source.output) !== output)
   )
     return false;
   return (
-    foreach.source.type === 'value' ||
+    (foreach.source.type === 'value' && spec.rows === undefined) ||
     !(files?.inputs ?? []).some(
       (input) => 'module' in input && input.module === need && input.output === output,
     )

@@ -18,7 +18,7 @@ import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../spec/types.ts';
-import { legacyValueName, valueNames } from './names/value-names.ts';
+import { legacyValueName, valueNames, rowNames } from './names/value-names.ts';
 import { nodeOfItem } from './lists/node-lists.ts';
 
 /** Memoises the names of the items of each expansion. */
@@ -86,7 +86,7 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
 
 /** Returns the names that `level` gives to the items of a list. They may repeat. */
 export function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
-  return namesFrom(run.spec.modules[template]!.foreach!, namedValues(run, template), level);
+  return namesFrom(run.spec.modules[template]!, namedValues(run, template), level);
 }
 
 /** Returns what the names of a list are derived from: its values, or the names of its files. */
@@ -102,12 +102,13 @@ function namedValues(run: RunRecord, template: number): readonly Json[] {
 }
 
 function namesFrom(
-  foreach: ForeachSpec,
+  { foreach, rows }: ModuleSpec,
   values: readonly Json[],
   level: number,
 ): readonly string[] {
-  if (isFiles(foreach.source)) return values as readonly string[];
+  if (isFiles(foreach!.source)) return values as readonly string[];
   const order = fieldsOfItems(foreach);
+  if (rows !== undefined) return rowNames(values, ITEM_NAME_LENGTH_MAX, order);
   return supports(level, 'shortItemNames')
     ? valueNames(values, ITEM_NAME_LENGTH_MAX, order)
     : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
@@ -129,7 +130,7 @@ function distinctNamesOf(run: RunRecord, template: number, level: number): reado
   const last = lastNames.get(foreach);
   if (last?.values.length === values.length && last.values.every((one, at) => one === values[at]))
     return last.names;
-  const plain = namesFrom(foreach, values, level);
+  const plain = namesFrom(run.spec.modules[template]!, values, level);
   const names = distinct(plain);
   if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
   lastNames.set(foreach, { values, names });

@@ -142,7 +142,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
 }
 
 /** Returns the data fields of the function's `ModuleContext` as JSON text. */
-function contextOf({ execution, env, needs }: Task, hasNeeds: boolean): string {
+function contextOf({ execution, env, needs, expressionContext }: Task, hasNeeds: boolean): string {
   const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
   const { name, index } = givenIdentity(execution);
   const context = {
@@ -156,6 +156,7 @@ function contextOf({ execution, env, needs }: Task, hasNeeds: boolean): string {
     module: name,
     idempotencyKey,
     ...(item === undefined ? {} : { item: item.value, itemIndex: index }),
+    ...(item?.rowFiles && { item: expressionContext().item!.value }),
     ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
   };
   return execution.types ? typedContext(context, execution.types) : JSON.stringify(context);

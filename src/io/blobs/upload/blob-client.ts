@@ -16,4 +16,5 @@ export interface BlobClient {
   /** Resolves once the node has the blob. */
   fetch(cid: string): Promise<NamedBlob>;
   files(cid: string): Promise<readonly BlobFile[]>;
+  bytes(cid: string): Promise<Uint8Array>;
 }

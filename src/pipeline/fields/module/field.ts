@@ -125,7 +125,7 @@ export interface ReusablePipeline {
   readonly outputs: Readonly<Record<string, string>>;
   readonly modules: readonly {
     readonly name: string;
-    readonly files: { readonly outputs: readonly OutputSpec[] };
+    readonly files: { readonly outputs: readonly Omit<OutputSpec, 'table'>[] };
   }[];
 }
 
@@ -144,6 +144,13 @@ export interface CompileContext extends GivenParams {
   readonly bundles: ReadonlyMap<string, { readonly name: string }>;
   /** The file names in each parameter that a `foreach` iterates over. */
   readonly fileNames: ReadonlyMap<string, string>;
+  /** The rows of each table parameter that a `foreach` iterates over. */
+  readonly tables: ReadonlyMap<
+    string,
+    { readonly values: readonly Json[]; readonly columns: readonly string[] }
+  >;
+  /** The compiled `table` of each output that is one, by `MODULE OUTPUT`. */
+  readonly tableOutputs: ReadonlyMap<string, string>;
   /**
    * Whether the named output of the module at index `position` is an artifact (files) rather than a
    * value.

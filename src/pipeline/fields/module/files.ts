@@ -25,6 +25,7 @@ import { checkTemplate, isLocalPath, type CheckContext } from '../references.ts'
 import * as types from '../value-types.ts';
 import { actionField, kindOfAction } from './action/action.ts';
 import { defineField } from './field.ts';
+import { checkOutputTable, tableKeys, type TableSpec } from '../../tables/declaration.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
@@ -34,15 +35,17 @@ export type PipelineInput =
   | { readonly variable: string; readonly module: string; readonly output: string }
   | { readonly variable: string; readonly param: string };
 
+export type PipelineOutput = Omit<OutputSpec, 'table'> & { readonly table?: TableSpec };
+
 export interface PipelineFiles {
   readonly inputs: readonly PipelineInput[];
-  readonly outputs: readonly OutputSpec[];
+  readonly outputs: readonly PipelineOutput[];
 }
 
 export type InputDraft = PipelineInput & { readonly span: Span };
 
 /** An output of a reusable pipeline has no span, because it was checked in its own file. */
-export type OutputDraft = OutputSpec & { readonly span?: Span };
+export type OutputDraft = PipelineOutput & { readonly span?: Span };
 
 export interface FilesDraft {
   readonly inputs: readonly InputDraft[];
@@ -66,6 +69,11 @@ const outputType = types.map({
     description: 'Lets the module succeed even if no file matches `path`.',
     default: '`false`',
   },
+  type: {
+    type: types.choice(['table']),
+    description: 'Reads the file as a table, so that a `foreach` iterates over its rows.',
+  },
+  ...tableKeys,
 });
 const outputKeys = types.keyNames(outputType);
 
@@ -117,14 +125,15 @@ export const filesField = defineField({
     },
   }),
   templates: ({ files }) => files.outputs.map(({ pattern }) => pattern),
-  compile({ files }, { params, positions, numbers }) {
+  compile({ name, files }, { params, positions, numbers, tableOutputs }) {
     const inputs = files.inputs
       .filter((input) => !isOmitted(input, params))
       .map((input) =>
         'param' in input ? input : { ...input, module: positions.get(input.module)! },
       );
-    const outputs = files.outputs.map((output) => ({
+    const outputs = files.outputs.map(({ table, ...output }) => ({
       ...output,
+      ...(table && { table: tableOutputs.get(`${name} ${output.name}`)! }),
       ...withWrittenNumbers({ pattern: output.pattern }, numbers),
     }));
     return inputs.length === 0 && outputs.length === 0 ? {} : { files: { inputs, outputs } };
@@ -174,9 +183,13 @@ function filesToJson({ inputs, outputs }: PipelineFiles): Readonly<Record<string
       ),
     ),
     outputs: Object.fromEntries(
-      outputs.map(({ name, pattern, optional }) => [
+      outputs.map(({ name, pattern, optional, table }) => [
         name,
-        optional === true ? { path: pattern, optional } : pattern,
+        table !== undefined
+          ? { path: pattern, optional: optional === true, type: 'table', ...(table as object) }
+          : optional === true
+            ? { path: pattern, optional }
+            : pattern,
       ]),
     ),
   };
@@ -285,7 +298,8 @@ function readOutput(
         'a path or a pattern inside the working directory, such as result.json, out/*.mkv or logs/**',
     });
   const optional = map?.flag('optional') ?? false;
-  return { name: key, pattern, ...(optional ? { optional } : {}), span };
+  const table = map && checkOutputTable(map, problems);
+  return { name: key, pattern, ...(optional ? { optional } : {}), ...(table && { table }), span };
 }
 
 function checkOutputExpressions(

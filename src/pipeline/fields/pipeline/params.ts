@@ -18,6 +18,7 @@ import { suggest } from '../../text/suggest.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 import { checkComputedDefault, type OtherParams } from './param-default.ts';
+import { checkTable, tableKeys } from '../../tables/declaration.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {
@@ -34,9 +35,19 @@ const typeAliases: Readonly<Record<string, string>> = {
   dir: 'files',
   path: 'file',
   blob: 'file',
+  csv: 'table',
+  sheet: 'table',
 };
 
-export const paramTypes = ['string', 'integer', 'number', 'boolean', 'file', 'files'] as const;
+export const paramTypes = [
+  'string',
+  'integer',
+  'number',
+  'boolean',
+  'file',
+  'files',
+  'table',
+] as const;
 
 const laterParamTypes: readonly string[] = ['secret'];
 
@@ -44,7 +55,7 @@ const paramType = types.map({
   type: {
     type: types.choice(paramTypes),
     description:
-      "The type of the value. `file` and `files` are uploaded from the submitter's machine, and modules receive them through `inputs`.",
+      "The type of the value. `file` and `files` are uploaded from the submitter's machine, and modules receive them through `inputs`. A `table` is a file whose rows a `foreach` iterates over.",
     default: '`string`',
   },
   description: {
@@ -65,6 +76,7 @@ const paramType = types.map({
   min: { type: types.number(), description: 'The smallest allowed number.' },
   max: { type: types.number(), description: 'The largest allowed number.' },
   enum: { type: types.list(types.scalar, { minItems: 1 }), description: 'The allowed values.' },
+  ...tableKeys,
 });
 export const paramKeys = types.keyNames(paramType);
 
@@ -86,10 +98,10 @@ export const paramsField = definePipelineField({
   }),
 });
 
-function paramToJson({ written, computed, whyRequired: _why, ...own }: ParamSpec): Json {
+function paramToJson({ written, computed, whyRequired: _why, table, ...own }: ParamSpec): Json {
   const spec = computed === undefined ? own : { ...own, default: computed, required: false };
   const noted = written === undefined ? spec : { ...spec, default: rawNumber(written) };
-  const given = Object.entries(noted).filter(
+  const given = Object.entries({ ...noted, ...(table && { type: 'table', ...table }) }).filter(
     ([key, value]) => value !== null && !(key === 'enum' && spec.enum.length === 0),
   );
   return Object.fromEntries(given) as Json;
@@ -133,6 +145,7 @@ function checkParam(
 ): ParamSpec {
   const fields = new Fields(map, where, { known: paramKeys }, problems);
   const type = checkType(fields, problems);
+  const table = checkTable(fields, problems);
   const numeric = type === 'integer' || type === 'number';
   for (const key of ['min', 'max']) {
     if (!numeric && isFileType(type) && fields.get(key) !== undefined)
@@ -157,6 +170,7 @@ function checkParam(
   const values = isFileType(type) ? [] : checkEnum(fields, type);
   const spec: ParamSpec = {
     type,
+    ...(table && { table }),
     description: fields.text('description') ?? '',
     required: false,
     default: null,
@@ -182,6 +196,7 @@ function checkParam(
 function checkType(fields: Fields, problems: Problems): ParamType {
   const type = fields.text('type');
   if (type === undefined) return 'string';
+  if (type === 'table') return 'file';
   if ((paramTypes as readonly string[]).includes(type)) return type as ParamType;
   const span = fields.get('type')?.span ?? fields.keySpan('type');
   if (laterParamTypes.includes(type))

@@ -11,6 +11,7 @@ import {
   type TableColumn,
   type TableRequest,
 } from './table.ts';
+import { ROW_FILES } from '../../../core/cell/spec/lists/rows.ts';
 
 const LISTED_COLUMNS_MAX = 12;
 
@@ -45,6 +46,8 @@ export function checkNames(names: readonly string[], request: TableRequest, wher
         : `the closest is ${quote(near)}`;
     throw new TableProblem(`has no column ${quote(name)}${where}; ${found}`);
   }
+  if (keys.has(ROW_FILES))
+    throw new TableProblem(`has a column ${quote(ROW_FILES)}${where}, which is a reserved name`);
   const repeated = names.find((name) => !keys.delete(columnKey(name)));
   if (repeated !== undefined)
     throw new TableProblem(`has two columns named ${quote(repeated)}${where}; rename one`);

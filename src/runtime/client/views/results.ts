@@ -12,6 +12,7 @@ import { copyOfRun, shownPhase } from './views.ts';
 import { withLists } from '../../../core/cell/state/conditions.ts';
 import { typedJson, typesOf, shownValues } from '../../../core/lib/value-types.ts';
 import type { ValueItem } from '../../../core/cell/state/lists/value-lists.ts';
+import { cellsOf } from '../../../core/cell/spec/lists/rows.ts';
 
 /** The cost of one row, in steps of a `Slice`. */
 const ROW_STEPS = 20;
@@ -66,7 +67,9 @@ function itemValues(
   const items = itemsAhead(withLists(run, spec), spec.modules[template]!);
   // The list is shorter if the output that it came from was dropped when the run finished.
   if (items.length !== run.expansions.get(template)!.count) return [];
-  return items.filter((item) => item.type === 'value');
+  const values = items.filter((item) => item.type === 'value');
+  if (spec.modules[template]!.rows === undefined) return values;
+  return values.map((row) => ({ ...row, value: cellsOf(row.value) }));
 }
 
 function itemJsonOf(item: ValueItem): string {

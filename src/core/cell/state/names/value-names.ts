@@ -6,6 +6,7 @@ import { jsonText } from '../../../lib/json-text.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../spec/limits.ts';
 import type { Json } from '../../spec/types.ts';
 import { clip } from '../mutate.ts';
+import { ROW_FILES } from '../../spec/lists/rows.ts';
 
 type JsonMap = Readonly<Record<string, Json>>;
 
@@ -35,6 +36,29 @@ export function valueNames(
   const short = labelsOf(written.filter(isMap)).values();
   return names.map((name, at) =>
     rows[at] === undefined ? name : clip(oneLine(short.next().value!), lengthMax),
+  );
+}
+
+/** The most columns in the name of a row. */
+const NAME_COLUMNS_MAX = 3;
+
+/** Names each row of a table by its first column, and by the next ones that tell rows apart. */
+export function rowNames(
+  written: readonly Json[],
+  lengthMax = ITEM_NAME_LENGTH_MAX,
+  order: readonly string[] = [],
+): string[] {
+  const rows = written.map((row) => (isMap(row) ? row : {}));
+  const keys = order.length > 0 ? order : Object.keys(rows[0] ?? {});
+  const groups = new Groups(rows.length);
+  const chosen: Column['cells'][] = [];
+  for (const key of keys.filter((each) => each !== ROW_FILES)) {
+    const cells = rows.map((row, at) => [at, plainText(row[key] ?? '')] as const);
+    if (groups.split({ path: key, key, cells }) || chosen.length === 0) chosen.push(cells);
+    if (groups.count >= rows.length || chosen.length === NAME_COLUMNS_MAX) break;
+  }
+  return rows.map((_, at) =>
+    clip(oneLine(chosen.map((cells) => cells[at]![1]).join(', ')), lengthMax),
   );
 }
 
@@ -141,6 +165,10 @@ class Groups {
   constructor(rows: number) {
     this.#ofRow = Array.from({ length: rows }, () => 0);
     this.#sizes = [rows];
+  }
+
+  get count(): number {
+    return this.#sizes.length;
   }
 
   /** Splits the groups by the texts of a column, and returns whether any group was split. */

@@ -35,6 +35,7 @@ import { kindOfAction, type PipelineAction } from '../action/action.ts';
 import type { PipelineFiles } from '../files.ts';
 import type { OfflinePolicy } from '../../../../records/module.ts';
 import { EVERY_NODE, readOffline } from './every-node.ts';
+import { fileColumnsOf } from '../../../tables/declaration.ts';
 
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, a list, or nodes';
@@ -290,6 +291,26 @@ function checkFiles(
     add('registered functions cannot receive files', 'use `run`, or `uses: ./file.ts#name`');
 }
 
+function checkRows(
+  foreach: PipelineForeach,
+  name: string,
+  params: ParamSpecs,
+  { action }: Listed,
+  add: (message: string, hint: string | undefined) => void,
+): void {
+  const getsPaths = kindOfAction(action).hasFiles && action.type !== 'worker';
+  if (foreach.isMatrix === true || tableParam(foreach, params) === undefined)
+    add(
+      `table ${quote(name)} must be used directly`,
+      `write ${quote(`foreach: \${{ params.${name} }}`)}, and select rows with \`if\``,
+    );
+  else if (!getsPaths && fileColumnsOf(params[name]!.table!).length > 0)
+    add(
+      'registered functions and HTTP workers cannot receive file columns',
+      'use `run`, or `uses: ./file.ts#name`',
+    );
+}
+
 /** Returns the parameter's name if the expression is only `params.NAME`. */
 export function fileParam(text: string): string | undefined {
   const expression = parseExpression(text);
@@ -302,6 +323,15 @@ export function fileParam(text: string): string | undefined {
   )
     return undefined;
   return reference.path[0];
+}
+
+/** Returns the table parameter that a module iterates over, if any. */
+export function tableParam(
+  foreach: PipelineForeach | null,
+  params: ParamSpecs,
+): string | undefined {
+  const name = foreach?.source.type === 'expression' ? fileParam(foreach.source.text) : undefined;
+  return params[name ?? '']?.table === undefined ? undefined : name;
 }
 
 interface Listed {
@@ -342,6 +372,8 @@ export function checkForeachSources(
         problems.add(foreach.span, `${label}: ${message}`, { hint });
       if (!Object.hasOwn(params, name))
         add(`unknown parameter ${quote(name)}`, didYouMean(suggest(name, Object.keys(params))));
+      else if (params[name]!.table !== undefined)
+        checkRows(foreach.foreach, name, params, module, add);
       else if (isFileType(params[name]!.type)) checkFiles(source.text, name, module, add);
     }
   }
@@ -364,7 +396,7 @@ function checkNeed(
       `refers to module ${quote(name)}, which is not a dependency of this module`,
       `add the dependency: needs: [${[...module.needs, name].slice(-5).join(', ')}]`,
     );
-  const files = source.files.outputs.some((declared) => declared.name === output);
+  const files = source.files.outputs.some(({ name, table }) => name === output && !table);
   if (files && !kindOfAction(module.action).hasFiles)
     add(
       'iterates over files, which registered functions cannot receive',

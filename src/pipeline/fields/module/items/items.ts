@@ -15,7 +15,13 @@ import { literal } from '../../../expressions/renaming.ts';
 import type { InputNode } from '../../../text/input.ts';
 import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
-import { checkForeach, itemKeys, type ForeachDraft, type PipelineForeach } from './foreach.ts';
+import {
+  checkForeach,
+  itemKeys,
+  type ForeachDraft,
+  type PipelineForeach,
+  tableParam,
+} from './foreach.ts';
 import { requiresOfItems, withRequires } from './item-requires.ts';
 import {
   combinations,
@@ -26,6 +32,8 @@ import {
 } from './lists.ts';
 import { checkStrategy, strategyType } from './strategy.ts';
 import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
+import { rowsName } from '../../../../core/lib/value-types.ts';
+import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -50,7 +58,7 @@ export const itemsField = defineField({
         types.list(types.anything, { maxItems: FOREACH_ITEMS_MAX }),
       ),
       description:
-        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
+        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
       expressions: true,
     },
     strategy: {
@@ -83,16 +91,15 @@ function compileForeach(
   foreach: PipelineForeach,
   context: CompileContext,
   isPython: boolean,
-): Partial<Pick<ModuleSpec, 'foreach' | 'requires'>> {
+): Partial<Pick<ModuleSpec, 'foreach' | 'requires' | 'rows'>> {
   const { failFast, parallelMax, requires: written } = foreach;
-  const source = withItemTypes(
-    withFields(foreachSource(name, foreach, context, isPython)),
-    isPython,
-  );
+  const { source: ofTable, ...rows } = rowSource(foreach, context);
+  const source =
+    ofTable ?? withItemTypes(withFields(foreachSource(name, foreach, context, isPython)), isPython);
   // In a preview with missing parameters, the list holds only a placeholder item, so per-item
   // `requires` cannot be evaluated.
   if (written === null || source.type !== 'list' || hasPlaceholderList(foreach, context.standIns))
-    return { foreach: { source, failFast, parallelMax } };
+    return { ...rows, foreach: { source, failFast, parallelMax } };
   const items = source.values.map((value, at) => ({
     value,
     written: source.written?.[at] ?? value,
@@ -101,9 +108,32 @@ function compileForeach(
   // Until the items are created, the module shows the requirements of its first item.
   const [first] = requires;
   return {
+    ...rows,
     foreach: { source: { ...source, requires }, failFast, parallelMax },
     ...(first === undefined ? {} : { requires: first }),
   };
+}
+
+/** Returns the list of a `foreach` over a table, and nothing for any other. */
+function rowSource(
+  foreach: PipelineForeach,
+  { paramSpecs, tables, tableOutputs, positions }: CompileContext,
+): Pick<ModuleSpec, 'rows'> & { readonly source?: ForeachSource } {
+  const { source } = foreach;
+  if (source.type === 'need' && tableOutputs.has(`${source.module} ${source.output}`)) {
+    const module = positions.get(source.module)!;
+    return {
+      rows: { param: '' },
+      source: { type: 'value', module, output: rowsName(source.output) },
+    };
+  }
+  const param = tableParam(foreach, paramSpecs);
+  if (param === undefined) return {};
+  const { values, columns } = tables.get(param)!;
+  const fields = columns.filter(
+    (name) => name !== '' && name.length <= NAME_LENGTH_MAX && name.isWellFormed(),
+  );
+  return { rows: { param }, source: { type: 'list', values, fields } };
 }
 
 function foreachSource(

@@ -1,0 +1,73 @@
+/**
+ * The rows of a table as `foreach` items. A row is a map of its cells, with one more entry for the
+ * files that they name. Whatever hashes or compares items therefore also covers those files.
+ */
+import { isRecord } from '../../../../records/json.ts';
+import { filesOfParam } from '../files.ts';
+import type { FilesRef, Json, ModuleSpec, RunSpec } from '../types.ts';
+
+/** The entry of a row that maps its file columns to `storedFile`. No column can have this name. */
+export const ROW_FILES = '(files)';
+
+export interface RowFile {
+  readonly column: string;
+  /** The input through which the item receives the file. */
+  readonly variable: string;
+  /** Undefined if the reference is invalid. */
+  readonly ref: FilesRef | undefined;
+}
+
+/** Leaves out the file's time, which must not be part of a cache key. */
+export function storedFile({ kind, cid, name, size, share }: FilesRef): Json {
+  return [kind, cid, name, size, ...(share === undefined ? [] : [share])];
+}
+
+export function filesOfRow(row: Json): RowFile[] {
+  const files = isRecord(row) ? row[ROW_FILES] : undefined;
+  if (!isRecord(files)) return [];
+  return Object.keys(files)
+    .sort()
+    .map((column, at) => {
+      const [kind, cid, name, size, share] = [files[column]].flat();
+      const ref = filesOfParam({ file: { kind, cid, name, size, count: 1, share } }, 'file');
+      return { column, variable: `SKEIN_COLUMN_${at}`, ref };
+    });
+}
+
+export function cellsOf(row: Json): Json {
+  if (!isRecord(row)) return row;
+  const { [ROW_FILES]: _files, ...cells } = row;
+  return cells;
+}
+
+/** Returns the shares that hold a row's files. */
+export function sharesOfRow(row: Json): string[] {
+  return [...new Set(filesOfRow(row).flatMap(({ ref }) => ref?.share?.name ?? []))].sort();
+}
+
+/** Returns the rows that a module was submitted with. */
+export function submittedRows({ rows, foreach }: ModuleSpec): readonly Json[] {
+  return rows !== undefined && foreach?.source.type === 'list' ? foreach.source.values : [];
+}
+
+/** Whether a run's rows or their files come from a share, so that a new run must compile them again. */
+export function hasShareRows({ modules, params }: Pick<RunSpec, 'modules' | 'params'>): boolean {
+  return modules.some(
+    (module) =>
+      module.rows !== undefined &&
+      (filesOfParam(params, module.rows.param)?.share !== undefined ||
+        submittedRows(module).some((row) => sharesOfRow(row).length > 0)),
+  );
+}
+
+export function usesTables({ rows, files }: ModuleSpec): boolean {
+  return rows !== undefined || files?.outputs.some(({ table }) => table !== undefined) === true;
+}
+
+/** Checks the file references in a module's rows. Returns the error message, or ''. */
+export function rowsProblem(module: ModuleSpec): string {
+  const at = submittedRows(module).findIndex((row) =>
+    filesOfRow(row).some(({ ref }) => ref === undefined || ref.kind === 'tree'),
+  );
+  return at === -1 ? '' : `module ${module.name}: item ${at} has an invalid file reference`;
+}
