@@ -263,6 +263,7 @@ export class Cluster {
         executor,
         evaluateCondition,
         imageNames: literalImageNames,
+        packages: node.packages.port(process),
         notifier: this.receivers.notifier(node.name, process),
         nextTime: simulatedNextTime,
         sendWakePacket: ({ mac }, done) => {

@@ -19,6 +19,7 @@ import type { SimTransport } from './ports/transport.ts';
 import type { NewKey } from '../src/ports/new-key.ts';
 import type { ElasticInit } from '../src/ports/elastic.ts';
 import type { SimShare } from './ports/shares.ts';
+import { PackageHost } from './ports/packages.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
 
@@ -42,6 +43,7 @@ export class SimNode implements NodeView {
   disk: SimDisk;
   readonly blobs = new BlobDisk();
   readonly images = new ImageDisk();
+  readonly packages = new PackageHost();
   readonly shares = new Map<string, SimShare>();
   readonly sealer = new SimSealer();
   boot = 0;

@@ -101,6 +101,10 @@ export const errorCodes = {
     'A container image repeatedly could not be made ready, usually for lack of disk space.',
   IMAGE_CONFLICT:
     'The two sides of a partition ran modules of one run in different images of the same name.',
+  PACKAGES_FAILED: "The module's `packages` could not be resolved or installed.",
+  PACKAGES_UNAVAILABLE: "The module's `packages` repeatedly could not be downloaded or made ready.",
+  PACKAGES_CONFLICT:
+    'The two sides of a partition ran modules of one run with different versions of the same `packages`.',
   RUN_DEADLINE: 'The run did not finish within its `deadline`.',
   MODULE_SERVICE: 'A service of the module failed before it was ready, or was not ready in time.',
   MODULE_SPAWN: 'The module could not be started.',

@@ -60,6 +60,7 @@ import { noInbound } from './consensus/no-inbound.ts';
 import { notifiedAgain } from './automation/notified-again.ts';
 import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
+import { packagesApart } from './merged-runs/packages-apart.ts';
 import { pinsApart } from './merged-runs/pins-apart.ts';
 import { gpusApart } from './merged-runs/gpus-apart.ts';
 import { everyNode } from './scheduling/every-node.ts';
@@ -210,6 +211,7 @@ export const scenarios: readonly Scenario[] = [
   secretLimitsApart,
   placementApart,
   pinsApart,
+  packagesApart,
   gpusApart,
   everyNode,
   everyNodeApart,

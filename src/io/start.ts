@@ -37,6 +37,7 @@ import { fenceCommand } from './fence-command.ts';
 import { DirectoryDisk } from './disk/disk.ts';
 import { cacheKeysWith } from '../executor/node/cache-keys.ts';
 import { imageNamesWith } from '../executor/node/image-names.ts';
+import { packageRequestWith } from '../executor/node/package-request.ts';
 import { createExecutor, type ProcessExecutor } from '../executor/node/executor.ts';
 import { createBackup } from './backup/create.ts';
 import { isolated, isRehearsalDir, REHEARSAL_TEXT, rotationRefusal } from './backup/rehearsal.ts';
@@ -538,6 +539,7 @@ function createRuntime(
       evaluateCondition,
       evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),
       imageNames: imageNamesWith(evaluateEnv, name),
+      packageRequest: packageRequestWith(evaluateEnv, name),
       clock,
       random: realRandom(),
       disk,

@@ -460,6 +460,11 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly container?: ContainerDefinition;
   /** What must be edited first. The module and all modules behind it fail instead of running. */
   readonly todo?: string | readonly string[];
+  /** The conda packages for a command, steps or a Python function, or an `environment.yml`. */
+  readonly packages?:
+    | string
+    | readonly string[]
+    | { readonly channels?: readonly string[]; readonly dependencies: readonly string[] };
   /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
   readonly sandbox?: boolean;
   /**
@@ -693,6 +698,7 @@ export interface PipelineDefinition<
   readonly defaults?: {
     readonly run?: Pick<ModuleDefinition, 'shell' | 'working-directory'>;
     readonly home?: ModuleDefinition['home'];
+    readonly packages?: ModuleDefinition['packages'];
   };
   /**
    * The values and artifacts that this pipeline exposes when another one includes it with `uses`,

@@ -1,5 +1,6 @@
-/** The port that evaluates the names of an execution's container images. */
+/** The ports that evaluate the names of an execution's container images and packages. */
 import type { Execution } from './executor.ts';
+import type { PackageRequest } from './packages.ts';
 
 export interface ImageName {
   /** The name after its expressions are evaluated. It is the key in `Execution.images`. */
@@ -13,3 +14,9 @@ export interface ImageName {
  * @throws Error if a name cannot be evaluated or is not valid.
  */
 export type EvaluateImageNames = (execution: Execution) => readonly ImageName[];
+
+/**
+ * Returns the request of a module that has `packages`.
+ * @throws Error if a package cannot be evaluated or is not valid.
+ */
+export type EvaluatePackages = (execution: Execution) => PackageRequest;

@@ -31,6 +31,7 @@ export function newerNamesOf(module: ModuleSpec, env: ModuleSpec['env']): readon
     steps,
     container,
     serviceContainers,
+    module.packages,
     caches,
     files?.outputs,
   ]);

@@ -1,5 +1,6 @@
-/** The container images that a run has resolved. See docs/internals/claims.md. */
-import { list, struct, text, type Infer } from './shape.ts';
+/** The container images and packages that a run has resolved. See docs/internals/claims.md. */
+import { added, list, struct, text, type Infer } from './shape.ts';
+import { LOCK_BYTES_MAX } from './packages.ts';
 
 /**
  * The different images that one run may use. An image counts once for each CPU architecture.
@@ -16,6 +17,8 @@ const imagePin = struct({
   arch: text(200),
   /** The image's ID (`ports/images.ts`). In messages, '' means that it is not known yet. */
   id: text(200),
+  /** The builds of a pin of packages (`ports/packages.ts`). Results leave it out. */
+  lock: added(6, text(LOCK_BYTES_MAX)),
 });
 
 export const imagePins = list(imagePin, IMAGES_PER_RUN_MAX);

@@ -37,6 +37,7 @@ import {
 } from './shape.ts';
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
+import { packages } from './packages.ts';
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -500,6 +501,8 @@ export const moduleTemplate = struct({
    * table, and is '' if a module wrote it.
    */
   rows: added(6, struct({ param: text(limits.NAME_LENGTH_MAX) })),
+  /** The conda packages with which the module runs. */
+  packages: added(6, packages),
 });
 
 export type ModuleAction = Infer<typeof action>;

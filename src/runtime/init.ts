@@ -24,7 +24,7 @@ import type { Compressor } from '../ports/compressor.ts';
 import type { Disk } from '../ports/disk.ts';
 import type { Executor } from '../ports/executor.ts';
 import type { EnsureOff } from '../ports/fencing.ts';
-import type { EvaluateImageNames } from '../ports/image-names.ts';
+import type { EvaluateImageNames, EvaluatePackages } from '../ports/image-names.ts';
 import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
 import type { ImageEngine } from '../ports/image-engine.ts';
 import type { NewKey } from '../ports/new-key.ts';
@@ -65,6 +65,8 @@ export interface NodePorts {
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
   /** Evaluates the names of images. If it is undefined, modules with containers fail. */
   readonly imageNames?: EvaluateImageNames;
+  /** Without it, the `packages` of a module are taken literally. */
+  readonly packageRequest?: EvaluatePackages;
   /** The fencing hook. If undefined, only an operator can confirm that a node is off. */
   readonly ensureOff?: EnsureOff;
   /**

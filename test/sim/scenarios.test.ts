@@ -74,6 +74,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'one-way-link',
   'partition-kill-remove',
   'pins-apart',
+  'packages-apart',
   'placement-apart',
   'power-loss-and-pauses',
   'prevote-deadlock',

@@ -2,6 +2,8 @@
  * - S85: the results of a succeeded run were made with one image for each name.
  * - S86: a cached result is reused only if it was made with the images that the run has pinned.
  * - S87: a run lists every image with which one of its results was made.
+ *
+ * An environment of packages counts as an image.
  */
 import { beginsAs } from '../../../src/core/cell/spec/sentences.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
@@ -27,10 +29,15 @@ export class PinChecker implements Checker {
     const others = ledger.onExecution;
     ledger.onExecution = (execution, node) => {
       others?.(execution, node);
-      const { runId, spec, images, fence } = execution;
+      const { runId, spec, fence, environment } = execution;
+      const images =
+        spec.packages && environment
+          ? { ...execution.images, [spec.packages.specs.join()]: environment.prefix }
+          : execution.images;
       if (images !== undefined)
         this.#given.set(this.#executionName(runId, spec.name, node, fence), images);
-      else if (spec.container !== undefined) report('S85', `${spec.name} started without a pin`);
+      if ((spec.container && !execution.images) || (spec.packages && !environment))
+        report('S85', `${spec.name} started without a pin`);
     };
   }
 

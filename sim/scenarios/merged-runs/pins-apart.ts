@@ -16,7 +16,7 @@ function on(node: SimNode, name: string, durationMs: number, needs: number[] = [
   return { ...module, name, needs, requires: { ...module.requires, labels: [node.name] } };
 }
 
-function ended(scene: Scene, key: string): RunRecord {
+export function ended(scene: Scene, key: string): RunRecord {
   const hasEnded = (): boolean => isRunFinal(scene.runOf(key)?.phase ?? 'queued');
   scene.until(`the end of ${key}`, hasEnded, 90_000, 10);
   return scene.runOf(key)!;

@@ -12,7 +12,7 @@
  * This state lives in the leader's memory and is built from applied entries. A new leader starts
  * empty.
  */
-import { usesImages } from '../cell/images/pins.ts';
+import { usesPins } from '../cell/images/pins.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent } from '../cell/spec/types.ts';
@@ -149,7 +149,7 @@ export class FailingNodes {
     const { nodeId, outcome, reusedFrom, executions } = module;
     const last = executions.at(-1);
     const isRequeued = phase === 'ready' && last?.fence === fence && last.code === 'NODE_EXHAUSTED';
-    if (isRequeued && usesImages(specOf(module)))
+    if (isRequeued && usesPins(specOf(module)))
       return this.exhausted(state, module.run.spec.name, last.nodeId, at);
     if (nodeId === '' || outcome === null) return;
     if (phase === 'succeeded' && reusedFrom === 0) this.succeeded(module.run.spec.name, nodeId);

@@ -260,6 +260,22 @@ const policy = z.strictObject({
   barrier: z.enum(['none', 'wave']),
 });
 
+const packages = z
+  .array(
+    z.strictObject({
+      request: z.string(),
+      platform: z.string(),
+      id: z.string(),
+      versions: z.array(
+        z.strictObject({ name: z.string(), version: z.string(), build: z.string() }),
+      ),
+    }),
+  )
+  .exactOptional()
+  .meta({
+    description: 'The versions that the run has pinned, by list of `packages` and platform',
+  });
+
 export const runSummarySchema = z.strictObject(runSummaryShape).meta({ id: 'RunSummary' });
 export const runViewSchema = z
   .strictObject({
@@ -277,6 +293,7 @@ export const runViewSchema = z
       .array(z.strictObject({ name: z.string(), arch: z.string(), id: z.string() }))
       .exactOptional()
       .meta({ description: 'The container images that the run has pinned, by CPU architecture' }),
+    packages,
     unplaceable: z
       .array(z.strictObject({ name: z.string(), lacks: z.string() }))
       .exactOptional()
@@ -300,6 +317,7 @@ export const runTableSchema = z
     }),
     run: z.strictObject(runSummaryShape),
     params: values,
+    packages,
     nodes: z.array(z.string()),
     modules: z
       .strictObject({
@@ -469,6 +487,9 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
     ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
     ...(run.logsComplete && { logsComplete: true }),
     ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
+    ...(run.packages && {
+      packages: run.packages.map((one) => ({ ...one, versions: [...one.versions] })),
+    }),
     ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
     moduleList: new MappedList(run.moduleList, presentModule),
   };

@@ -89,6 +89,7 @@ export function checkPipeline(
     todo: draft.todo,
     run: draft.run,
     home: draft.home,
+    packages: draft.packages,
     parts: reusable,
   };
   const entries = source.generate === undefined ? moduleEntries(fields, root, problems) : [];

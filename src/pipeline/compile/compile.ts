@@ -40,7 +40,11 @@ import type { Params } from '../params/spec.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { WorkLimit } from '../work-limit.ts';
-import { bundlesNeedingUv, ignoredBlockWarnings } from '../python/script-block.ts';
+import {
+  bundlesNeedingUv,
+  ignoredBlockWarnings,
+  refuseBlocksWithPackages,
+} from '../python/script-block.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
 import { cacheHintsOf } from './cache-hints.ts';
@@ -329,6 +333,7 @@ async function compileWith(
     ...(git && { git }),
     ...(typeof trigger === 'object' && { trigger: { ...trigger, queued: false } }),
   };
+  refuseBlocksWithPackages(spec.modules, expanded.origin);
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);

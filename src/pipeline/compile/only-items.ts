@@ -132,8 +132,13 @@ function isRewritable(module: ModuleSpec): boolean {
 }
 
 /** Whether a module can get its item's index only through text that can be rewritten. */
-export function hasIndexOnlyInText({ action, container, serviceContainers }: ModuleSpec): boolean {
-  const others = JSON.stringify([container, serviceContainers]);
+export function hasIndexOnlyInText({
+  action,
+  container,
+  serviceContainers,
+  packages,
+}: ModuleSpec): boolean {
+  const others = JSON.stringify([container, serviceContainers, packages]);
   return scriptOf(action) !== undefined && !/index/i.test(others);
 }
 

@@ -8,7 +8,7 @@ import { jsonText } from '../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
 import { compareModules, type IgnoredPart, type ModuleChanges } from './resume-changes.ts';
 import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
-import { usesImages } from '../../core/cell/images/pins.ts';
+import { pinnedKinds } from '../../core/cell/images/pins.ts';
 import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
 import { typedNumbersText } from '../../core/lib/value-types.ts';
 
@@ -191,8 +191,8 @@ export interface CheckpointVerdict {
   readonly name: string;
   /** Why the module starts from the beginning, or '' if it may continue. */
   readonly change: string;
-  /** Whether the module has images, which a checkpoint does not record. */
-  readonly hasImages: boolean;
+  /** What the module pins, such as its images, which a checkpoint does not record. */
+  readonly pinned: readonly string[];
   readonly entry?: NonNullable<Resumes['checkpoints']>[number];
 }
 
@@ -226,7 +226,7 @@ export function planCheckpoints(
       {
         name,
         change,
-        hasImages: usesImages(module),
+        pinned: pinnedKinds(module),
         ...(change === '' && { entry: { module: position, earlier } }),
       },
     ];

@@ -1,5 +1,6 @@
 /**
- * Loads the files that `env-file` names, relative to the pipeline file, before validation starts.
+ * Loads the files that `env-file` and `packages` name, relative to the pipeline file, before
+ * validation starts.
  */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,6 +12,11 @@ import { decodeText } from '../text/decode-text.ts';
 import { entryOf, type InputNode } from '../text/input.ts';
 import { valueFault } from '../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
+import {
+  environmentKey,
+  isEnvironmentPath,
+  parseEnvironment,
+} from '../fields/module/action/read-packages.ts';
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 
@@ -25,35 +31,57 @@ export async function loadEnvFiles(
   stored: EnvFiles = NO_ENV_FILES,
 ): Promise<EnvFiles> {
   if (root?.kind !== 'map') return NO_ENV_FILES;
-  const named = [root, ...modulesIn(root)].flatMap(namedIn);
+  const modules = modulesIn(root);
+  const named = [
+    ...[root, ...modules].flatMap(namedIn),
+    ...[entryOf(root, 'defaults'), ...modules].flatMap(environmentIn),
+  ];
   if (named.length === 0) return NO_ENV_FILES;
   const files = new Map<string, Readonly<Record<string, string>>>();
-  for (const { text, span } of named) {
-    if (files.has(text)) continue;
+  for (const { field, text, span } of named) {
+    const key = field === 'packages' ? environmentKey(text) : text;
+    if (files.has(key)) continue;
     const read =
       directory === null
-        ? (stored.get(text) ??
-          '`env-file` refers to a file, but the pipeline was submitted as text without its files')
-        : await readEnvFile(path.resolve(directory, text), text);
+        ? (stored.get(key) ??
+          `${quote(field)} refers to a file, but the pipeline was submitted as text without its files`)
+        : await readEnvFile(path.resolve(directory, text), text, field);
     if (typeof read === 'string') problems.add(span, read);
-    else files.set(text, read);
+    else files.set(key, read);
   }
   return files;
 }
 
-function namedIn(node: InputNode): { readonly text: string; readonly span: Span }[] {
+interface NamedFile {
+  readonly field: 'env-file' | 'packages';
+  readonly text: string;
+  readonly span: Span;
+}
+
+function environmentIn(node: InputNode | undefined): NamedFile[] {
+  const found = node?.kind === 'map' ? entryOf(node, 'packages') : undefined;
+  return found?.kind === 'scalar' && isEnvironmentPath(found.source)
+    ? [{ field: 'packages', text: found.source, span: found.span }]
+    : [];
+}
+
+function namedIn(node: InputNode): NamedFile[] {
   const found = node.kind === 'map' ? entryOf(node, 'env-file') : undefined;
   const items = found === undefined ? [] : found.kind === 'list' ? found.items : [found];
   return items.flatMap((item) =>
     item.kind === 'scalar' && typeof item.value === 'string'
-      ? [{ text: item.value, span: item.span }]
+      ? [{ field: 'env-file', text: item.value, span: item.span }]
       : [],
   );
 }
 
-/** Returns the variables in the file, or an error message. */
-async function readEnvFile(file: string, name: string): Promise<Record<string, string> | string> {
-  const label = `\`env-file\`: ${quote(name)}`;
+/** Returns the file's entry in `EnvFiles`, or an error message. */
+export async function readEnvFile(
+  file: string,
+  name: string,
+  field: NamedFile['field'],
+): Promise<Record<string, string> | string> {
+  const label = `${quote(field)}: ${quote(name)}`;
   const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => error);
   if (bytes instanceof Error)
     return bytes.code === 'ENOENT'
@@ -63,6 +91,7 @@ async function readEnvFile(file: string, name: string): Promise<Record<string, s
     return `${label} is ${bytes.length} bytes; the limit is ${PIPELINE_FILE_BYTES_MAX}`;
   const decoded = decodeText(bytes);
   if ('fault' in decoded) return `${label} ${decoded.fault}`;
+  if (field === 'packages') return parseEnvironment(name, decoded.text);
   const values = Object.entries(parseEnv(decoded.text)) as [string, string][];
   if (values.length > ENV_WRITTEN_MAX)
     return `${label} has ${values.length} variables; the limit is ${ENV_WRITTEN_MAX}`;

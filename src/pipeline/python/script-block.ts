@@ -1,5 +1,9 @@
 /** Finds the Python files that declare their dependencies in a PEP 723 block. */
 import type { PythonBundle } from './bundle.ts';
+import { usesPackages } from '../../core/cell/cache/scope.ts';
+import type { ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { Origin } from '../model.ts';
+import { NOWHERE, Problems, quote } from '../text/problems.ts';
 
 /** This must agree with the node's skein_runner/dependencies.py. */
 export function hasScriptBlock(source: string): boolean {
@@ -21,6 +25,18 @@ export function ignoredBlockWarnings(bundle: PythonBundle | Pick<PythonBundle, '
   return [
     `${entry}:${start + 1}: this PEP 723 block is ignored, so its dependencies are not installed. Start it with \`# /// script\` and end it with \`# ///\`, without trailing spaces or empty lines`,
   ];
+}
+
+/** @throws SkeinError PIPELINE_INVALID if a function would need both uv's and conda's Python. */
+export function refuseBlocksWithPackages(modules: readonly ModuleSpec[], origin: Origin): void {
+  const problems = new Problems(origin.file, origin.text);
+  for (const { name } of modules.filter((module) => module.packages && usesPackages(module)))
+    problems.add(
+      origin.actionSpans.get(name) ?? NOWHERE,
+      `module ${quote(name)}: \`packages\` cannot be used with a function that needs uv, as a PEP 723 block does`,
+      { hint: "move the block's dependencies to `packages`, or set `packages: []` on the module" },
+    );
+  problems.throwIfAny();
 }
 
 /**

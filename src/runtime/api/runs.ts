@@ -17,6 +17,7 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import type { ReadOptions } from './requests.ts';
 import type { ModuleCounts } from '../../core/lib/module-counts.ts';
+import type { PinnedPackages } from '../../core/cell/images/package-pins.ts';
 
 /** The phase of a run or module, simplified to four common values. */
 export type Status = 'pending' | 'running' | 'completed' | 'failed';
@@ -301,6 +302,8 @@ export interface RunView extends RunSummary {
     readonly arch: string;
     readonly id: string;
   }>;
+  /** The versions that the run has pinned so far, for each list of `packages` and platform. */
+  readonly packages?: readonly PinnedPackages[];
   /** The modules and items that were skipped because no node met their requirements. */
   readonly unplaceable?: ReadonlyArray<{ readonly name: string; readonly lacks: string }>;
   readonly policy: RunPolicy;
@@ -365,6 +368,7 @@ export interface RunTable {
   readonly sequence: number;
   readonly run: RunSummary;
   readonly params: Readonly<Record<string, Json>>;
+  readonly packages?: readonly PinnedPackages[];
   /** The names of the nodes that modules were assigned to. */
   readonly nodes: readonly string[];
   readonly modules: {

@@ -28,6 +28,7 @@ export interface RestoredCaches {
 
 /**
  * Looks up and fetches the caches of an execution.
+ * @param lockId Identifies its packages. What was built with them may have their paths in it.
  * @throws Error if an expression in a key cannot be evaluated.
  */
 export function* restoreCaches(
@@ -35,6 +36,7 @@ export function* restoreCaches(
   caches: Caches,
   execution: Execution,
   fetch: FetchCache,
+  lockId?: string,
 ): Flow<RestoredCaches> {
   const { spec, trustedTrigger } = execution;
   // An archive is a blob, which any viewer can download, and tools write credentials into caches.
@@ -50,7 +52,7 @@ export function* restoreCaches(
   const told: string[] = [];
   for (const [at, cache] of own.entries()) {
     const key = keys[at]![0]!;
-    const { scope, about } = scopeOf(context.capabilities, execution, cache, image);
+    const { scope, about } = scopeOf(context.capabilities, execution, cache, image, lockId);
     const askedAt = context.now();
     const found =
       cache.policy === 'push'
@@ -132,6 +134,7 @@ function scopeOf(
   { spec: { requires }, trustedTrigger }: Execution,
   { paths }: KeyedCache,
   image: string | undefined,
+  lockId: string | undefined,
 ): { readonly scope: string; readonly about: string } {
   const { os, arch, tools } = capabilities;
   // A container brings its own C library.
@@ -140,6 +143,7 @@ function scopeOf(
     .filter((tool) => !isOwnTool(tool))
     .sort()
     .map((tool) => ` ${tool} ${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
+  if (lockId !== undefined) versions.push(` packages ${lockId.slice(-16)}`);
   const platform = `${system}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
   const named = paths.toSorted().join(', ');
   const hasher = new Hasher().text(platform).text(named);

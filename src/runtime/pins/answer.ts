@@ -6,6 +6,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
+import { withoutLock } from '../../core/cell/images/package-pins.ts';
 
 type Request = Extract<WorkMessage, { type: 'pin' }>;
 type Answer = Pick<Extract<WorkMessage, { type: 'pinReply' }>, 'verdict' | 'images'>;
@@ -43,11 +44,15 @@ export function answerPinRequest(
     if (offered.length > 0) return;
     const images = mutant(context.init, 'pin-ignored')
       ? request.images
-      : request.images.map((image) => ({ ...image, id: pinOf(run, image)?.id ?? '' }));
+      : request.images.map((image) => {
+          const { id = '', lock } = pinOf(run, image) ?? {};
+          return { ...withoutLock(image), id, ...(lock !== undefined && { lock }) };
+        });
     const isReusable =
       images.every(({ id }) => id !== '') &&
       hasReusableResult(replica.state, module, session, images);
-    reply({ verdict: isReusable ? 'reusable' : 'run', images });
+    if (isReusable) reply({ verdict: 'reusable', images: images.map(withoutLock) });
+    else reply({ verdict: 'run', images });
   };
   attempt(true);
 }

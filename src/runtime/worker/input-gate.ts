@@ -3,7 +3,7 @@
  * of the execution: it occupies the module's slots, counts toward its timeout, and stops if the
  * module is cancelled.
  */
-import { usesImages } from '../../core/cell/images/pins.ts';
+import { usesPins, pinnedKinds } from '../../core/cell/images/pins.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { BlobFile, FilesRef, FileTree, Outcome } from '../../core/cell/spec/types.ts';
@@ -35,6 +35,7 @@ import { RecentTrees } from './recent-trees.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { locateShareFiles, type ShareUse } from './share-files.ts';
 import { ShareGuard } from './share-guard.ts';
+import { isPackagePin, withoutLock } from '../../core/cell/images/package-pins.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -77,6 +78,8 @@ interface Gathering extends Fetcher {
   readonly startedWall: number;
   readonly startedAt: number;
   timeout: Timer | undefined;
+  /** Allows the eviction of the execution's packages. */
+  release?: () => void;
   /** Set once the files are listed, if some of them are on shares. */
   shares?: { readonly roots: readonly string[]; readonly uses: readonly ShareUse[] };
 }
@@ -129,7 +132,7 @@ export class InputGate {
     const { caches } = execution.spec;
     const isReady = inputs.length === 0 && refs.length === 0 && checkpoint === null;
     const hasCode = code === undefined || this.#recent.isCodeChecked(code, execution.runId);
-    if (isReady && hasCode && caches === undefined && !usesImages(execution.spec))
+    if (isReady && hasCode && caches === undefined && !usesPins(execution.spec))
       return this.#execute(execution, told, 0);
     const gathering: Gathering = {
       execution,
@@ -151,7 +154,7 @@ export class InputGate {
         this.#fail(gathering, {
           error: new SkeinError(
             'MODULE_TIMEOUT',
-            `its ${usesImages(execution.spec) ? 'images and ' : ''}inputs could not be fetched within its timeout of ${timeoutMs / 1000} s`,
+            `its ${[...pinnedKinds(execution.spec), 'inputs'].join(' and ')} could not be fetched within its timeout of ${timeoutMs / 1000} s`,
           ),
         }),
       );
@@ -295,7 +298,7 @@ export class InputGate {
     const { told } = gathering;
     const { spec } = execution;
     // The images are pinned before the files are fetched, because a reusable result needs no files.
-    const pinned = usesImages(spec)
+    const pinned = usesPins(spec)
       ? yield* this.#images.pin(execution, (withdraw) => void (gathering.giveUp = withdraw))
       : undefined;
     if (pinned?.type === 'ended') return this.#endUnstarted(gathering, pinned);
@@ -306,15 +309,21 @@ export class InputGate {
     if (missing !== undefined) return this.#fail(gathering, missing);
     endCheck();
     const checkpoint = yield* this.#fetchCheckpoint(gathering);
-    const local = pinned && (yield* this.#images.fetch(pinned));
+    const hold = (release: () => void): void =>
+      this.#lives(gathering) ? void (gathering.release = release) : release();
+    const local = pinned && (yield* this.#images.fetch(execution, pinned, hold));
     if (local?.type === 'ended') return this.#endUnstarted(gathering, local);
     const complete: Execution = {
       ...execution,
       checkpoint: checkpoint.files,
       checkpointFolders: checkpoint.folders,
-      ...(local && { images: local.references }),
+      ...local?.fields,
     };
-    const taken = yield* this.#takeCaches(gathering, complete);
+    const taken = yield* this.#takeCaches(
+      gathering,
+      complete,
+      pinned?.images.find(isPackagePin)?.id,
+    );
     if (taken instanceof Error) return this.#fail(gathering, { error: taken });
     const { shares } = gathering;
     const check =
@@ -339,11 +348,13 @@ export class InputGate {
       ...(differs && { checkpoint: [], checkpointFolders: [] }),
     };
     const warnings = (pinned?.warnings ?? []).map((warning) => sentence('warning', { warning }));
-    const done = (outcome: Outcome): void =>
+    const done = (outcome: Outcome): void => {
+      gathering.release?.();
       told.done({
         ...withRemarks(outcome, warnings, [...taken.statusLines(), ...(pinned?.remarks ?? [])]),
-        ...(pinned && outcome.ok && { images: pinned.images }),
+        ...(pinned && outcome.ok && { images: pinned.images.map(withoutLock) }),
       });
+    };
     const kept = differs ? (): void => undefined : told.kept;
     const checked = check === undefined ? done : this.#shares.during(ready, check, done);
     this.#execute(
@@ -354,7 +365,11 @@ export class InputGate {
   }
 
   /** Fetches the execution's caches. Returns an error if a cache key cannot be evaluated. */
-  *#takeCaches(gathering: Gathering, execution: Execution): Flow<RestoredCaches | Error> {
+  *#takeCaches(
+    gathering: Gathering,
+    execution: Execution,
+    lockId: string | undefined,
+  ): Flow<RestoredCaches | Error> {
     const { runId, spec } = execution;
     const fetch = function* (this: InputGate, cid: Cid, holders: readonly NodeId[]): Flow<boolean> {
       const missing = yield* this.#fetch(gathering, [cid], false, holders);
@@ -364,7 +379,7 @@ export class InputGate {
       return false;
     }.bind(this);
     try {
-      return yield* restoreCaches(this.#context, this.#caches, execution, fetch);
+      return yield* restoreCaches(this.#context, this.#caches, execution, fetch, lockId);
     } catch (error) {
       return error as Error;
     }
@@ -491,9 +506,10 @@ export class InputGate {
     this.#endUnstarted(gathering, { error: { code, message } });
   }
 
-  #endUnstarted(gathering: Gathering, { error, images }: Omit<NoImages, 'type'>): void {
+  #endUnstarted(gathering: Gathering, { error, images, tail = '' }: Omit<NoImages, 'type'>): void {
     if (!this.#lives(gathering)) return;
     this.#end(gathering);
+    gathering.release?.();
     const durationMs = Math.round(this.#context.now() - gathering.startedAt);
     const { execution, given } = gathering;
     const outcome: Outcome = {
@@ -501,7 +517,7 @@ export class InputGate {
       values: {},
       error,
       exitCode: null,
-      tail: '',
+      tail,
       startedAt: gathering.startedWall,
       durationMs,
       ...beginningOf(durationMs, durationMs),

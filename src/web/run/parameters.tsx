@@ -1,4 +1,4 @@
-/** The Parameters tab of a run: its parameter values, its origin and its pipeline file. */
+/** The Parameters tab of a run: its parameter values, origin, packages and pipeline file. */
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
@@ -51,6 +51,18 @@ export function Parameters({ table }: { table: RunTableJson }) {
           <pre class="pipeline-text">{pipeline.text}</pre>
         </Card>
       ) : null}
+      {table.packages?.map(({ request, platform, id, versions }) => (
+        <Card
+          key={`${request} ${platform} ${id}`}
+          title="Packages"
+          count={versions.length}
+          note={`${request} (${platform})`}
+        >
+          <Values
+            rows={versions.map(({ name, version, build }) => [name, `${version} ${build}`])}
+          />
+        </Card>
+      ))}
     </>
   );
 }

@@ -1,4 +1,5 @@
 /** Compiles the command of `skein exec` to an ordinary run, and uploads its files. */
+import { resolve } from 'node:path';
 import { shortened } from '../../../core/cell/spec/file-names.ts';
 import {
   COMMAND_LENGTH_MAX,
@@ -34,6 +35,11 @@ import {
   type Invocation,
   type ModuleKind,
 } from './invocation.ts';
+import {
+  isEnvironmentPath,
+  packagesOfFile,
+} from '../../../pipeline/fields/module/action/read-packages.ts';
+import { readEnvFile } from '../../../pipeline/files/env-files.ts';
 
 /** One run of the command: the only one, or that of an item. */
 export interface Task {
@@ -70,6 +76,7 @@ export async function planRun(
   invocation: Invocation,
   local: LocalFiles,
   flags: ExecFlags,
+  cwd = '.',
 ): Promise<Plan> {
   const batches = batchesOf(
     invocationSpecOf(invocation, local.items !== undefined, flags.out === undefined),
@@ -81,6 +88,7 @@ export async function planRun(
   const declared = [...outputs, ...(invocation.capturesStdout ? [[STDOUT, STDOUT] as const] : [])];
   const common = {
     ...settingsOf(flags),
+    packages: await packagesOf(flags, cwd),
     // `compilePlan` inserts the command and the values, so that `${{ … }}` in them stays text.
     run: 'true',
     ...(declared.length > 0 && {
@@ -156,6 +164,17 @@ function settingsOf(flags: ExecFlags): object {
   };
 }
 
+/** Returns the value of `packages`, whose reader rejoins a version range such as `>=1,<2`. */
+async function packagesOf({ packages }: ExecFlags, cwd: string): Promise<object | undefined> {
+  const [name = '', ...others] = packages ?? [];
+  if (others.length > 0 || !isEnvironmentPath(name))
+    return packages?.flatMap((list) => list.split(',').map((spec) => spec.trim()));
+  const file = await readEnvFile(resolve(cwd, name), name, 'packages');
+  if (typeof file === 'string') throw usageError(file.replace('`packages`', '--packages'));
+  const { specs, channels } = packagesOfFile(file);
+  return { channels, dependencies: specs };
+}
+
 /** Rewords a problem of the generated pipeline, which the user has never seen. */
 function asOptionError(error: unknown): never {
   if (!isSkeinError(error, 'PIPELINE_INVALID')) throw error;
@@ -163,7 +182,10 @@ function asOptionError(error: unknown): never {
   const messages = problems.map(({ message, allowed }) =>
     `${message}${allowed === '' ? '' : ` (${allowed})`}`
       .replace(/^module `\w+`: (?:`requires`: )?/, '')
-      .replaceAll(/`(?:requires\.)?(cpu|memory|gpu|label|container|sandbox|timeout)s?`/g, '--$1'),
+      .replaceAll(
+        /`(?:requires\.)?(cpu|memory|gpu|label|container|packages|sandbox|timeout)s?`/g,
+        '--$1',
+      ),
   );
   throw usageError(
     [...new Set(messages)].join('; '),

@@ -190,7 +190,7 @@ async function jobOf(
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
     capturesStdout: !(io.stdout.isTTY && (io.stderr.isTTY || flags.allNodes === true)),
   };
-  const plan = await planRun(invocation, local, flags);
+  const plan = await planRun(invocation, local, flags, io.cwd);
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
     line(io.stderr, UNMASKED_STDOUT);
   return { flags, invocation, plan, foundMs };

@@ -45,6 +45,9 @@ export const execOptions = {
   '--gpu <n>': { help: 'Take this many GPUs', parse: wholeNumber(0, PARALLEL_MAX) },
   '--label <k[=v]>': repeatable('Run only on a node with this label (repeatable)'),
   '--container <image>': 'Run the command in a container of this image',
+  '--packages <list>': repeatable(
+    'Provide these conda packages, separated by commas, or those of an environment.yml (repeatable)',
+  ),
   '--sandbox': 'Run the command with a temporary home and a read-only system',
   '--timeout <duration>': {
     help: 'Stop a command that has run for this long (default: no limit)',

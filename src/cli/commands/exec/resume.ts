@@ -31,6 +31,7 @@ const DEFINING = [
   'secret',
   'container',
   'sandbox',
+  'packages',
 ] as const satisfies readonly (keyof ExecFlags)[];
 const CONNECTION = ['api', 'dataDir', 'tlsFingerprint', 'local'] as const;
 /** A file system may round its times down by this much. */
@@ -40,7 +41,9 @@ const START_OVER = 'To run all items, omit --resume.';
 export function keyOf({ words, flags }: Command): string {
   const sorted = (value: ExecFlags[(typeof DEFINING)[number]]): unknown =>
     typeof value === 'object' ? value.toSorted() : value;
-  return digestOf(JSON.stringify([words, DEFINING.map((name) => sorted(flags[name]))]));
+  // Batches without packages keep the keys that earlier versions gave them.
+  const names = DEFINING.filter((name) => name !== 'packages' || flags.packages !== undefined);
+  return digestOf(JSON.stringify([words, names.map((name) => sorted(flags[name]))]));
 }
 
 export function say(io: CliIo, text: string): void {

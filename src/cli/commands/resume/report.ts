@@ -130,8 +130,10 @@ export function checkpointLines(verdicts: readonly CheckpointVerdict[]): string[
         change === ''
           ? 'Continuing from any checkpoint that has the same inputs'
           : `Ignoring any checkpoint because ${change}`;
-      const names = group.map(({ name, hasImages }) =>
-        hasImages && change === '' ? `${name} (even if its images have changed)` : name,
+      const names = group.map(({ name, pinned }) =>
+        pinned.length > 0 && change === ''
+          ? `${name} (even if its ${pinned.join(' or ')} have changed)`
+          : name,
       );
       return `  ${label}: ${commaList(names, NAMES_SHOWN_MAX)}`;
     },

@@ -66,6 +66,27 @@ function startLines(run: RunJson, wide: boolean): string[] {
   ];
 }
 
+/** Lists the versions of the requested packages. `-o wide` adds builds and all other packages. */
+function packageLines({ packages = [] }: RunJson, wide: boolean): string[] {
+  const lines = packages.flatMap(({ request, platform, versions }) => {
+    const title = `  ${oneLine(`${request} (${platform})`)}:`;
+    if (wide)
+      return [
+        title,
+        ...versions.map(
+          ({ name, version, build }) => `    ${oneLine(`${name} ${version} ${build}`)}`,
+        ),
+      ];
+    const words = new Set(request.toLowerCase().split(/[^\w.+-]+/));
+    const named = versions
+      .filter(({ name }) => words.has(name))
+      .map(({ name, version }) => `${name} ${version}`);
+    const others = versions.length - named.length;
+    return `${title} ${oneLine(named.join(', '))}${others > 0 ? ` and ${others} more` : ''}`;
+  });
+  return lines.length === 0 ? [] : ['packages:', ...lines];
+}
+
 /** Lists the images that the run has pinned. Only `-o wide` shows their full IDs. */
 function imageLines({ images = [] }: RunJson, wide: boolean): string[] {
   const lines = images.map(({ name, arch, id }) =>
@@ -160,6 +181,7 @@ function describeRun(
     ...startLines(run, wide),
     ...(run.git === undefined ? [] : [gitLine(run.git)]),
     ...imageLines(run, wide),
+    ...packageLines(run, wide),
     ...unplaceableLines(run.unplaceable),
   ].join('\n');
   const blocks = [

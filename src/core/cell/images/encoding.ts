@@ -2,16 +2,22 @@
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { PinnedImage, RunRecord } from '../state/state.ts';
 import { newPin } from './pins.ts';
+import { isPackagePin } from './package-pins.ts';
 
 export function encodePins({ images }: RunRecord): EncodedValue {
-  return images.map(({ name, arch, id, users }) => [name, arch, id, ...users]);
+  return images.map((pin) => {
+    const { name, arch, id, lock = '', users } = pin;
+    return [name, arch, id, ...(isPackagePin(pin) ? [lock] : []), ...users];
+  });
 }
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readPins(run: RunRecord, plain: readonly EncodedValue[]): PinnedImage[] {
   return plain.map((item) => {
     const reader = new EncodedReader(item, 'image');
-    const image = newPin({ name: reader.text(), arch: reader.text(), id: reader.text() });
+    const pin = { name: reader.text(), arch: reader.text(), id: reader.text() };
+    const lock = isPackagePin(pin) ? reader.text() : '';
+    const image = newPin(lock === '' ? pin : { ...pin, lock });
     while (reader.remaining > 0) {
       const template = reader.count();
       if (template >= run.spec.modules.length)

@@ -1,6 +1,7 @@
 /**
  * A run's image pins. The first node that needs an image resolves its name, and the first `pin`
  * command in the log decides the image for all executions of the run. See docs/internals/claims.md.
+ * Packages are pinned in the same list and by the same rules (`package-pins.ts`).
  */
 import { IMAGES_PER_RUN_MAX, type ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -15,6 +16,8 @@ import {
   type PinnedImage,
   type RunRecord,
 } from '../state/state.ts';
+import { LOCKS_PER_RUN_BYTES_MAX } from '../../../records/packages.ts';
+import { isPackagePin, lockBytes } from './package-pins.ts';
 
 /**
  * The error code of a result that asks the reducer to reuse an earlier result, which the leader
@@ -23,8 +26,18 @@ import {
 export const REUSE_REQUESTED = 'REUSE_REQUESTED';
 
 /** Whether a module or one of its services runs in a container. */
-export function usesImages({ container, serviceContainers = [] }: ModuleSpec): boolean {
+function usesImages({ container, serviceContainers = [] }: ModuleSpec): boolean {
   return container !== undefined || serviceContainers.length > 0;
+}
+
+/** Whether a node must resolve images or packages before the module's work is known. */
+export function usesPins(spec: ModuleSpec): boolean {
+  return spec.packages !== undefined || usesImages(spec);
+}
+
+/** Names what a module pins, for messages. */
+export function pinnedKinds(spec: ModuleSpec): string[] {
+  return [...(usesImages(spec) ? ['images'] : []), ...(spec.packages ? ['packages'] : [])];
 }
 
 export function isSameName(one: ImagePin, other: ImagePin): boolean {
@@ -61,12 +74,15 @@ export function imagesUsedBy({ images }: RunRecord, template: number): PinnedIma
 export function pinnedImages({ runs }: CellState): string[] {
   const ids = new Set<string>();
   for (const { phase, images } of runs.values())
-    if (!isRunFinal(phase)) for (const { id } of images) ids.add(id);
+    if (!isRunFinal(phase)) for (const image of images) if (!isPackagePin(image)) ids.add(image.id);
   return [...ids];
 }
 
-export function newPin({ name, arch, id }: ImagePin, users: Iterable<number> = []): PinnedImage {
-  return { name, arch, id, users: new Set(users) };
+export function newPin(
+  { name, arch, id, lock }: ImagePin,
+  users: Iterable<number> = [],
+): PinnedImage {
+  return { name, arch, id, ...(lock !== undefined && { lock }), users: new Set(users) };
 }
 
 /** Pins the names that the run has not pinned yet. Applying the command again changes nothing. */
@@ -74,10 +90,14 @@ export function pin(state: CellState, command: CommandOf<'pin'>): Applied {
   const run = state.runs.get(command.run);
   if (run === undefined || isRunFinal(run.phase)) return { reply: ok, events: [] };
   for (const image of command.images) {
-    const isSound = [image.name, image.arch, image.id].every((text) => text.isWellFormed());
+    const isSound = [image.name, image.arch, image.id, image.lock ?? ''].every((text) =>
+      text.isWellFormed(),
+    );
     if (!isSound || image.id === '' || pinOf(run, image) !== undefined) continue;
     if (run.images.length >= IMAGES_PER_RUN_MAX)
       return rejected('LIMIT_EXCEEDED', 'the run has too many images');
+    if (lockBytes([...run.images, image]) > LOCKS_PER_RUN_BYTES_MAX)
+      return rejected('LIMIT_EXCEEDED', 'the run has too many packages');
     editRun(state, run).images = [...run.images, newPin(image)];
   }
   return { reply: ok, events: [] };
@@ -94,13 +114,20 @@ export function addUsers(
   users: Iterable<number>,
 ): void {
   const writable = editRun(state, run);
+  const store = (images: readonly PinnedImage[]): void => {
+    if (state.finished.has(run.number))
+      state.finishedBytes += lockBytes(images) - lockBytes(run.images);
+    writable.images = images;
+  };
   const same = run.images.find((one) => isSameName(one, image) && one.id === image.id);
   if (same !== undefined) {
     for (const template of users) same.users.add(template);
+    if (same.lock === undefined && image.lock !== undefined)
+      store(run.images.map((one) => (one === same ? newPin(image, same.users) : one)));
     return;
   }
   const kept = run.images.filter((one) => !isSameName(one, image) || one.users.size > 0);
-  writable.images = [...kept, newPin(image, users)];
+  store([...kept, newPin(image, users)]);
 }
 
 /** Records the images of a module's successful result. */

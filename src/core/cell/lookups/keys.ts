@@ -11,7 +11,7 @@ import { subjectOf, type CachePart } from '../cache/parts.ts';
 import { level5Scope, PARAMS_FILE, PIPELINE_FILE } from '../cache/released/scope.ts';
 import { hashParts, ownParts, sharedParts, silentNeeds } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
-import { usesImages } from '../images/pins.ts';
+import { usesPins } from '../images/pins.ts';
 import { isCached, platformText, releasedHits, type CacheHit } from '../rules/cache.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { trustedTriggerOf } from '../secrets/trust.ts';
@@ -101,7 +101,7 @@ function keysOf(
   const spec = specOf(module);
   const { images = [], packages = '' } = facts;
   if (inputsHashOfModule(state, module) === '') return undefined;
-  if (images.length === 0 && usesImages(spec)) return undefined;
+  if (images.length === 0 && usesPins(spec)) return undefined;
   if (usesPackages(spec) ? !/^[\da-f]{16}$/.test(packages) : packages !== '') return undefined;
   const node = new Hasher().text(platformText(state, capabilities, module.requirement));
   if (spec.secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))

@@ -2,6 +2,7 @@
 import type { StateLimit } from '../../../records/retention.ts';
 import { FINISHED_BYTES_MAX, FINISHED_MODULES_MAX, FINISHED_RUNS_MAX } from '../spec/limits.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { lockBytes } from '../images/package-pins.ts';
 
 export type Load = Record<StateLimit, number>;
 
@@ -13,7 +14,9 @@ export const LOAD_MAX: Readonly<Load> = {
 
 export function weightOf(run: RunRecord, limit: StateLimit): number {
   if (limit === 'runs') return 1;
-  return limit === 'modules' ? run.modules.length : run.valuesBytes + run.tailsLength;
+  return limit === 'modules'
+    ? run.modules.length
+    : run.valuesBytes + run.tailsLength + lockBytes(run.images);
 }
 
 export function loadOf(runs: readonly RunRecord[]): Load {

@@ -12,7 +12,7 @@ import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ALL_UNREAD, level5Scope, hasNewerFields } from '../cache/released/scope.ts';
-import { usesImages } from '../images/pins.ts';
+import { usesPins } from '../images/pins.ts';
 import { ITEM_INDEXES_TOOL, systemText, NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 import { supports } from '../spec/level.ts';
 import type { Requirement } from '../spec/matching.ts';
@@ -118,7 +118,7 @@ function keysOn(
   got?: string,
 ): string[] {
   if (inputsHashOfModule(state, module) === '') return [];
-  if (images.length === 0 && usesImages(specOf(module))) return [];
+  if (images.length === 0 && usesPins(specOf(module))) return [];
   const hasher = hashParts(state, new Hasher().text(platform), itemParts(module));
   const { secrets } = specOf(module);
   if (secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))

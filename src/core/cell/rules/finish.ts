@@ -63,6 +63,7 @@ import { runsOnEveryNode } from '../spec/foreach-spec.ts';
 import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
+import { weightOf } from '../retention/load.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -674,7 +675,7 @@ function endRun(
   summarise(state, run);
   state.liveModules -= run.modules.length;
   state.finishedModules += run.modules.length;
-  state.finishedBytes += run.valuesBytes + run.tailsLength;
+  state.finishedBytes += weightOf(run, 'bytes');
   state.finished.set(run.number, run);
   events.push({ type: 'runFinal', run: run.number, runId: run.runId, phase, at: state.now });
   if (hasNewResults) events.push({ type: 'runAdopted', run: run.number });

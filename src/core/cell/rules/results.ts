@@ -47,6 +47,7 @@ import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 import { recordStart } from './ahead/start.ts';
+import { isPackagePin, requestText } from '../images/package-pins.ts';
 
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
@@ -190,7 +191,9 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
   const foreign = foreignImage(state, module, item.outcome.images);
   if (foreign !== undefined) {
     const message = clip(
-      sentence('imageChanged', { image: foreign.name }),
+      isPackagePin(foreign)
+        ? sentence('packagesChanged')
+        : sentence('imageChanged', { image: foreign.name }),
       ERROR_MESSAGE_LENGTH_MAX,
     );
     return { outcome: ownFailure('INPUT_MISSING', message), valuesBytes: 0 };
@@ -346,5 +349,8 @@ export function failIfMixed(
   if (isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
   const mixed = images.find((image) => isMixed(run, image));
   if (mixed === undefined || mutant(state.hooks, 'mixed-images-merged')) return;
-  failRun(state, run, sentence('imagesDiffer', { image: mixed.name }), events);
+  const reason = isPackagePin(mixed)
+    ? sentence('packagesDiffer', { packages: requestText(mixed) })
+    : sentence('imagesDiffer', { image: mixed.name });
+  failRun(state, run, reason, events);
 }

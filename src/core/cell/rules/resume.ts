@@ -10,7 +10,7 @@ import { namesOfModule } from '../state/names/legacy-names.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
-import { imagesUsedBy, isMixed, isSameName, usesImages } from '../images/pins.ts';
+import { imagesUsedBy, isMixed, isSameName, usesPins } from '../images/pins.ts';
 import { contentText } from '../spec/files.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ModuleSpec } from '../spec/types.ts';
@@ -100,7 +100,7 @@ export function earlierResult(
     return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;
   if (!isWhole || !(entry.forced || isSameWork)) return 'unusable';
   // A new image is no reason to repeat an effect, or to overrule the user.
-  if (entry.forced || specOf(module).effectful || !usesImages(specOf(module))) return source;
+  if (entry.forced || specOf(module).effectful || !usesPins(specOf(module))) return source;
   return images !== undefined && hadImages(source, images) ? source : undefined;
 }
 

@@ -16,6 +16,7 @@ import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 import { deleteSummaryOf } from '../history/deletions.ts';
+import { weightOf } from '../retention/load.ts';
 
 /** Removes finished runs. Live and unknown runs are ignored, and so are those kept in the meantime. */
 export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
@@ -98,5 +99,5 @@ export function unlistFinished(state: CellState, run: RunRecord): void {
   dropSource(state, run);
   state.finished.delete(run.number);
   state.finishedModules -= run.modules.length;
-  state.finishedBytes -= run.valuesBytes + run.tailsLength;
+  state.finishedBytes -= weightOf(run, 'bytes');
 }

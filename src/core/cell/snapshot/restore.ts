@@ -75,6 +75,7 @@ import { sessionById } from '../state/accessors.ts';
 import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
 import { chargeUser } from '../state/users/slots.ts';
 import { codesOfOldNote } from '../state/note-codes.ts';
+import { weightOf } from '../retention/load.ts';
 
 /**
  * Restores a cell from a snapshot.
@@ -702,7 +703,7 @@ function addFinished(state: CellState, run: RunRecord): void {
   state.finished.set(run.number, run);
   if (run.source !== null) addSource(state, run);
   state.finishedModules += run.modules.length;
-  state.finishedBytes += run.valuesBytes + run.tailsLength;
+  state.finishedBytes += weightOf(run, 'bytes');
 }
 
 function deriveWaves({ modules }: RunRecord, waves: Waves): void {

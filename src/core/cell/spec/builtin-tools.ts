@@ -66,6 +66,12 @@ export const ENGINE_TOOL = 'container-engine';
 export const SANDBOX_TOOL = 'bubblewrap-sandbox';
 
 /**
+ * The tool that a node advertises if it has micromamba. It is looked for like `ENGINE_TOOL`, and has
+ * no version, so that upgrading micromamba keeps cached results.
+ */
+export const PACKAGES_TOOL = 'micromamba-packages';
+
+/**
  * The tool that a node advertises if its C library is musl. Programs built there do not run with
  * glibc, so it has caches of its own. Unlike a new field, a tool is also recorded in sessions that
  * were opened before the cell's level rose.

@@ -70,6 +70,7 @@ export function needsIndexes(module: ModuleSpec): boolean {
     files,
     container,
     serviceContainers,
+    module.packages,
     cacheHints?.reads,
   ]);
   return kindOf(action).script === undefined || /index/i.test(text);

@@ -56,6 +56,7 @@
  *    - Bursts of failures end with a `summary`: the table `burstSummaries` and the command `closeBursts`.
  *      Streaks have a `commit`, and a push has a `repository`.
  *    - Cache keys tell musl from glibc.
+ *    - Modules have `packages`, and their pins have a `lock`.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Capabilities have `hasCgroups`, `enforcesLimits`, `moduleUser` and `noLocalTrust`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.

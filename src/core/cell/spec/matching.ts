@@ -5,7 +5,7 @@ import { gpuRequestText, gpuSizesText } from '../../lib/gpus/text.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { versionFits } from '../../lib/version-range.ts';
 import { sizeText } from '../../text/size.ts';
-import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL } from './builtin-tools.ts';
+import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL, PACKAGES_TOOL } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -141,6 +141,10 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');
+    else if (version === undefined && tool === PACKAGES_TOOL)
+      lacks.push(
+        'micromamba for `packages` (install it on the PATH; see https://mamba.readthedocs.io)',
+      );
     else if (version === undefined && tool === SANDBOX_TOOL)
       lacks.push('a working bubblewrap for `sandbox`');
     else if (version === undefined)

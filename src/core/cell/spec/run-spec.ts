@@ -199,6 +199,7 @@ function unsupportedByWorkers(module: ModuleSpec): string | undefined {
     secrets: module.secrets !== undefined,
     container: (module.container ?? module.serviceContainers) !== undefined,
     sandbox: module.sandbox === true,
+    packages: module.packages !== undefined,
     'requires.gpu': requires.gpu !== undefined,
     'requires.tools': Object.keys(requires.tools).length > 0,
     'requires.os': requires.os.length > 0,

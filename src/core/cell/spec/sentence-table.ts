@@ -222,6 +222,10 @@ export const reasons = {
   deadlinePassed: {
     stored: 'RUN_DEADLINE: the run did not finish within its deadline of {seconds} s',
   },
+  packagesDiffer: {
+    stored:
+      'PACKAGES_CONFLICT: the two sides of a partition used different versions of the packages {packages}',
+  },
   imagesDiffer: {
     stored:
       'IMAGE_CONFLICT: {image} changed during a partition, and the two sides used different images',
@@ -268,6 +272,7 @@ export const errors = {
     stored: 'no result after its timeout of {timeoutMs} ms',
     shown: 'no result arrived within the timeout of {timeoutMs} ms',
   },
+  packagesChanged: { stored: 'it ran with other package versions than those that the run uses' },
   imageChanged: { stored: 'it ran in another image than the one that the run uses for {image}' },
   inputsChanged: {
     stored: 'what it takes was made again while it was executed, and is not the same',

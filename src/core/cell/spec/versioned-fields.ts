@@ -210,6 +210,7 @@ const features: readonly VersionedFeature[] = [
         ? true
         : undefined,
   },
+  { since: 6, name: '`packages`', usage: ofModules(({ packages }) => packages) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
 ];

@@ -435,7 +435,7 @@ export interface RunRecord {
   /** Derived: whose slots the run uses (`users/user.ts`). */
   readonly user: string;
   /**
-   * The container images that the run has resolved. A name occurs twice for one architecture only
+   * The images and packages that the run resolved. A name occurs twice for one architecture only
    * if both sides of a partition have results from different images; the first is in effect.
    */
   readonly images: readonly PinnedImage[];

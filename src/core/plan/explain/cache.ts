@@ -7,7 +7,7 @@ import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
 import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
 import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
 import { epochOf, gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
-import { imagesUsedBy, pinOf, usesImages } from '../../cell/images/pins.ts';
+import { imagesUsedBy, pinOf, usesPins, pinnedKinds } from '../../cell/images/pins.ts';
 import { supports } from '../../cell/spec/level.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
@@ -22,6 +22,7 @@ import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
 import type { FillValues } from '../../cell/state/packs/contents.ts';
 import { splitKey } from '../../cell/state/cache/result-cache.ts';
+import { isPackagePin, lockChangeText } from '../../cell/images/package-pins.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -247,8 +248,12 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   }
   if (module.startedAt !== 0 && earlier.finishedAt > module.startedAt)
     return verdict('first', `not cached: run ${run.shortId} had not finished the same work`, run);
-  if (module.phase !== 'succeeded' && usesImages(specOf(module)))
-    return verdict('unknown', `only its images can have changed since run ${run.shortId}`, run);
+  if (module.phase !== 'succeeded' && usesPins(specOf(module)))
+    return verdict(
+      'unknown',
+      `only its ${pinnedKinds(specOf(module)).join(' or ')} can have changed since run ${run.shortId}`,
+      run,
+    );
   if (module.phase !== 'succeeded' && usesPackages(specOf(module)))
     return verdict('unknown', `only its packages can have changed since run ${run.shortId}`, run);
   if (module.phase === 'ready' && earlier.cacheKey !== '')
@@ -325,11 +330,15 @@ function packagesChange(module: ModuleRecord, earlier: ModuleRecord): CacheChang
     : [{ kind: 'platform', name: '', text: 'the packages that uv installed changed' }];
 }
 
-/** Compares the images of the earlier result with those that this run has pinned so far. */
+/** Compares the pins of the earlier result with those that this run has pinned so far. */
 function imageChanges(module: ModuleRecord, earlier: ModuleRecord): CacheChange[] {
   return imagesUsedBy(earlier.run, earlier.template)
     .filter((image) => (pinOf(module.run, image) ?? image).id !== image.id)
-    .map(({ name }) => ({ kind: 'setting', name: 'container', text: `image ${name} changed` }));
+    .map((pin) =>
+      isPackagePin(pin)
+        ? { kind: 'setting', name: 'packages', text: lockChangeText(pin, pinOf(module.run, pin)!) }
+        : { kind: 'setting', name: 'container', text: `image ${pin.name} changed` },
+    );
 }
 
 /** Compares the nodes' current platforms. A node that has left cannot be compared. */

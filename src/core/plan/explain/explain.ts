@@ -3,7 +3,7 @@
  * can or cannot take it. This code is pure. The caller supplies the time and any session state that
  * is not in the log.
  */
-import { usesImages } from '../../cell/images/pins.ts';
+import { pinnedKinds } from '../../cell/images/pins.ts';
 import { isForWorkers, moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
@@ -389,8 +389,7 @@ export class Explainer {
  * and fetched after its inputs.
  */
 function fetchedText(spec: ModuleSpec): string {
-  const images = usesImages(spec) ? ['images'] : [];
-  return `fetching ${formatList([...images, 'inputs', ...(spec.caches ? ['caches'] : [])])}`;
+  return `fetching ${formatList([...pinnedKinds(spec), 'inputs', ...(spec.caches ? ['caches'] : [])])}`;
 }
 
 /**

@@ -112,11 +112,16 @@ export interface EnclosingPipeline {
   readonly run: RunSettings;
   /** The `home` of the pipeline's `defaults`. */
   readonly home?: string | undefined;
+  /** The `packages` of the pipeline's `defaults`. */
+  readonly packages?: ModuleSpec['packages'] | undefined;
   /** The reusable pipelines, by their path as written in `uses`. */
   readonly parts: ReadonlyMap<string, ReusablePipeline>;
 }
 
-/** The variables in each file that `env-file` names, by the path as written. */
+/**
+ * The variables in each file that `env-file` names, by the path as written. It also has the files
+ * that `packages` names (`action/read-packages.ts`).
+ */
 export type EnvFiles = ReadonlyMap<string, Readonly<Record<string, string>>>;
 
 /** The parts of a reusable pipeline that are needed to check a module that uses it. */

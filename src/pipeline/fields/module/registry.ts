@@ -5,6 +5,7 @@ import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { containerField } from './action/container.ts';
 import { homeField } from './action/home.ts';
+import { packagesField } from './action/packages.ts';
 import { sandboxField } from './action/sandbox.ts';
 import { withField } from './action/with.ts';
 import { affinityField } from './affinity.ts';
@@ -39,6 +40,7 @@ export const moduleFields = [
   callField,
   workerField,
   containerField,
+  packagesField,
   sandboxField,
   homeField,
   needsField,

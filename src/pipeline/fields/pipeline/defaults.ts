@@ -9,6 +9,10 @@ import {
 import { homeKey, readHome } from '../module/action/home.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
+import type { PackagesSpec } from '../../../records/packages.ts';
+import { packagesKey } from '../module/action/packages.ts';
+import { readPackages } from '../module/action/read-packages.ts';
+import type { EnvFiles } from '../module/field.ts';
 
 const defaultsType = types.map({
   run: {
@@ -16,11 +20,13 @@ const defaultsType = types.map({
     description: 'The defaults for modules with `run` or `steps`.',
   },
   home: homeKey,
+  packages: packagesKey,
 });
 
 export interface Defaults {
   readonly run: RunSettings;
   readonly home?: string | undefined;
+  readonly packages?: PackagesSpec | undefined;
 }
 
 /**
@@ -34,10 +40,10 @@ export const defaultsField = definePipelineField({
       description: 'Settings that apply to every module that does not set its own.',
     },
   },
-  draft: (fields, problems): Defaults => checkDefaults(fields, problems),
+  draft: (fields, problems, { file }): Defaults => checkDefaults(fields, file.envFiles, problems),
 });
 
-function checkDefaults(fields: Fields, problems: Problems): Defaults {
+function checkDefaults(fields: Fields, files: EnvFiles, problems: Problems): Defaults {
   const map = fields.map('defaults');
   if (map === undefined) return { run: {} };
   const defaults = new Fields(map, '`defaults`', { known: types.keyNames(defaultsType) }, problems);
@@ -48,5 +54,6 @@ function checkDefaults(fields: Fields, problems: Problems): Defaults {
         ? {}
         : checkRunSettings(new Fields(run, '`defaults`: `run`', { known: runKeys }, problems)),
     home: readHome(defaults),
+    packages: readPackages(defaults, files, problems),
   };
 }

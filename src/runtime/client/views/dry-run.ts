@@ -4,7 +4,7 @@
  */
 import { bypassesCache } from '../../../core/cell/cache/bypass.ts';
 import { usesPackages } from '../../../core/cell/cache/scope.ts';
-import { usesImages } from '../../../core/cell/images/pins.ts';
+import { usesPins, pinnedKinds } from '../../../core/cell/images/pins.ts';
 import { cachedResults } from '../../../core/cell/lookups/lookups.ts';
 import { mustExecute } from '../../../core/cell/lookups/replacing.ts';
 import { resumedResult } from '../../../core/cell/lookups/resumed.ts';
@@ -156,8 +156,11 @@ class Prediction {
     }
     const mayHit = isCached(spec) && !mustExecute(module);
     const mayResume = isResumed(module) && earlier === undefined && !spec.effectful;
-    if (usesImages(spec) && (mayHit || mayResume))
-      return { action: 'unknown', reason: 'it depends on its images, which a node must resolve' };
+    if (usesPins(spec) && (mayHit || mayResume))
+      return {
+        action: 'unknown',
+        reason: `it depends on its ${pinnedKinds(spec).join(' and ')}, which a node must resolve`,
+      };
     if (usesPackages(spec) && mayHit)
       return { action: 'unknown', reason: 'it depends on the packages that uv installs' };
     if (hits.length > 0 || typeof earlier === 'object')

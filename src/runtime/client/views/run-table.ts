@@ -22,6 +22,7 @@ import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
 import { approversField } from '../../waits/views.ts';
+import { pinnedPackages } from '../../../core/cell/images/package-pins.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -43,6 +44,7 @@ export function* runTable(
 ): Generator<undefined, RunTable> {
   const sequence = newestSequence(state);
   const summary = runSummary(state, run);
+  const packages = pinnedPackages(run.images);
   const nodes: string[] = [];
   const positions = new Map<string, number>([['', -1]]);
   const nodeOf = (node: NodeId | ''): number => {
@@ -131,6 +133,7 @@ export function* runTable(
     sequence,
     run: summary,
     params,
+    ...(packages.length > 0 && { packages }),
     nodes,
     modules: columns,
     demands: demands.list,

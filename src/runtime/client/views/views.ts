@@ -52,6 +52,11 @@ import {
   queuedCount,
 } from '../../../core/cell/state/ahead/queued.ts';
 import { isDeletedElsewhere, isKept, keepOf } from '../../../core/cell/retention/kept.ts';
+import {
+  isPackagePin,
+  pinnedPackages,
+  withoutLock,
+} from '../../../core/cell/images/package-pins.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -231,7 +236,8 @@ export function* runViewInSlices(
     yield undefined;
   }
   const { params, origin, unplaceable } = seen.spec;
-  const images = seen.images.map(({ name, arch, id }) => ({ name, arch, id }));
+  const images = seen.images.filter((pin) => !isPackagePin(pin)).map(withoutLock);
+  const packages = pinnedPackages(seen.images);
   const spelledParams = origin?.written ?? {};
   return {
     ...summary,
@@ -239,6 +245,7 @@ export function* runViewInSlices(
     params,
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
     ...(images.length > 0 && { images }),
+    ...(packages.length > 0 && { packages }),
     ...(unplaceable && { unplaceable }),
     ...(supports(state.level, 'packs') && hasManyWholeLogs(seen) && { logsComplete: true }),
     moduleList,

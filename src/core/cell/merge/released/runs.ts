@@ -35,6 +35,7 @@ import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { isOutdated, keepHistory, keepResult, resultOf } from '../../rules/foreign-results.ts';
 import { ancestorsOf } from '../../waits/status.ts';
 import { failIfOverruled, overrules } from './waits.ts';
+import { weightOf } from '../../retention/load.ts';
 
 /**
  * Adds a run that this cell does not have.
@@ -134,7 +135,7 @@ function replace(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   dropSource(state, own);
   state.finished.delete(own.number);
   state.finishedModules -= own.modules.length;
-  state.finishedBytes -= own.valuesBytes + own.tailsLength;
+  state.finishedBytes -= weightOf(own, 'bytes');
   Object.assign(other, { number: own.number, rerunOf: own.rerunOf, rerunOfId: own.rerunOfId });
   insertRun(state, other);
   keepResults(state, other, own, []);
