@@ -35,6 +35,7 @@ const entries = {
   'local-node': 'src/cli/local/node-process.ts',
   'module-helper': 'src/executor/workdir/isolation/helper-main.ts',
   scanner: 'src/io/watch/scanner-main.ts',
+  'share-reader': 'src/io/shares/reader/main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/io/submissions/submission-thread.ts',

@@ -16,6 +16,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Check the disk space of the other nodes, then start this node again with the same data directory.',
   NODE_ONLINE: 'Stop the node, wait until `skein node list` shows it as offline, and try again.',
   NODE_NOT_FOUND: 'List the nodes with `skein node list`.',
+  SHARE_UNAVAILABLE: 'Show the shares of a node with `skein node view NODE`.',
   MODULE_NOT_FOUND: 'List the modules with `skein module list RUN`.',
   RUN_FINAL: 'Inspect the run with `skein runs view RUN`.',
   WAIT_NOT_FOUND: 'See what the run waits for with `skein runs view RUN`.',

@@ -69,6 +69,7 @@ export const errorCodes = {
   BLOB_TOO_LARGE: 'The file exceeds the maximum size of a blob.',
   BLOB_DISK_FULL: 'The node does not have enough disk space for the blob.',
   BLOB_STORE_FAILED: 'The node could not read or write its blob directory.',
+  SHARE_UNAVAILABLE: 'No reachable node can read the share.',
   // Wire
   FRAME_INVALID: 'A frame from a peer could not be decoded.',
   FRAME_TOO_LARGE: 'A frame from a peer exceeds the size limit.',

@@ -74,6 +74,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   LOG_NEWER: conflict,
   UNAUTHORISED: unauthorised,
   KEY_MISMATCH: unauthorised,
+  SHARE_UNAVAILABLE: unreachable,
   NO_LEADER: unreachable,
   NO_QUORUM: unreachable,
   CELL_CLOSED: unreachable,

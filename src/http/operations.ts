@@ -38,6 +38,7 @@ import { claimFileOperations } from './workers/files.ts';
 import { workerOperations } from './workers/routes.ts';
 import { acceptUnread, acceptUntypedJson } from './server/json-body.ts';
 import { inScope } from './server/operation.ts';
+import { shareOperations } from './routes/shares.ts';
 
 /** The OpenAPI document keeps this order, except that operations with a `scope` come last. */
 export const operations = [
@@ -61,6 +62,7 @@ export const operations = [
   ...backfillOperations,
   ...nodeOperations,
   ...linkOperations,
+  ...shareOperations,
   ...tableOperations,
   ...keyOperations,
   ...metricsOperations,

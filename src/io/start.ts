@@ -86,6 +86,10 @@ import type { CgroupTree } from '../executor/shared/messages.ts';
 import { cgroupsOf, confinementOf } from './isolation/confinement.ts';
 import { prepareWorkDir } from './isolation/work-dir.ts';
 import { libraryApi } from './submissions/library-api.ts';
+import { parseShare, sharesByName } from '../options/shares.ts';
+import { advertiseShares } from './shares/advertise.ts';
+import { ClusterShares } from './shares/cluster-shares.ts';
+import { LocalShares } from './shares/local-shares.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -161,6 +165,7 @@ interface Basis {
   readonly traces: TraceSettings | undefined;
   readonly elastic: ElasticInit | undefined;
   readonly confinement: Confinement;
+  readonly shares: LocalShares;
   readonly cgroups: CgroupTree | undefined;
   /** Why there are no `cgroups`, or ''. */
   readonly cgroupsProblem: string;
@@ -203,6 +208,9 @@ async function assemble(
     : new KeyRotator({ key, keyring, self, channel, api, demandCell, connectAll, observer });
   opened.push(() => rotator?.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
+  const shares = new ClusterShares({ context: runtime.context, api, local: basis.shares, blobs });
+  runtime.shareRequests = shares;
+  blobs.shares = shares.access;
   const watchesDir = join(dataDir.path, 'watches');
   const watches = new Watches(runtime, api.triggers, blobs, watchesDir, basis.confinement.user);
   if (!isRehearsal) runtime.onWatchRevision = (revision) => watches.follow(revision);
@@ -230,6 +238,7 @@ async function assemble(
           observer,
           compile: compileTextWith(place),
           stop: extras.onStopRequest,
+          shares,
           measureLink: (request) => transport.links.measure(request),
           backup: (signal) => createBackup({ runtime, api, blobs }, signal),
           readElsewhere: (body) => submissions.read(body),
@@ -341,6 +350,9 @@ async function settle(
   opened: Array<() => unknown>,
 ): Promise<Basis> {
   const { observer } = extras;
+  const shareRoots = sharesByName(
+    Object.entries(options.shares ?? {}).map((share) => parseShare(share.join('='), 'shares')),
+  );
   const configured = await elasticInit(options);
   const confinement = await confinementOf(options);
   if (confinement.user !== undefined) refuseLocalRepositories();
@@ -370,6 +382,9 @@ async function settle(
     nodeId: identity.nodeId,
     secretFiles: [key.path, access?.tokenFile ?? '', options.tlsKey ?? ''],
   });
+  const shares = new LocalShares();
+  opened.push(() => shares.stop());
+  shares.start(shareRoots, confinement.user);
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
   if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
@@ -405,6 +420,7 @@ async function settle(
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
     ...(options.roaming === true && { roaming: true }),
+    ...(Object.keys(shareRoots).length > 0 && { shares: shareRoots }),
     ...(cgroups.tree && { hasCgroups: true }),
     ...(confinement.enforcesLimits && { enforcesLimits: true }),
     ...(confinement.user && { moduleUser: confinement.user.name }),
@@ -428,6 +444,7 @@ async function settle(
     traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
     confinement,
+    shares,
     cgroups: cgroups.tree,
     cgroupsProblem: cgroups.problem,
     workDir,
@@ -521,6 +538,7 @@ function createRuntime(
     confinement,
     isRehearsal,
     workDir,
+    shares,
   }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
@@ -592,6 +610,9 @@ function createRuntime(
     cacheQuotaBytes: options.cacheQuotaBytes,
   });
   runtime.context.onStop(() => stopped.abort());
+  runtime.context.onStop(() => shares.stop());
+  shares.onChange = () => advertiseShares(runtime, shares);
+  if (capabilities.shares !== undefined) shares.onChange();
   return runtime;
 }
 

@@ -36,6 +36,7 @@ import {
   PACK_BLOBS_MAX,
   PUSH_BLOBS_MAX,
   REMOVED_MAX,
+  TEXT_LENGTH_MAX,
 } from './limits.ts';
 import { decodePiece, encodePiece, isPiece, type Piece } from './piece-codec.ts';
 import { encodeWire } from './message-bytes.ts';
@@ -282,6 +283,14 @@ const listed = union({
     holders: values(text<NodeId>(NAME_LENGTH_MAX), HOLDERS_MAX),
     blobs: list(struct({ cid, bytes: piece }), PUSH_BLOBS_MAX),
   }),
+  /**
+   * Asks about files on one of the recipient's shares, and is repeated until it is answered. The
+   * question and the answer are blobs. Only nodes of level 6 have shares.
+   */
+  askShare: struct({ id: count, question: cid }),
+  sharePending: struct({ id: count }),
+  shareAnswer: struct({ id: count, answer: cid }),
+  shareFailed: struct({ id: count, error: text(TEXT_LENGTH_MAX) }),
 });
 
 export type BlobMessage = Infer<typeof listed> | Piece;
@@ -297,10 +306,11 @@ export type ImageReply = Extract<
   BlobMessage,
   { readonly type: 'imagePending' | 'imageReport' | 'imageDone' }
 >;
+export type ShareMessage = Extract<BlobMessage, { readonly type: 'askShare' | 'sharePending' | 'shareAnswer' | 'shareFailed' }>;
 /** The messages that are about blobs themselves. */
 export type TransferMessage = Exclude<
   BlobMessage,
-  { type: 'readLog' | 'logPiece' } | CacheMessage | ImageRequest | ImageReply
+  { type: 'readLog' | 'logPiece' } | CacheMessage | ShareMessage | ImageRequest | ImageReply
 >;
 export type KeptState = Extract<BlobMessage, { type: 'kept' }>['state'];
 

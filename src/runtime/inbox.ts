@@ -2,7 +2,7 @@
 import type { CellId, NodeId } from '../core/lib/ids.ts';
 import { isSkeinError } from '../errors.ts';
 import type { Channel } from '../ports/transport.ts';
-import { decodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
+import { decodeBlob, type BlobMessage, ShareMessage } from '../protocol/blob-codec.ts';
 import { decodeBulk } from '../protocol/bulk-codec.ts';
 import type { LeaderHint, WorkMessage } from '../protocol/messages.ts';
 import { decodeRaft, withNodes } from '../protocol/raft-codec.ts';
@@ -37,6 +37,7 @@ export interface InboxParts {
   readonly leaver: Leaver;
   readonly logs: Logs;
   readonly pins: PinClient;
+  readonly receiveShare: (from: NodeId, message: ShareMessage) => void;
   readonly progress: ProgressBoard;
   readonly roster: Roster;
   readonly watches: WatchClient;
@@ -107,6 +108,11 @@ export class Inbox {
       case 'imageReport':
       case 'imageDone':
         return images.receive(from, message);
+      case 'askShare':
+      case 'sharePending':
+      case 'shareAnswer':
+      case 'shareFailed':
+        return this.#parts.receiveShare(from, message);
       default:
         blobs.receive(from, message);
     }

@@ -36,6 +36,8 @@ export type ConditionCode =
   | 'supervisor-lost'
   /** The node cannot process the files of a directory that it watches for a trigger. */
   | 'watch-failed'
+  /** The directory of a share is missing, empty, not mounted or hanging. */
+  | 'share-unavailable'
   /** A merge found secrets that were set on both sides. The leader reports it. */
   | 'secret-conflict'
   /** Secrets are encrypted with a cluster key that the leader lacks. */

@@ -75,6 +75,7 @@ import { StateBlobs } from './blobs/state-blobs.ts';
 import { PackStore } from './packs/pack-store.ts';
 import { CutOff } from './cluster/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
+import type { ShareMessage } from '../protocol/blob-codec.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -138,6 +139,8 @@ export class NodeRuntime {
   readonly leaderReport = new LeaderReport();
   /** Receives the revision of the file triggers from each keepalive reply. */
   onWatchRevision: ((revision: string) => void) | undefined;
+  /** Handles requests about shares between nodes. */
+  shareRequests: { receive(from: NodeId, message: ShareMessage): void; peerDown(peer: NodeId): void } | undefined;
   #load = 0;
   #machineRoom: HostResources | undefined;
 
@@ -240,6 +243,7 @@ export class NodeRuntime {
       blobs: this.blobs,
       caches: this.caches,
       images: this.images,
+      receiveShare: (from, message) => this.shareRequests?.receive(from, message),
       discovery: this.discovery,
       elastic: this.#elastic,
       mergeClient,
@@ -728,6 +732,7 @@ export class NodeRuntime {
     this.blobs.peerDown(peer);
     this.caches.peerDown(peer);
     this.images.peerDown(peer);
+    this.shareRequests?.peerDown(peer);
     this.logs.peerDown(peer);
     this.watches.peerDown(peer);
     this.#watchServer.peerDown(peer);

@@ -33,6 +33,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   NODE_ONLINE: 409,
   SECRET_UNAVAILABLE: 409,
   BLOB_INVALID: 400,
+  SHARE_UNAVAILABLE: 409,
   BLOB_NOT_FOUND: 404,
   BLOB_TOO_LARGE: 413,
   BLOB_DISK_FULL: 507,

@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
-import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
+import type { BlobPlace, NamedBlob, ShareAccess } from '../../pipeline/files/param-files.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import { decodeDetailsInSlices, encodeDetailsInSlices } from '../../protocol/details-codec.ts';
@@ -57,6 +57,8 @@ export class NodeBlobs implements BlobPlace {
   readonly #housekeeper: Housekeeper;
   /** Resumable uploads. */
   readonly uploads: UploadSessions;
+  /** Set after construction, because listings are themselves stored here. */
+  shares?: ShareAccess;
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;

@@ -8,7 +8,7 @@ import { open } from 'node:fs/promises';
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
-import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
+import type { BlobPlace, NamedBlob, ShareAccess } from '../../pipeline/files/param-files.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
@@ -31,6 +31,7 @@ import {
 } from './upload/groups.ts';
 
 export class Uploads implements BlobPlace {
+  readonly shares?: ShareAccess;
   readonly #door: BlobClient;
   readonly #cache: string;
 
@@ -38,6 +39,7 @@ export class Uploads implements BlobPlace {
   constructor(door: BlobClient, cache: string) {
     this.#door = door;
     this.#cache = cache;
+    if (door.shares !== undefined) this.shares = door.shares;
   }
 
   async putKnown(

@@ -183,7 +183,7 @@ export function expandHome(text: string, home: string): string {
   return text === '~' || text.startsWith('~/') ? path.join(home, text.slice(1)) : text;
 }
 
-function hasPattern(text: string): boolean {
+export function hasPattern(text: string): boolean {
   return /[*?[{]/.test(text);
 }
 

@@ -54,6 +54,7 @@ export class GlobSearch {
   readonly #root: string;
   readonly #isClosed: ((directory: string) => boolean) | undefined;
   readonly #read: DirectoryReader;
+  readonly #look: (place: string) => Promise<FileKind>;
   readonly #listings = new Map<string, readonly Dirent[]>();
   #hasSeenHidden = false;
 
@@ -141,7 +142,7 @@ export class GlobSearch {
   }
 
   #kindOf(where: string): Promise<FileKind | undefined> {
-    return lstat(path.resolve(this.#root, where)).catch(absent);
+    return this.#look(path.resolve(this.#root, where)).catch(absent);
   }
 
   async #list(where: string): Promise<readonly Dirent[]> {

@@ -15,6 +15,12 @@ export interface ShareQuery extends SharePath {
   readonly checksum: boolean;
 }
 
+export interface ShareProblem {
+  readonly problem: string;
+  /** Set if the path does not exist, or selects no files. */
+  readonly isMissing?: true;
+}
+
 /** Looks at shares through any node that has them. It throws if no such node answers. */
 export interface ShareAccess {
   /**
@@ -23,7 +29,7 @@ export interface ShareAccess {
    */
   list(
     queries: readonly ShareQuery[],
-  ): Promise<readonly (FilesRef | { readonly problem: string })[]>;
+  ): Promise<readonly (FilesRef | ShareProblem)[]>;
   /** Returns the content of a small file, such as a table. */
   read(file: SharePath, bytesMax: number): Promise<Uint8Array>;
 }

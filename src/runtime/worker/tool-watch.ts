@@ -8,6 +8,7 @@ import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import { TOOLS_KEPT_MAX } from '../limits.ts';
 import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 
 /** The interval between searches for the same tools. */
 const LOOK_AGAIN_MS = 5000;
@@ -30,7 +31,8 @@ export class ToolWatch {
   /** Updates the list of required tools, which every keepalive reply contains. */
   want(required: readonly WantedTool[]): void {
     // An older leader takes newer built-in tools for programs, and a search would remove them.
-    const tools = required.filter(({ name }) => !isOwnTool(name));
+    // Shares have their own health checks.
+    const tools = required.filter(({ name }) => !isOwnTool(name) && !isSharePath(name));
     const { toolFinder } = this.#context.ports;
     if (toolFinder === undefined || this.#looking || tools.length === 0) return;
     const asked = jsonText(tools.map(({ name, withVersion }) => [name, withVersion]));
@@ -73,7 +75,9 @@ export class ToolWatch {
     const before = capabilities.tools;
     const names = new Set(asked.map(({ name }) => name));
     const others = Object.entries(before).filter(([name]) => !names.has(name));
-    const tools = Object.fromEntries([...found, ...others].slice(0, TOOLS_KEPT_MAX).sort(byName));
+    const shares = others.filter(([name]) => isSharePath(name));
+    const all = new Map([...shares, ...found, ...others]);
+    const tools = Object.fromEntries([...all].slice(0, TOOLS_KEPT_MAX).sort(byName));
     if (jsonText(tools) === jsonText({ ...before })) return;
     this.#context.capabilities = { ...capabilities, tools };
     this.#changed();

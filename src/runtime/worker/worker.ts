@@ -106,10 +106,7 @@ export class Worker {
     this.#hooks = hooks;
     this.#word = new WorkerLease(context, () => hooks.checkSuspended());
     this.#requestId = context.firstId();
-    this.#tools = new ToolWatch(context, () => {
-      this.#executions.toolsChanged();
-      this.#keepalive();
-    });
+    this.#tools = new ToolWatch(context, () => this.capabilitiesChanged());
     const send: DeliveriesHooks['send'] = (message) => {
       if (this.#cell === '' || this.#leader === '') return;
       context.sendWork(this.#leader, { ...message, cell: this.#cell });
@@ -332,6 +329,12 @@ export class Worker {
   }
 
   // ── Session ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Sends the node's new capabilities to the leader at once. */
+  capabilitiesChanged(): void {
+    this.#executions.toolsChanged();
+    this.#keepalive();
+  }
 
   #keepalive(): void {
     if (this.#context.stopped || this.#cell === '' || this.#leader === '') return;

@@ -9,6 +9,7 @@ import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL, PACKAGES_TOOL } from './builtin-t
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import type { NodeId } from '../../lib/ids.ts';
+import { isSharePath, shareOfTool } from './shares/share-path.ts';
 
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
@@ -147,6 +148,7 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
       );
     else if (version === undefined && tool === SANDBOX_TOOL)
       lacks.push('a working bubblewrap for `sandbox`');
+    else if (version === undefined && isSharePath(tool)) lacks.push(`share ${shareOfTool(tool)}`);
     else if (version === undefined)
       lacks.push(range === '*' ? `tool ${tool}` : `tool ${tool} ${range}`);
     else if (!versionFits(version, range))

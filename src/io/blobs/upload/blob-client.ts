@@ -1,10 +1,11 @@
 /** The blob operations of a node's API that uploads use. */
 import type { BlobFile } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { NamedBlob, ShareAccess } from '../../../pipeline/files/param-files.ts';
 import type { SourceFile } from '../source-file.ts';
 
 export interface BlobClient {
+  readonly shares?: ShareAccess;
   /** Returns whether the node has the complete blob. */
   has(cid: Cid): Promise<boolean>;
   /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */

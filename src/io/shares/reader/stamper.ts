@@ -1,0 +1,125 @@
+/** Lists files on a share with their stamps: CIDs that identify a version of a file on every node. */
+import { createHash, hash } from 'node:crypto';
+import { posix, sep } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ShareFiles } from '../../../core/cell/spec/run-types.ts';
+import { shareFilesText } from '../../../core/cell/spec/shares/share-files.ts';
+import type { Cid } from '../../../core/lib/ids.ts';
+import type { ShareQuery } from '../../../pipeline/files/param-files.ts';
+import { isFileName } from '../../../pipeline/params/given-files.ts';
+import type { StampedFile, StampRequest, Stamps } from '../../../ports/shares.ts';
+import { cidOf } from '../../../protocol/cid.ts';
+import { byPath, encodeTree } from '../../../protocol/tree-codec.ts';
+import type { Listed } from '../messages.ts';
+import { entryProblem, PathProblem, problemOf } from './problem.ts';
+import { Selection, splitSelection } from './select.ts';
+import { below, type Entry, type ShareView } from './share-view.ts';
+
+/** The longest tick of file times that have fractions of a second, and of those without (FAT). */
+const FINE_TICK_MS = 20;
+const COARSE_TICK_MS = 2000 + FINE_TICK_MS;
+
+export class Stamper {
+  readonly #view: ShareView;
+  /** The digests of the content by real path, because many rows of a table may name one file. */
+  readonly #checksums = new Map<string, string>();
+  #tickMs = 0;
+
+  constructor(view: ShareView) {
+    this.#view = view;
+  }
+
+  async list(queries: readonly ShareQuery[]): Promise<Listed[]> {
+    const results: Listed[] = [];
+    for (const query of queries) {
+      await this.#view.pause();
+      const listing = query.type === 'file' ? this.#file(query) : this.#tree(query);
+      results.push(await listing.catch(problemOf));
+    }
+    // A second write within one tick of the file system's clock keeps the stamp, so no module may
+    // read a file until that tick is over. The server's clock may be wrong, so the age is no guide.
+    await sleep(this.#tickMs);
+    return results;
+  }
+
+  async stamp({ share, paths }: StampRequest): Promise<Stamps> {
+    try {
+      if (paths === undefined)
+        return { files: await this.#stampAll(share, await this.#select(share)) };
+      const files: StampedFile[] = [];
+      for (const path of paths) files.push(await this.#stampOne(share, path));
+      return { files };
+    } catch (error) {
+      return { problem: `${shareFilesText(share)} ${problemOf(error).problem}` };
+    }
+  }
+
+  async #file({ name, path, checksum }: ShareQuery): Promise<Listed> {
+    const share: ShareFiles = { name, path, ...(checksum && { checksum }) };
+    const { cid, size } = await this.#stampOne(share, '');
+    const fileName = posix.basename(path);
+    if (!isFileName(fileName))
+      throw new PathProblem('has a name that is too long or not valid on every platform');
+    return { kind: 'file', cid, name: fileName, size, count: 1, share };
+  }
+
+  async #tree({ name, path, checksum }: ShareQuery): Promise<Listed> {
+    const [base, pattern] = splitSelection(this.#view, path);
+    const share: ShareFiles = {
+      name,
+      path: base,
+      ...(pattern !== '' && { patterns: [pattern] }),
+      ...(checksum && { checksum }),
+    };
+    const selection = await this.#select(share);
+    const { hiddenNotice } = selection;
+    if (selection.files.size === 0)
+      throw new PathProblem(`matches no files${hiddenNotice && `; it ${hiddenNotice}`}`, true);
+    const files = await this.#stampAll(share, selection);
+    const size = files.reduce((sum, file) => sum + file.size, 0);
+    // Permissions depend on how a node mounts the share, so they are not recorded.
+    const list = encodeTree(files.map((file) => ({ ...file, executable: false })));
+    return { tree: { kind: 'tree', name: '', size, count: files.length, share }, list };
+  }
+
+  async #select({ path, patterns = [''] }: ShareFiles): Promise<Selection> {
+    const selection = new Selection(this.#view, path);
+    for (const pattern of patterns) await selection.add(pattern);
+    return selection;
+  }
+
+  async #stampAll(share: ShareFiles, { files }: Selection): Promise<StampedFile[]> {
+    const stamped: StampedFile[] = [];
+    for (const [path, entry] of files) stamped.push(await this.#stampOne(share, path, entry));
+    return stamped.sort(byPath);
+  }
+
+  async #stampOne(share: ShareFiles, path: string, found?: Entry): Promise<StampedFile> {
+    await this.#view.pause();
+    try {
+      const where = below(share.path, path);
+      const file = found ?? this.#view.file(where);
+      const { size, modifiedUs, isTimeCoarse } = file;
+      this.#tickMs = Math.max(this.#tickMs, isTimeCoarse ? COARSE_TICK_MS : FINE_TICK_MS);
+      const stampOf = (state: string): Cid =>
+        cidOf('raw', hash('sha256', `share\0${share.name}\0${where}\0${state}`, 'buffer'));
+      // A symlink may be pointed at another file of the same size and time.
+      const target = file.real.slice(this.#view.root.length).replaceAll(sep, '/').replace(/^\//, '');
+      const version = stampOf(`${target}\0${size}\0${modifiedUs}`);
+      const cid = share.checksum ? stampOf(await this.#checksum(file)) : version;
+      return { path, cid, version, size };
+    } catch (error) {
+      throw entryProblem(path, error);
+    }
+  }
+
+  async #checksum(file: Entry): Promise<string> {
+    const key = `${file.size} ${file.modifiedUs} ${file.real}`;
+    if (!this.#checksums.has(key)) {
+      const content = createHash('sha256');
+      await this.#view.read(file, (bytes) => content.update(bytes));
+      this.#checksums.set(key, content.digest('hex'));
+    }
+    return this.#checksums.get(key)!;
+  }
+}
