@@ -306,7 +306,10 @@ export type ImageReply = Extract<
   BlobMessage,
   { readonly type: 'imagePending' | 'imageReport' | 'imageDone' }
 >;
-export type ShareMessage = Extract<BlobMessage, { readonly type: 'askShare' | 'sharePending' | 'shareAnswer' | 'shareFailed' }>;
+export type ShareMessage = Extract<
+  BlobMessage,
+  { readonly type: 'askShare' | 'sharePending' | 'shareAnswer' | 'shareFailed' }
+>;
 /** The messages that are about blobs themselves. */
 export type TransferMessage = Exclude<
   BlobMessage,

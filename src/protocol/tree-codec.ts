@@ -50,12 +50,7 @@ export function* encodeTreeInSlices(
   const writer = new SlicedWriter();
   writer.list(2);
   writer.value(VERSION);
-  yield* writer.items(
-    sorted.length,
-    (at) => [sorted[at]!.path, sorted[at]!.cid, sorted[at]!.size, sorted[at]!.executable],
-    WRITE_STEPS,
-    slice,
-  );
+  yield* writer.items(sorted.length, (at) => fieldsOf(sorted[at]!), WRITE_STEPS, slice);
   const bytes = yield* writer.bytes(slice);
   if (bytes.byteLength > TREE_BYTES_MAX)
     throw new SkeinError(
@@ -117,6 +112,13 @@ function* checkPaths(files: readonly BlobFile[], slice: Slice): Generator<undefi
   }
 }
 
+/** A file on a share can be larger than any blob. Its size then follows in a field of its own. */
+function fieldsOf({ path, cid, size, executable }: BlobFile): (string | number | boolean)[] {
+  return size > BLOB_BYTES_MAX
+    ? [path, cid, BLOB_BYTES_MAX, executable, size]
+    : [path, cid, size, executable];
+}
+
 function readFile(reader: Reader): BlobFile {
   const path = reader.string(PATH_LENGTH_MAX);
   if (!isSafePath(path))
@@ -125,7 +127,9 @@ function readFile(reader: Reader): BlobFile {
   if (read === undefined) throw invalid('a file has an invalid CID');
   const size = reader.int();
   if (size > BLOB_BYTES_MAX) throw invalid(`a file of ${size} bytes exceeds the size limit`);
-  const file: BlobFile = { path, cid: read.cid, size, executable: reader.boolean() };
+  const executable = reader.boolean();
+  const isLarger = size === BLOB_BYTES_MAX && reader.remaining > 0;
+  const file: BlobFile = { path, cid: read.cid, size: isLarger ? reader.int() : size, executable };
   reader.end();
   return file;
 }

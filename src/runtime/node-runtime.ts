@@ -140,7 +140,9 @@ export class NodeRuntime {
   /** Receives the revision of the file triggers from each keepalive reply. */
   onWatchRevision: ((revision: string) => void) | undefined;
   /** Handles requests about shares between nodes. */
-  shareRequests: { receive(from: NodeId, message: ShareMessage): void; peerDown(peer: NodeId): void } | undefined;
+  shareRequests:
+    | { receive(from: NodeId, message: ShareMessage): void; peerDown(peer: NodeId): void }
+    | undefined;
   #load = 0;
   #machineRoom: HostResources | undefined;
 

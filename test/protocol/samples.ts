@@ -1023,6 +1023,10 @@ export const blobMessages: BlobMessage[] = [
   { type: 'pullImage', id: 14, name: 'docker.io/library/app:1' },
   { type: 'saveImage', id: 15, image: 'sha256:1a', digests: ['sha256:1a', 'sha256:2b'] },
   { type: 'imagePending', id: 15 },
+  { type: 'askShare', id: 16, question: cid },
+  { type: 'sharePending', id: 16 },
+  { type: 'shareAnswer', id: 16, answer: cid },
+  { type: 'shareFailed', id: 16, error: 'share lab is unavailable: /mnt/lab does not exist' },
   {
     type: 'imageReport',
     id: 13,

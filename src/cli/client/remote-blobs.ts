@@ -13,6 +13,7 @@ import type { Client } from './client.ts';
 import type { CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { cacheRoot } from '../../io/paths.ts';
+import { remoteShares } from './remote-shares.ts';
 
 /** Polls until the node has fetched the whole blob, and reports the progress through `say`. */
 export async function waitForBlob(
@@ -41,6 +42,7 @@ export async function waitForBlob(
  */
 export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient {
   return {
+    shares: remoteShares(client),
     has: async (cid) => {
       try {
         return (await client.call('GET /api/v1/blobs/{cid}', { cid })).whole;

@@ -17,6 +17,8 @@ import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { firstLines } from '../../core/text/list.ts';
 import { warnIfDrainUndone } from '../client/undone-write.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { shareTexts } from '../../core/text/shares.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -232,7 +234,11 @@ function redIfOffline(column: Column<NodeJson>, paint: Paint): Column<NodeJson> 
 
 /** Lists the external programs on a node. Skein's built-in capabilities are omitted. */
 function toolsText({ tools }: NodeJson['capabilities']): string {
-  return pairs(Object.fromEntries(Object.entries(tools).filter(([name]) => !isOwnTool(name))));
+  return pairs(
+    Object.fromEntries(
+      Object.entries(tools).filter(([name]) => !isOwnTool(name) && !isSharePath(name)),
+    ),
+  );
 }
 
 function pairs(values: Readonly<Record<string, string>>): string {
@@ -286,6 +292,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Type', oneLine(capabilities.machineType ?? 'unknown')],
     ['Labels', pairs(capabilities.labels)],
     ['Tools', toolsText(capabilities)],
+    ...shareTexts(capabilities).map((text): [string, string] => ['Share', oneLine(text)]),
     ...gpuRows(node),
     ...Object.values(capabilities.probeFailures ?? {}).map((error): [string, string] => [
       'Probe',

@@ -19,7 +19,8 @@ const USAGE_EXIT_CODE = 2;
 /** How often a long-running process restores files that were deleted from the cache. */
 const RESTORE_EVERY_MS = 5000;
 /** The programs that Skein starts with `process.execPath`, which is this executable. */
-const CHILD_PROGRAM = /[\\/]dist[\\/](?:supervisor|host|scanner|share-reader|module-helper|local-node)\.js$/;
+const CHILD_PROGRAM =
+  /[\\/]dist[\\/](?:supervisor|host|scanner|share-reader|module-helper|local-node)\.js$/;
 
 const contentOf = (path: string): Uint8Array => new Uint8Array(getRawAsset(path));
 const { id, files } = JSON.parse(Buffer.from(contentOf('manifest.json')).toString()) as Manifest;

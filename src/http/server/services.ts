@@ -27,6 +27,7 @@ import type { CallerApi } from '../workers/caller-api.ts';
 import type { KnownClaims } from '../workers/known-claims.ts';
 import type { OpenPolls } from '../workers/polls.ts';
 import type { SubmissionBodies } from './submission-bodies.ts';
+import type { ClusterShares } from '../../io/shares/cluster-shares.ts';
 
 /** @param body May be transferred to another thread, so the caller must not use it afterwards. */
 type CheckPipeline = (
@@ -68,6 +69,7 @@ export interface HttpInit {
    * @default such requests are refused
    */
   readonly measureLink?: (request: LinkRequest) => Promise<LinkResult>;
+  readonly shares?: Pick<ClusterShares, 'poll'>;
   /** The Skein version, for the OpenAPI document. */
   readonly version: string;
   /**

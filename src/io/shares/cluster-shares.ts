@@ -47,7 +47,9 @@ export class ClusterShares {
     this.#init = init;
     const policy = { resendMs: SHARE_CHECK_MS, silenceMs: SHARE_SILENCE_MS };
     this.#requests = new PendingRequests(init.context, policy);
-    init.context.onStop(() => this.#stopped.abort(new SkeinError('NODE_STOPPING', 'The node is stopping')));
+    init.context.onStop(() =>
+      this.#stopped.abort(new SkeinError('NODE_STOPPING', 'The node is stopping')),
+    );
   }
 
   /** Returns undefined if the client has to repeat its question with the same ID. */
@@ -85,14 +87,22 @@ export class ClusterShares {
     const nodes = this.#init.api.nodes();
     // The advertised health may be out of date, so it decides only the order.
     const rank = ({ self, state, capabilities }: (typeof nodes)[number]): number =>
-      self ? 0 : state !== 'online' ? 3 : shareTool(share) in capabilities.tools ? 1 : 2;
+      self
+        ? 0
+        : state === 'dead' || state === 'suspect'
+          ? 3
+          : shareTool(share) in capabilities.tools
+            ? 1
+            : 2;
     const holders = nodes
       .filter(({ capabilities }) => Object.hasOwn(capabilities.shares ?? {}, share))
       .sort((a, b) => rank(a) - rank(b));
     const failures: string[] = [];
     for (const { self, nodeId, name } of holders) {
       try {
-        return await (self ? this.#answer(question, signal) : this.#forward(nodeId, question, signal));
+        return await (self
+          ? this.#answer(question, signal)
+          : this.#forward(nodeId, question, signal));
       } catch (error) {
         signal.throwIfAborted();
         failures.push(`on ${name}, ${errorMessage(error)}`);
@@ -115,13 +125,20 @@ export class ClusterShares {
     const listed = (await local.request(name, { type: 'list', queries: toList }, signal)).values();
     const results: ShareResults[number][] = [];
     for (const query of queries) {
-      const one = query.type === 'content' ? await this.#copy(name, query, signal) : listed.next().value!;
-      results.push('tree' in one ? { ...one.tree, cid: (await blobs.putBytes(one.list)).cid } : one);
+      const one =
+        query.type === 'content' ? await this.#copy(name, query, signal) : listed.next().value!;
+      results.push(
+        'tree' in one ? { ...one.tree, cid: (await blobs.putBytes(one.list)).cid } : one,
+      );
     }
     return results;
   }
 
-  async #copy(name: string, query: Question['queries'][number], signal: AbortSignal): Promise<Listed> {
+  async #copy(
+    name: string,
+    query: Question['queries'][number],
+    signal: AbortSignal,
+  ): Promise<Listed> {
     const { path } = query;
     const bytesMax = Math.min(query.bytesMax ?? Infinity, SHARE_BYTES_MAX);
     const content = await this.#init.local.request(name, { type: 'read', path, bytesMax }, signal);
@@ -139,7 +156,8 @@ export class ClusterShares {
     signal.addEventListener('abort', abandon);
     const withdraw = this.#requests.start({
       to: [node],
-      send: (id) => context.sendBlob(node, { type: 'askShare', id, question }) || context.isThere(node),
+      send: (id) =>
+        context.sendBlob(node, { type: 'askShare', id, question }) || context.isThere(node),
       onReply: ({ type }) => (type === 'sharePending' ? 'alive' : 'final'),
       done: resolve,
     });
@@ -148,7 +166,9 @@ export class ClusterShares {
     signal.removeEventListener('abort', abandon);
     if (reply?.type === 'shareFailed') throw new Error(reply.error);
     if (reply?.type !== 'shareAnswer') throw unavailable(asked.share, 'the node does not respond');
-    const results = resultsSchema.length(asked.queries.length).parse(await this.#jsonOf(reply.answer));
+    const results = resultsSchema
+      .length(asked.queries.length)
+      .parse(await this.#jsonOf(reply.answer));
     for (const one of results)
       if ('cid' in one && (one.kind === 'tree' || one.share === undefined))
         await blobs.fetch(one.cid, { signal, durable: true });
@@ -165,7 +185,8 @@ export class ClusterShares {
 
   async #bytesOf(text: string): Promise<Buffer> {
     const { cid, size } = await this.#init.blobs.fetch(text);
-    if (size > SHARE_BYTES_MAX) throw new SkeinError('BLOB_TOO_LARGE', `${cid} exceeds ${SHARE_BYTES_MAX} bytes`);
+    if (size > SHARE_BYTES_MAX)
+      throw new SkeinError('BLOB_TOO_LARGE', `${cid} exceeds ${SHARE_BYTES_MAX} bytes`);
     return buffer(this.#init.blobs.read(cid, 0, size));
   }
 }

@@ -12,7 +12,11 @@ export class LocalShares implements Shares {
   readonly #links = new Map<string, ReaderLink>();
 
   /** @param user The module user. Only files that a module could find are then listed. */
-  start(directories: Readonly<Record<string, string>>, user?: ModuleUser, checkMs = SHARE_CHECK_MS): void {
+  start(
+    directories: Readonly<Record<string, string>>,
+    user?: ModuleUser,
+    checkMs = SHARE_CHECK_MS,
+  ): void {
     const changed = (): void => this.onChange?.();
     for (const [name, directory] of Object.entries(directories))
       this.#links.set(name, new ReaderLink({ name, directory, user, checkMs, changed }));
@@ -41,7 +45,10 @@ export class LocalShares implements Shares {
     return this.request(name, { type: 'check' });
   }
 
-  stamp(requests: readonly StampRequest[], done: (result: readonly Stamps[] | Error) => void): () => void {
+  stamp(
+    requests: readonly StampRequest[],
+    done: (result: readonly Stamps[] | Error) => void,
+  ): () => void {
     const cancel = new AbortController();
     const end = (result: readonly Stamps[] | Error): void => {
       if (!cancel.signal.aborted) done(result);
@@ -55,7 +62,11 @@ export class LocalShares implements Shares {
   }
 
   /** @throws SkeinError SHARE_UNAVAILABLE */
-  request<Request extends ReaderRequest>(name: string, request: Request, signal?: AbortSignal): Promise<ReaderResults[Request['type']]> {
+  request<Request extends ReaderRequest>(
+    name: string,
+    request: Request,
+    signal?: AbortSignal,
+  ): Promise<ReaderResults[Request['type']]> {
     return (
       this.#links.get(name)?.request(request, signal) ??
       Promise.reject(unavailable(name, `this node was started without --share ${name}=PATH`))

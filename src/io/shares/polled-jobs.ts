@@ -3,10 +3,17 @@ import { SkeinError } from '../../errors.ts';
 import { SHARE_JOBS_MAX, SHARE_POLL_MS, SHARE_SILENCE_MS } from './limits.ts';
 
 export class PolledJobs<Result> {
-  readonly #jobs = new Map<string, { readonly result: Promise<Result>; readonly expiry: NodeJS.Timeout }>();
+  readonly #jobs = new Map<
+    string,
+    { readonly result: Promise<Result>; readonly expiry: NodeJS.Timeout }
+  >();
 
   /** Starts or joins a job. Returns undefined if it is still in progress after `waitMs`. */
-  async poll(key: string, start: (signal: AbortSignal) => Promise<Result>, waitMs = SHARE_POLL_MS): Promise<Result | undefined> {
+  async poll(
+    key: string,
+    start: (signal: AbortSignal) => Promise<Result>,
+    waitMs = SHARE_POLL_MS,
+  ): Promise<Result | undefined> {
     if (!this.#jobs.has(key)) this.#add(key, start);
     const { result, expiry } = this.#jobs.get(key)!;
     expiry.refresh();
@@ -22,7 +29,10 @@ export class PolledJobs<Result> {
 
   #add(key: string, start: (signal: AbortSignal) => Promise<Result>): void {
     if (this.#jobs.size >= SHARE_JOBS_MAX)
-      throw new SkeinError('SHARE_UNAVAILABLE', `${SHARE_JOBS_MAX} listings of shares are already in progress; try again later`);
+      throw new SkeinError(
+        'SHARE_UNAVAILABLE',
+        `${SHARE_JOBS_MAX} listings of shares are already in progress; try again later`,
+      );
     const cancel = new AbortController();
     const expiry = setTimeout(() => {
       this.#jobs.delete(key);

@@ -1,6 +1,10 @@
 /** What clients and other nodes can ask about a share, and the answers, as JSON. */
 import * as z from 'zod';
-import { readSharePath, SHARE_NAME, sharePathText } from '../../core/cell/spec/shares/share-path.ts';
+import {
+  readSharePath,
+  SHARE_NAME,
+  sharePathText,
+} from '../../core/cell/spec/shares/share-path.ts';
 import { PATH_LENGTH_MAX } from '../../protocol/limits.ts';
 import { SHARE_QUERIES_MAX } from './limits.ts';
 
@@ -10,7 +14,10 @@ function isNormal(path: string): boolean {
 }
 
 const querySchema = z.strictObject({
-  path: z.string().max(PATH_LENGTH_MAX).refine(isNormal, 'must be a relative path without `.` or `..`'),
+  path: z
+    .string()
+    .max(PATH_LENGTH_MAX)
+    .refine(isNormal, 'must be a relative path without `.` or `..`'),
   type: z
     .enum(['file', 'files', 'content'])
     .describe('`files` also takes a directory or a pattern. `content` copies a file into a blob.'),

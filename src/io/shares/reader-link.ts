@@ -5,7 +5,13 @@ import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { supervisorEnvironment } from '../../executor/shared/environment.ts';
 import { programPath } from '../../programs.ts';
 import { SHARE_SILENT_CHECKS_MAX, SHARE_STUCK_READERS_MAX } from './limits.ts';
-import type { FromReader, ReaderRequest, ReaderResults, ShareHealth, ToReader } from './messages.ts';
+import type {
+  FromReader,
+  ReaderRequest,
+  ReaderResults,
+  ShareHealth,
+  ToReader,
+} from './messages.ts';
 import { currentMounts } from './mounts.ts';
 import { isWithin } from '../../pipeline/files/links.ts';
 
@@ -46,7 +52,10 @@ export class ReaderLink {
   }
 
   /** @throws SkeinError SHARE_UNAVAILABLE */
-  request<Request extends ReaderRequest>(request: Request, signal?: AbortSignal): Promise<ReaderResults[Request['type']]> {
+  request<Request extends ReaderRequest>(
+    request: Request,
+    signal?: AbortSignal,
+  ): Promise<ReaderResults[Request['type']]> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#lost !== undefined) throw unavailable(this.#init.name, this.#lost);

@@ -19,7 +19,10 @@ export function shareAccess(
         queries,
         ({ name }) => name,
         (share, batch) =>
-          ask({ share, queries: batch.map(({ path, type, checksum }) => ({ path, type, checksum })) }),
+          ask({
+            share,
+            queries: batch.map(({ path, type, checksum }) => ({ path, type, checksum })),
+          }),
       ),
     read: async (file, bytesMax) => {
       const { name: share, path } = file;

@@ -32,7 +32,10 @@ export type FromThread =
  * The store methods that a submission thread can call on the main thread. `putKnown` is excluded,
  * because a pipeline submitted over the network has no local source directory.
  */
-export type StoreMethod = Exclude<keyof SubmissionStore, 'putKnown'>;
+export type StoreMethod =
+  | Exclude<keyof SubmissionStore, 'putKnown' | 'shares'>
+  | 'listShares'
+  | 'readShare';
 
 export type Result<T> =
   | { readonly ok: true; readonly value: T }

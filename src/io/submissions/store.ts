@@ -11,6 +11,7 @@ import type { SubmissionStore } from './compile-text.ts';
 
 export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore {
   return {
+    ...(blobs.shares && { shares: blobs.shares }),
     putFiles: (files) => blobs.putFiles(files),
     putTree: (files) => blobs.putTree(files),
     putDetails: (tree) => blobs.putDetails(tree),

@@ -31,6 +31,10 @@ function ask<T>(method: StoreMethod, argument: unknown): Promise<T> {
 }
 
 const place: SubmissionStore = {
+  shares: {
+    list: (queries) => ask('listShares', queries),
+    read: (file, bytesMax) => ask('readShare', { file, bytesMax }),
+  },
   putFiles: (files) => ask('putFiles', files),
   putTree: (files) => ask('putTree', files),
   putDetails: (tree) => ask('putDetails', tree),

@@ -18,7 +18,14 @@ import {
   SUBMISSION_THREADS_MAX,
   SUBMISSIONS_WAITING_MAX,
 } from './limits.ts';
-import { failed, valueOf, type FromThread, type Result, type ToThread } from './messages.ts';
+import {
+  failed,
+  valueOf,
+  type FromThread,
+  type StoreMethod,
+  type Result,
+  type ToThread,
+} from './messages.ts';
 
 /** An idle thread is terminated after this long. */
 const IDLE_MS = 300_000;
@@ -214,8 +221,7 @@ class SubmissionThread {
     this.#watch();
     let result: Result<unknown>;
     try {
-      const { place } = this.#init;
-      result = { ok: true, value: await place[method]?.(argument as never) };
+      result = { ok: true, value: await callStore(this.#init.place, method, argument as never) };
     } catch (error) {
       result = failed(error);
     }
@@ -234,4 +240,17 @@ function tooLarge(what: string): SkeinError {
   return new SkeinError('REQUEST_TOO_LARGE', `Parsing this submission takes ${what}`, {
     hint: TOO_LARGE_HINT,
   });
+}
+
+function callStore(
+  place: SubmissionStore,
+  method: StoreMethod,
+  argument: never,
+): Promise<unknown> | undefined {
+  if (method !== 'listShares' && method !== 'readShare') return place[method]?.(argument);
+  if (place.shares === undefined)
+    throw new SkeinError('REQUEST_INVALID', 'This node cannot list shares');
+  if (method === 'listShares') return place.shares.list(argument);
+  const { file, bytesMax } = argument;
+  return place.shares.read(file, bytesMax);
 }

@@ -58,13 +58,18 @@ export class GlobSearch {
   readonly #listings = new Map<string, readonly Dirent[]>();
   #hasSeenHidden = false;
 
-  /** @param read Lists a directory. A SkeinError that it throws ends the search. */
-  /** @param isClosed Whether the search must not look into a directory. */
+  /**
+   * @param read Lists a directory. A SkeinError that it throws ends the search.
+   * @param isClosed Whether the search must not look into a directory.
+   * @param look Looks up one path. Its errors count like those of `read`.
+   */
   constructor(
     root: string,
     read: DirectoryReader = readEntries,
     isClosed?: (directory: string) => boolean,
+    look: (place: string) => Promise<FileKind> = lstat,
   ) {
+    this.#look = look;
     this.#isClosed = isClosed;
     this.#root = root;
     this.#read = read;

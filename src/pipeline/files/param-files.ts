@@ -27,9 +27,7 @@ export interface ShareAccess {
    * Returns a reference for each query, in order. `BlobPlace.files` can read the list of a tree.
    * A `problem` continues a sentence that starts with the path, such as "does not exist".
    */
-  list(
-    queries: readonly ShareQuery[],
-  ): Promise<readonly (FilesRef | ShareProblem)[]>;
+  list(queries: readonly ShareQuery[]): Promise<readonly (FilesRef | ShareProblem)[]>;
   /** Returns the content of a small file, such as a table. */
   read(file: SharePath, bytesMax: number): Promise<Uint8Array>;
 }

@@ -604,7 +604,10 @@ function termOf({ beacon }: KnownNode): number {
 }
 
 /** Shortens the descriptions of GPUs, which would fill the beacon of a node with 56 MIG slices. */
-function abridged(capabilities: Beacon['capabilities']): Beacon['capabilities'] {
+function abridged(full: Beacon['capabilities']): Beacon['capabilities'] {
+  // Other nodes need only the names of the shares.
+  const shares = Object.keys(full.shares ?? {}).map((name) => [name, ''] as const);
+  const capabilities = shares.length === 0 ? full : { ...full, shares: Object.fromEntries(shares) };
   const gpuDevices = capabilities.gpuDevices?.map((device) => ({
     ...device,
     name: device.name.slice(0, 40),

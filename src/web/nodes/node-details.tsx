@@ -15,6 +15,8 @@ import { NodeModules } from './node-modules.tsx';
 import { currentStatus, NodeButtons } from './node-state.tsx';
 import { hostOf, isOnline, systemName } from './node-status.ts';
 import { NodeUsage } from './node-usage.tsx';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { shareTexts } from '../../core/text/shares.ts';
 
 export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange: () => void }) {
   const { nodeId, name, capabilities, troubles = [] } = node;
@@ -75,8 +77,9 @@ function Facts({ node }: { node: NodeJson }) {
     ),
     // Tools named `skein:…` are internal feature flags.
     Tools: Object.entries(tools)
-      .filter(([tool]) => !tool.startsWith('skein:'))
+      .filter(([tool]) => !tool.startsWith('skein:') && !isSharePath(tool))
       .map(([tool, version]) => `${tool} ${version}`),
+    Shares: shareTexts(node.capabilities),
     Functions: functions,
     System: [
       os && `${systemName(os)} ${arch}`,

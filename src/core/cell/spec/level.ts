@@ -58,7 +58,7 @@
  *    - Cache keys tell musl from glibc.
  *    - Modules have `packages`, and their pins have a `lock`.
  *    - Beacons have the node's `build` and `probeFailures`.
- *    - Capabilities have `hasCgroups`, `enforcesLimits`, `moduleUser` and `noLocalTrust`.
+ *    - Capabilities have `hasCgroups`, `enforcesLimits`, `moduleUser`, `noLocalTrust` and `shares`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
  *      Their reports have `ageDoubtMs`, and nodes answer the queries `imageHistory`,
  *      `pinnedImages` and `dryRun`.

@@ -19,7 +19,10 @@ if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
 const health = new HealthCheck(directory, lastMountPoint);
 const running = new Map<number, AbortController>();
 
-async function perform(request: ReaderRequest, view: ShareView): Promise<ReaderResults[keyof ReaderResults]> {
+async function perform(
+  request: ReaderRequest,
+  view: ShareView,
+): Promise<ReaderResults[keyof ReaderResults]> {
   const stamper = new Stamper(view);
   switch (request.type) {
     case 'check':
@@ -46,7 +49,11 @@ async function read(view: ShareView, path: string, bytesMax: number): Promise<Ui
 }
 
 /** A result counts only if the same mount was healthy before and after the work. */
-async function answer(id: number, request: ReaderRequest, signal: AbortSignal): Promise<FromReader> {
+async function answer(
+  id: number,
+  request: ReaderRequest,
+  signal: AbortSignal,
+): Promise<FromReader> {
   try {
     const before = health.inspect();
     const result = await perform(request, new ShareView(before, signal));

@@ -16,7 +16,8 @@ export function problemOf(error: unknown): ShareProblem {
   if (error instanceof PathProblem)
     return { problem: error.message, ...(error.isMissing && { isMissing: true }) };
   const { code } = error as NodeJS.ErrnoException;
-  if (code === 'ENOENT' || code === 'ENOTDIR') return { problem: 'does not exist', isMissing: true };
+  if (code === 'ENOENT' || code === 'ENOTDIR')
+    return { problem: 'does not exist', isMissing: true };
   const isDenied = code === 'EACCES' || code === 'EPERM';
   return { problem: `cannot be read: ${isDenied ? 'permission denied' : errorMessage(error)}` };
 }

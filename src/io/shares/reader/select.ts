@@ -74,6 +74,7 @@ export class Selection {
       root,
       (place) =>
         look(place, (full) => view.children(full).filter(({ name }) => !isSkipped(name, pattern))),
+      undefined,
       (place) => look(place, (full) => lstatSync(place === root ? root : view.placeOf(full))),
     );
     const glob = globOf(pattern);
@@ -129,7 +130,8 @@ function kindAt(view: ShareView, where: string): Entry['kind'] | undefined {
   } catch (error) {
     // A file system may reject a pattern as a name.
     const { code } = error as NodeJS.ErrnoException;
-    if (problemOf(error).isMissing || code === 'ENAMETOOLONG' || code === 'EINVAL') return undefined;
+    if (problemOf(error).isMissing || code === 'ENAMETOOLONG' || code === 'EINVAL')
+      return undefined;
     throw error;
   }
 }

@@ -2,7 +2,15 @@
  * One request's access to the files of a share. Every path passes through `find`, which keeps it
  * on the share. All calls are synchronous, so the node notices a hang as silence of the process.
  */
-import { closeSync, lstatSync, openSync, readdirSync, readSync, realpathSync, type Dirent } from 'node:fs';
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readSync,
+  realpathSync,
+  type Dirent,
+} from 'node:fs';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { isWithin } from '../../../pipeline/files/links.ts';

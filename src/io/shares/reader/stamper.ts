@@ -104,7 +104,10 @@ export class Stamper {
       const stampOf = (state: string): Cid =>
         cidOf('raw', hash('sha256', `share\0${share.name}\0${where}\0${state}`, 'buffer'));
       // A symlink may be pointed at another file of the same size and time.
-      const target = file.real.slice(this.#view.root.length).replaceAll(sep, '/').replace(/^\//, '');
+      const target = file.real
+        .slice(this.#view.root.length)
+        .replaceAll(sep, '/')
+        .replace(/^\//, '');
       const version = stampOf(`${target}\0${size}\0${modifiedUs}`);
       const cid = share.checksum ? stampOf(await this.#checksum(file)) : version;
       return { path, cid, version, size };

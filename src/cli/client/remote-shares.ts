@@ -1,0 +1,20 @@
+/** Looks at shares through the node that a client is connected to. */
+import { randomUUID } from 'node:crypto';
+import type { Question } from '../../io/shares/questions.ts';
+import { shareAccess, type ShareResults } from '../../io/shares/share-access.ts';
+import type { ShareAccess } from '../../pipeline/files/param-files.ts';
+import type { Client } from './client.ts';
+
+export function remoteShares(client: Client): ShareAccess {
+  const ask = async (question: Question): Promise<ShareResults> => {
+    const input = { body: { ...question, id: randomUUID() }, isRepeatable: true };
+    for (;;) {
+      const { results } = await client.call('POST /api/v1/shares:list', input);
+      if (results !== undefined) return results as ShareResults;
+    }
+  };
+  return shareAccess(ask, async (cid) => {
+    const content = await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`);
+    return Buffer.concat(await Array.fromAsync<Uint8Array>(content));
+  });
+}
