@@ -572,6 +572,7 @@ function createRuntime(
         observer,
         stopped: stopped.signal,
       }),
+      shares,
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       isRejectedBy: (node) => transport.isRejectedBy(node),

@@ -141,6 +141,9 @@ test('the error for an invalid option shows where it was set and which values ar
     [{ 'cluster-name': '../x' }, {}, /--cluster-name is "\.\.\/x"/],
     [{ label: ['=x'] }, {}, /--label is "=x", but must be a label such as gpu or disk=ssd/],
     [{ label: ['ok', 'a=b c'] }, {}, /--label is "a=b c"/],
+    [{ share: ['/mnt/nas'] }, {}, /must be NAME=PATH/],
+    [{}, { SKEIN_SHARE: 'a=/a,b=nas' }, /"b=nas", but must be b=PATH with an absolute path/],
+    [{ share: ['a=/a', 'a=/b'] }, {}, /the share a is both/],
     [{ tool: ['/bin/sh'] }, {}, /--tool is "\/bin\/sh", but must be the name of a program/],
     [
       { bootstrap: ['http://x:8080'] },

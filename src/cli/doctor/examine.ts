@@ -29,6 +29,7 @@ import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
 import { peerChecks } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
+import { shareChecks } from './share-checks.ts';
 
 export interface ExamineInit {
   /** The multiaddrs of the peers to check. If it is empty, the known peers are checked. */
@@ -91,6 +92,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     keyCheck,
     ...host.flat(),
     disk,
+    ...shareChecks(node?.nodes ?? []),
     ...isolationChecks(node?.nodes ?? [], node?.status.cgroupsProblem),
     ...(node === undefined ? [] : automationChecks(node.status)),
     ...links,

@@ -7,6 +7,7 @@ import { findMicromamba, MICROMAMBA_ADVICE } from '../../io/capabilities/microma
 import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
 import { probeEngine } from '../../io/containers/engine.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 
 /**
  * @param named The tools that the node is configured to offer.
@@ -40,6 +41,7 @@ export async function programChecks(
         warn('probe', error, 'Modules that need it do not run on this host until it works.'),
       ),
     ...Object.entries(reported)
+      .filter(([probe]) => !isSharePath(probe))
       .filter(([probe]) => !errors.has(probe) && !(probe === ENGINE_TOOL && errors.has('docker')))
       .map(([, error]) =>
         warn(
