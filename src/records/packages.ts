@@ -24,8 +24,8 @@ export type PackagesSpec = Infer<typeof packages>;
 /** Matches `CHANNEL::NAME VERSION[ATTRIBUTES]`, of which only the name is required. */
 const SPEC =
   /^(?:\w[\w./-]*::)?(\w[\w.+-]*)(?:(?: *[=<>!~]| +(?=[\d*]))[\w.*+!=<>~,| ]*[\w*])?(?:\[[\w.*+!=<>~,| '"]+\])?$/;
-/** micromamba would read an argument with such an ending as a file. */
-const FILE = /\.(?:ya?ml|txt|lock|json|conda|tar\.bz2)$/;
+/** Matches the name of a file. `ruamel.yaml` is a widely used package. */
+const FILE = /(?<!\bruamel)\.(?:ya?ml|txt|lock|json|conda|tar\.bz2)$/;
 
 /** Returns the name of the package in a valid specification. */
 export function packageNameOf(spec: string): string | undefined {

@@ -1,7 +1,7 @@
 /** A run resolves each image name once, and its cache keys cover the images. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { pinOf, REUSE_REQUESTED } from '../../../../src/core/cell/images/pins.ts';
+import { pinOf, REUSE_REQUESTED, pinnedImages } from '../../../../src/core/cell/images/pins.ts';
 import { hasReusableResult } from '../../../../src/core/cell/lookups/lookups.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
@@ -11,6 +11,7 @@ import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
 import { IMAGES_PER_RUN_MAX, type ImagePin } from '../../../../src/records/image-pin.ts';
 import { failed, module, spec, succeeded, TestCell, type ModuleSketch } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
+import { packagePinName, pinnedPackages } from '../../../../src/core/cell/images/package-pins.ts';
 
 const container = { image: 'app', options: [], volumes: [] };
 const inApp = (name: string, needs: number[] = [], more: ModuleSketch = {}): ModuleSpec =>
@@ -214,4 +215,42 @@ test('a run keeps the container images from the side of the partition where it s
     const merged = sides.merge();
     assert.deepEqual([merged.phase, ids(merged)], ['succeeded', ['won']]);
   }
+});
+
+test('package locks survive snapshots and reruns, and explain a cache miss', () => {
+  const bed = new Bed();
+  const { cell } = bed;
+  cell.apply({ type: 'level', level: 6 });
+  const packages = { specs: ['r-base'], channels: [] };
+  const modules = [module('a', [], { packages, cache: true }), module('b', [0])];
+  const runWith = (id: string): number => {
+    const pin = { name: packagePinName(packages), arch: 'linux-64', id };
+    const run = cell.submit(modules);
+    const fence = cell.claim(run, 0, bed.session);
+    cell.apply({
+      type: 'pin',
+      run,
+      images: [{ ...pin, lock: `c/noarch/r-base-${id}-h_0.conda#0` }],
+    });
+    cell.result(run, 0, fence, { ...succeeded(), images: [pin] });
+    return run;
+  };
+  runWith('4.3');
+  const run = runWith('4.4');
+  assert.deepEqual(pinnedImages(cell.state), []);
+  const explained = runToCompletion((slice) =>
+    explainCache(cell.state, cell.module(run, 0), slice),
+  );
+  assert.deepEqual(
+    explained?.changes.map(({ text }) => text),
+    ['packages changed: r-base 4.3 → 4.4'],
+  );
+  cell.result(run, 1, cell.claim(run, 1, bed.session), succeeded());
+  const rerun = bed.rerun(run, false, [1]);
+  isWhole(cell);
+  const { runs, finishedBytes } = copyOf(cell).state;
+  assert.equal(finishedBytes, cell.state.finishedBytes);
+  assert.deepEqual(pinnedPackages(runs.get(rerun)!.images)[0]?.versions, [
+    { name: 'r-base', version: '4.4', build: 'h_0' },
+  ]);
 });

@@ -22,7 +22,7 @@ const fileKeys: Vocabulary = { ...mapKeys, known: [...mapKeys.known, 'name', 'pr
 const SELECTOR_HINT = 'use a module for each platform, with `requires.os`';
 
 export function isEnvironmentPath(text: string): boolean {
-  return /\.ya?ml$/.test(text) && !hasExpression(text);
+  return /\.ya?ml$/.test(text) && !hasExpression(text) && specFault(text) !== '';
 }
 
 /** Returns the key of an environment file in `EnvFiles`. */
