@@ -25,10 +25,12 @@ import {
 } from '../../core/cell/spec/builtin-tools.ts';
 import { hasLongDigests } from '../../core/cell/spec/lists/long-lists.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
-import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
+import type { ModuleSpec, Requires, RunSpec } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
 import { containersOf } from '../../records/container.ts';
 import { usesTables } from '../../core/cell/spec/lists/rows.ts';
+import { filesOfParam } from '../../core/cell/spec/files.ts';
+import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -41,11 +43,16 @@ export function withBuiltinTools(
   module: ModuleSpec,
   uvBundles: readonly string[] = [],
   env: ModuleSpec['env'] = {},
+  params: RunSpec['params'] = {},
 ): ModuleSpec {
   // HTTP workers have no tools, and no node is assigned their modules.
   if (module.action.type === 'worker') return module;
   const { requires, foreach, files } = module;
+  const shares = [...(files?.inputs ?? []), foreach?.source].flatMap((input) =>
+    input && 'param' in input ? (filesOfParam(params, input.param)?.share ?? []) : [],
+  );
   const own = {
+    ...Object.fromEntries(shares.map(({ name }) => [shareTool(name), '*'])),
     ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
     ...(runsOnEveryNode(module) && { [EVERY_NODE_TOOL]: '*' }),
     ...(usesTables(module) && { [TABLES_TOOL]: '*' }),

@@ -325,7 +325,9 @@ async function compileWith(
         onDoubt,
       )
         .map(secretsLister(expanded.env))
-        .map((module) => withoutExecution(withBuiltinTools(module, uvBundles, expanded.env))),
+        .map((module) =>
+          withoutExecution(withBuiltinTools(module, uvBundles, expanded.env, params)),
+        ),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),

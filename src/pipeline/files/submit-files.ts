@@ -23,6 +23,8 @@ import {
   type FoundTree,
 } from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { listGiven } from '../shares/list-files.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {
@@ -53,7 +55,12 @@ export interface ParamFiles {
   readonly type: FileParamType;
   readonly given:
     | Exclude<GivenFiles, { from: 'paths' }>
-    | { readonly from: 'found'; readonly found: FoundTree };
+    | {
+        readonly from: 'found';
+        readonly found: FoundTree;
+        /** A local path that is spelled like one on a share. */
+        readonly ambiguous?: string | undefined;
+      };
 }
 
 /**
@@ -70,22 +77,20 @@ export async function findParamFiles(
 ): Promise<ParamFiles[]> {
   const wanted: ParamFiles[] = [];
   const problems: { param: string; message: string; hint: string }[] = [];
-  for (const [param, { type }] of Object.entries(pipeline.params)) {
+  for (const [param, { type, checksum = false }] of Object.entries(pipeline.params)) {
     const value = params[param] ?? null;
     if (!isFileType(type) || value === null) continue;
     const isDefault =
       (Object.hasOwn(given, param) ? given[param] : undefined) === undefined ||
       given[param] === null;
     try {
+      const files = readGivenFiles(value, type)!;
+      const base = isDefault ? pipeline.origin.directory : directory;
+      const ref = await listGiven(files, { type, checksum }, base, place);
       wanted.push({
         param,
         type,
-        given: await located(
-          readGivenFiles(value, type)!,
-          type,
-          isDefault ? pipeline.origin.directory : directory,
-          place,
-        ),
+        given: ref ? { from: 'ref', ref } : await located(files, type, base, place),
       });
     } catch (error) {
       if (!(error instanceof FilesProblem)) throw error;
@@ -103,7 +108,11 @@ export async function findParamFiles(
 export function paramNotices(wanted: readonly ParamFiles[]): string[] {
   return wanted.flatMap(({ param, given }) => {
     if (given.from !== 'found') return [];
-    return [skippedNotice(given.found), ...(given.found.hiddenNotices ?? [])]
+    const { ambiguous } = given;
+    const local =
+      ambiguous &&
+      `uploads the local ${quote(ambiguous)}, and does not use a share; write ${quote(`./${ambiguous}`)}, or rename it to use the share`;
+    return [local ?? '', skippedNotice(given.found), ...(given.found.hiddenNotices ?? [])]
       .filter((notice) => notice !== '')
       .map((notice) => `parameter ${quote(param)} ${notice}`);
   });
@@ -131,7 +140,7 @@ async function located(
         `refers to ${quote(file)}, which reports a size of 0 but has content; upload its content with \`skein blob put -\` and pass blob:CID`,
       );
   }
-  return { from: 'found', found };
+  return { from: 'found', found, ambiguous: given.paths.find(isSharePath) };
 }
 
 /** Detects files that are generated on read, as in `/proc`, and so report a size of 0. */

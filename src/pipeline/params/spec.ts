@@ -14,6 +14,8 @@ export interface ParamSpec {
   readonly type: ParamType;
   /** Set for `type: table`, which is a `file` whose rows a `foreach` iterates over. */
   readonly table?: TableSpec;
+  /** Whether files on a share are identified by their content. */
+  readonly checksum?: true;
   readonly description: string;
   /** Whether a run without this parameter is refused. A required parameter has no default. */
   readonly required: boolean;

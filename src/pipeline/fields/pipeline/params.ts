@@ -55,7 +55,7 @@ const paramType = types.map({
   type: {
     type: types.choice(paramTypes),
     description:
-      "The type of the value. `file` and `files` are uploaded from the submitter's machine, and modules receive them through `inputs`. A `table` is a file whose rows a `foreach` iterates over.",
+      "The type of the value. `file` and `files` are uploaded from the submitter's machine, unless they are given as `share:NAME/PATH`, and modules receive them through `inputs`. A `table` is a file whose rows a `foreach` iterates over.",
     default: '`string`',
   },
   description: {
@@ -76,6 +76,12 @@ const paramType = types.map({
   min: { type: types.number(), description: 'The smallest allowed number.' },
   max: { type: types.number(), description: 'The largest allowed number.' },
   enum: { type: types.list(types.scalar, { minItems: 1 }), description: 'The allowed values.' },
+  checksum: {
+    type: types.boolean,
+    description:
+      'Identifies files on a share by their content instead of their size and modification time.',
+    default: '`false`',
+  },
   ...tableKeys,
 });
 export const paramKeys = types.keyNames(paramType);
@@ -168,8 +174,15 @@ function checkParam(
   if (isFileType(type) && fields.get('enum') !== undefined)
     problems.add(fields.keySpan('enum'), `${where}: \`enum\` cannot be used with type ${type}`);
   const values = isFileType(type) ? [] : checkEnum(fields, type);
+  const checksum = fields.flag('checksum') === true;
+  if (checksum && !isFileType(type))
+    problems.add(
+      fields.keySpan('checksum'),
+      `${where}: \`checksum\` applies only to files, but the type is ${type}`,
+    );
   const spec: ParamSpec = {
     type,
+    ...(checksum && { checksum }),
     ...(table && { table }),
     description: fields.text('description') ?? '',
     required: false,
