@@ -1,9 +1,13 @@
 /** The checks of `skein doctor` that run the programs that modules depend on. */
-import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { ENGINE_TOOL, PACKAGES_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { GPU_PROBE } from '../../core/plan/explain/probe-failures.ts';
 import { canSandbox } from '../../io/capabilities/bubblewrap.ts';
 import { probeGpus } from '../../io/capabilities/gpus/probe.ts';
-import { findMicromamba, MICROMAMBA_ADVICE } from '../../io/capabilities/micromamba.ts';
+import {
+  findMicromamba,
+  hasMicromamba,
+  MICROMAMBA_ADVICE,
+} from '../../io/capabilities/micromamba.ts';
 import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
 import { probeEngine } from '../../io/containers/engine.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
@@ -28,6 +32,7 @@ export async function programChecks(
     ),
     probeToolVersion('bash', path, false),
     canSandbox(path, record(SANDBOX_TOOL)),
+    hasMicromamba(path, record(PACKAGES_TOOL)),
     probeGpus(['auto'], record(GPU_PROBE)),
     // Docker is among the standard tools.
     podman === undefined ? undefined : probeEngine(podman, record(ENGINE_TOOL)),
@@ -51,7 +56,7 @@ export async function programChecks(
         ),
       ),
     ...bashChecks(bash ?? ''),
-    packagesCheck(path),
+    ...(errors.has(PACKAGES_TOOL) ? [] : [packagesCheck(path)]),
   ];
 }
 

@@ -4,13 +4,14 @@
  * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
-import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { ENGINE_TOOL, PACKAGES_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
 import type { Confinement } from '../../executor/shared/confinement.ts';
 import { confinementProblem, engineError, findEngine } from '../containers/engine.ts';
 import { inParallel } from '../in-parallel.ts';
 import { canSandbox } from './bubblewrap.ts';
+import { hasMicromamba } from './micromamba.ts';
 import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
 import type { OnProbeError } from './probe-error.ts';
 
@@ -79,6 +80,7 @@ export class PathToolFinder implements ToolFinder {
     const path = this.#init.path();
     const user = this.#init.confinement?.user;
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
+    if (name === PACKAGES_TOOL) return (await hasMicromamba(path, onError, user)) ? '' : undefined;
     const file = findTool(name, path);
     const identity = file === undefined ? '' : identityOf(file);
     if (identity === '') return undefined;

@@ -44,7 +44,7 @@ const EXACT_OPTIONS = [
   '--no-pin',
   '--no-channel-priority',
   '--no-always-softlink',
-  '--always-copy',
+  '--no-allow-softlinks',
 ];
 /** A module's `micromamba install` stops at this unbalanced pin, and quotes it in its error. */
 const REFUSING_PIN = '[Other modules share this environment, so add the package to `packages`';
@@ -132,8 +132,10 @@ class CondaPackages implements Packages {
     this.#init.observer.notify({ level: 'info', event: 'packages-installing', message });
     const [prefix, downloads] = [join(directory, 'env'), join(directory, 'pkgs')];
     const mamba = this.#micromamba(downloads);
+    // Copies get new times, which makes Python's bytecode stale, so links are preferred.
+    const copy = (await mamba.hasSharedCache()) ? ['--always-copy'] : [];
     const install = (channels: readonly string[]): Promise<readonly PackageRecord[]> =>
-      mamba.create([`--prefix=${prefix}`, ...EXACT_OPTIONS], exactSpecs, channels);
+      mamba.create([`--prefix=${prefix}`, ...EXACT_OPTIONS, ...copy], exactSpecs, channels);
     const installed = await this.#withIndex(async (index) => {
       await mamba.output(['mkdir', '-p', downloads, join(index, 'cache')]);
       await mamba.output(['ln', '-s', join(index, 'cache'), downloads]);

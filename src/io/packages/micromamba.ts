@@ -38,6 +38,7 @@ export class Unsolvable extends Error {}
 interface Report {
   readonly actions?: { readonly LINK?: readonly PackageRecord[] };
   readonly channels?: readonly string[];
+  readonly pkgs_dirs?: readonly string[];
   readonly solver_problems?: readonly string[];
   readonly log_history?: ReadonlyArray<{ readonly level: string; readonly message: string }>;
 }
@@ -81,6 +82,12 @@ export class Micromamba {
     // micromamba appends the configured channels by itself, but not its default one.
     const own = (await this.#report(['config', 'list', 'channels'])).channels ?? ['conda-forge'];
     return own.join() === 'conda-forge' ? [...options, '--channel=conda-forge'] : options;
+  }
+
+  /** Whether the settings name a package cache besides the directory for downloads. */
+  async hasSharedCache(): Promise<boolean> {
+    const { pkgs_dirs: caches = [] } = await this.#report(['config', 'list', 'pkgs_dirs']);
+    return caches.length > 1;
   }
 
   /** Runs the activation scripts of an environment, and returns what they have changed. */

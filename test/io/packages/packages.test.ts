@@ -69,6 +69,20 @@ function node(t: TestContext, home: string, env: NodeJS.ProcessEnv = {}, user?: 
   };
 }
 
+test(
+  "an environment has no hard links into the user's package cache [full]",
+  { skip },
+  async (t) => {
+    const home = mirror(t, [tool]);
+    fs.appendFileSync(join(home, '.condarc'), `pkgs_dirs: [${home}/pkgs]\n`);
+    const args = ['create', '-y', '-p', join(home, 'own'), 'tool'];
+    assert.equal(spawnSync(findMicromamba(process.env)!, args, { env: { HOME: home } }).status, 0);
+    const a = node(t, home);
+    const { environment } = await a.ready(await a.lock(['tool']));
+    assert.equal(fs.statSync(join(environment.prefix, 'bin/tool')).nlink, 1);
+  },
+);
+
 async function succeeds(running: Promise<Outcome>): Promise<void> {
   const outcome = await running;
   assert.ok(!outcome.error, JSON.stringify(outcome));
@@ -138,9 +152,12 @@ test(
   'rebuilds a changed environment, and keeps the old one while it is in use [full]',
   { skip },
   async (t) => {
-    const a = node(t, mirror(t, [tool]));
+    const a = node(t, mirror(t, [tool, { ...tool, name: 'other' }]));
     const lock = await a.lock(['tool']);
     const first = await a.ready(lock);
+    await a.ready(await a.lock(['other']));
+    const evictable = a.storage.list().filter(({ isEvictable }) => isEvictable);
+    assert.ok(evictable.every(({ key }) => key === 'packages-index'));
     fs.writeFileSync(join(first.environment.prefix, 'bin/added'), '');
     const second = await a.ready(lock);
     assert.ok(!fs.existsSync(join(second.environment.prefix, 'bin/added')));
@@ -231,7 +248,12 @@ test("a module's pip changes only that module's packages [full]", { skip }, asyn
   if (resolved.type === 'unavailable') return t.skip('needs conda-forge');
   assert.ok(resolved.type === 'resolved');
   const { environment } = await a.ready(resolved.lock);
-  const env = { WHEEL: join(home, 'wheel-999-py3-none-any.whl'), WRITE_WHEEL, PIP_NO_INDEX: '1' };
+  const env = {
+    WHEEL: join(home, 'wheel-999-py3-none-any.whl'),
+    WRITE_WHEEL,
+    PIP_NO_INDEX: '1',
+    PYTHONDONTWRITEBYTECODE: '',
+  };
   const script = [
     'python -c "$WRITE_WHEEL" "$WHEEL"',
     'python -m pip install -U "$WHEEL"',

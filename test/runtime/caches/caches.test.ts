@@ -266,3 +266,25 @@ test('a cache saved on a musl system is restored only on musl systems', () => {
     [archive.cid, archive.cid, undefined],
   );
 });
+
+test('package environments share the quota with caches, unless they are in use', () => {
+  const { lab, nodes } = caching('environments');
+  const { context, blobs } = nodes[0].runtime!;
+  let stored = ['busy', 'old', 'recent'].map((key, usedAt) => ({
+    key,
+    usedAt,
+    keptAt: 0,
+    about: '',
+    size: MIB,
+    isEvictable: key !== 'busy',
+  }));
+  const remove = (gone: string): void => void (stored = stored.filter(({ key }) => key !== gone));
+  Object.assign(context.ports, { packages: { storage: { list: () => stored, remove } } });
+  const archive = file(MIB);
+  lab.put(nodes[0], archive);
+  const entry = seen('k', 0, { cid: archive.cid, size: MIB });
+  nodes[0].incarnation!.process.run(() => new Caches(context, blobs, 3 * MIB).keep(entry));
+  assert.equal(stored.map(({ key }) => key).join(), 'busy,recent');
+  assert.equal(lab.remove(nodes[1], 'recent'), context.init.name);
+  assert.equal(stored.length, 1);
+});
