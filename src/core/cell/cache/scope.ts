@@ -15,6 +15,7 @@ import {
   NEEDS_REFERENCE,
   textsIn,
 } from './released/scope.ts';
+import { tableParams } from '../spec/lists/rows.ts';
 
 /**
  * The fields that are not hashed as they are, because they cannot change the result of a successful
@@ -96,6 +97,8 @@ export interface CacheScope {
   readonly watchedParams: readonly string[];
   /** Whether an expression of the module reads its dependencies' output values of this name. */
   readonly namesValue: (name: string) => boolean;
+  /** Whether an expression of the module reads anything from its dependencies. */
+  readonly namesNeeds: boolean;
   /** Whether the module is a function, whose runner reports what it reads from its context. */
   readonly isFunction: boolean;
   /** Whether the module's definition or scripts mention its item's position. */
@@ -190,21 +193,23 @@ function newScope(spec: RunSpec, template: number): CacheScope {
     : namesModule || hasIndex(text) || inScripts.includes('index');
   const declared = Object.entries(declaredParams(spec.params));
   const lists = isFunction && !isStrict ? (module.cacheHints?.listParams ?? []) : [];
-  // A command does not see the table that its row is from, even if its text has the same word.
-  const table = module.rows?.param;
-  const hidesTable =
-    table !== undefined && !isFunction && !namesParam(table) && !inScripts.includes('params');
+  // Unlike other files, a table stays hidden from a command that merely contains its name as a word.
+  const hiddenTables =
+    isFunction || inScripts.includes('params')
+      ? []
+      : tableParams(spec).filter((name) => !namesParam(name));
   return {
     fields,
     runFields: { ...without(restOf(spec), unhashedRunFields), ...given.runFields },
     visibleParams: isStrict
       ? Object.fromEntries(declared.filter(([name]) => namesParam(name)))
-      : hidesTable
-        ? (without(given.visibleParams, [table]) as RunSpec['params'])
+      : hiddenTables.length > 0
+        ? (without(given.visibleParams, hiddenTables) as RunSpec['params'])
         : given.visibleParams,
     namesParam,
     watchedParams: lists.filter((name) => !namesParam(name)),
     namesValue: namesIn(code, NEEDS_REFERENCE),
+    namesNeeds: /\bneeds\b/i.test(code),
     isFunction,
     namesIndex,
     namesModule,

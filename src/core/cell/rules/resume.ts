@@ -11,7 +11,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
 import { imagesUsedBy, isMixed, isSameName, usesPins } from '../images/pins.ts';
-import { contentText } from '../spec/files.ts';
+import { contentText, filesOf } from '../spec/files.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -23,6 +23,10 @@ import { isUnreusable } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
+import { hasSameList, pairedItem } from '../cache/pairs.ts';
+import { cacheScope } from '../cache/scope.ts';
+import { CONTEXT_BITS } from '../cache/context-bits.ts';
+import { scriptOf } from '../../../records/actions.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -94,7 +98,9 @@ export function earlierResult(
   const readsIndex = (spec: ModuleSpec): boolean =>
     usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
-    comparison.hasSameInputs && !isUnreusable(source) && !(hasMoved && readsIndex(specOf(module)));
+    comparison.changedNeeds.every((need) => hasSameRow(state, module, source, need)) &&
+    !isUnreusable(source) &&
+    !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
   if (specOf(module).wait !== undefined)
     return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;
@@ -102,6 +108,33 @@ export function earlierResult(
   // A new image is no reason to repeat an effect, or to overrule the user.
   if (entry.forced || specOf(module).effectful || !usesPins(specOf(module))) return source;
   return images !== undefined && hadImages(source, images) ? source : undefined;
+}
+
+/**
+ * Whether a row depends only on the same row of a dependency, as in a cache key, and that row has
+ * kept its result.
+ * @param source The earlier result of `row`.
+ */
+function hasSameRow(
+  state: CellState,
+  row: ModuleRecord,
+  source: ModuleRecord,
+  need: number,
+): boolean {
+  const { run, template } = row;
+  const [spec, needed] = [specOf(row), run.modules[need]!];
+  if (!spec.rows || !specOf(needed).rows || !hasSameList(spec, specOf(needed))) return false;
+  const seesOthers =
+    cacheScope(run.spec, template).namesNeeds ||
+    filesOf(spec).inputs.some((input) => 'module' in input && input.module === need) ||
+    (scriptOf(spec.action) === undefined &&
+      ((source.outcome?.unread ?? 0) & CONTEXT_BITS.needs) === 0);
+  const [entry, before] = [entryOf(needed), source.run];
+  const [other, expansion] = [pairedItem(row, need), before.expansions.get(entry?.earlier ?? -1)];
+  if (seesOthers || !entry || !expansion || other?.phase !== 'succeeded') return false;
+  const at = earlierItem(other, entry, compare(state, needed, before, entry));
+  const old = at >= 0 && at < expansion.count ? before.modules[expansion.first + at] : undefined;
+  return old?.phase === 'succeeded' && other.reusedFrom === (old.reusedFrom || before.number);
 }
 
 /** Whether a succeeded module is known to have run in exactly these images. */
@@ -134,7 +167,8 @@ function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Compar
 interface Comparison {
   /** Identifies the state of the two runs from which the other fields are derived. */
   readonly stamp: string;
-  readonly hasSameInputs: boolean;
+  /** The dependencies that give the module something else than in the earlier run. */
+  readonly changedNeeds: readonly number[];
   /** For a list that a dependency produces, the earlier indexes of each item by its key. */
   readonly items: ReadonlyMap<string, ReadonlySet<number>>;
   /** Whether the earlier run no longer has that list. */
@@ -164,9 +198,9 @@ function compare(
   );
   const earlierOf = (need: number): number | undefined =>
     namesOfModule(run.spec.modules[need]!).flatMap((name) => earlierNeeds.get(name) ?? [])[0];
-  const hasSameInputs = spec.needs.every((need) => {
+  const changedNeeds = spec.needs.filter((need) => {
     const earlier = earlierOf(need);
-    return earlier !== undefined && isSameDependency(state, spec, run, need, before, earlier);
+    return earlier === undefined || !isSameDependency(state, spec, run, need, before, earlier);
   });
   const nodes = nodesOf(before, entry.earlier)?.map(({ nodeId }) => nodeId);
   const keys = nodes ?? (entry.items === undefined ? earlierKeys(spec, before, earlierOf) : []);
@@ -174,7 +208,7 @@ function compare(
   for (const [at, key] of keys.entries()) items.set(key, (items.get(key) ?? new Set()).add(at));
   const count = before.expansions.get(entry.earlier)?.count ?? 0;
   const isListLost = entry.items === undefined && keys.length !== count;
-  const comparison = { stamp, hasSameInputs, items: isListLost ? new Map() : items, isListLost };
+  const comparison = { stamp, changedNeeds, items: isListLost ? new Map() : items, isListLost };
   if (spec.foreach !== undefined) comparisons.set(template, comparison);
   return comparison;
 }

@@ -299,6 +299,10 @@ function readOutput(
     });
   const optional = map?.flag('optional') ?? false;
   const table = map && checkOutputTable(map, problems);
+  if (table && fields.get('worker') !== undefined)
+    problems.add(span, `${label}: the output of an HTTP worker cannot be a table`, {
+      hint: 'report the rows as an output value that is a list',
+    });
   return { name: key, pattern, ...(optional ? { optional } : {}), ...(table && { table }), span };
 }
 

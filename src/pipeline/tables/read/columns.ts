@@ -44,7 +44,8 @@ export function checkNames(names: readonly string[], request: TableRequest, wher
       near === undefined
         ? `its columns are ${commaList(names.map(quote), LISTED_COLUMNS_MAX)}`
         : `the closest is ${quote(near)}`;
-    throw new TableProblem(`has no column ${quote(name)}${where}; ${found}`);
+    const hint = name === 'index' ? `; a row's position is in SKEIN_ITEM_INDEX` : '';
+    throw new TableProblem(`has no column ${quote(name)}${where}; ${found}${hint}`);
   }
   if (keys.has(ROW_FILES))
     throw new TableProblem(`has a column ${quote(ROW_FILES)}${where}, which is a reserved name`);

@@ -5,6 +5,7 @@
 import { isRecord } from '../../../../records/json.ts';
 import { filesOfParam } from '../files.ts';
 import type { FilesRef, Json, ModuleSpec, RunSpec } from '../types.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
 /** The entry of a row that maps its file columns to `storedFile`. No column can have this name. */
 export const ROW_FILES = '(files)';
@@ -58,6 +59,15 @@ export function hasShareRows({ modules, params }: Pick<RunSpec, 'modules' | 'par
       (filesOfParam(params, module.rows.param)?.share !== undefined ||
         submittedRows(module).some((row) => sharesOfRow(row).length > 0)),
   );
+}
+
+const tableParamsBySpec = new WeakMap<RunSpec, readonly string[]>();
+
+/** Returns the table parameters that a run's modules iterate over. */
+export function tableParams(spec: RunSpec): readonly string[] {
+  return getOrCreate(tableParamsBySpec, spec, () => [
+    ...new Set(spec.modules.flatMap(({ rows }) => rows?.param || [])),
+  ]);
 }
 
 export function usesTables({ rows, files }: ModuleSpec): boolean {
