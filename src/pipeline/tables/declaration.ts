@@ -8,7 +8,7 @@ import type { TableColumn, TableFormat } from './read/table.ts';
 
 export interface ColumnSpec extends TableColumn {
   /** Whether files on a share are compared by their content. */
-  readonly checksum?: true;
+  readonly checksum?: boolean;
 }
 
 /** The declaration, in the form in which a pipeline file can have it. */
@@ -32,7 +32,7 @@ const columnType = types.map({
   checksum: {
     type: types.boolean,
     description: 'Compares files on a share by their content instead of their size and time.',
-    default: '`false`',
+    default: 'that of the parameter',
   },
 });
 
@@ -76,6 +76,8 @@ export function checkTable(fields: Fields, problems: Problems): TableSpec | unde
     return { [key]: text };
   };
   const label = fields.label('columns');
+  const node = fields.get('checksum');
+  const checksum = node?.kind === 'scalar' && node.value === true;
   const seen = new Set<string>();
   const columns = (fields.map('columns')?.entries ?? []).map((entry) => {
     const { key, keySpan } = entry;
@@ -84,7 +86,7 @@ export function checkTable(fields: Fields, problems: Problems): TableSpec | unde
     if (seen.has(key.toLowerCase()))
       problems.add(keySpan, `${label}: ${quote(key)} is declared twice; column names ignore case`);
     seen.add(key.toLowerCase());
-    return [key, checkColumn(entry, `${label}: ${quote(key)}`, problems)] as const;
+    return [key, checkColumn(entry, `${label}: ${quote(key)}`, checksum, problems)] as const;
   });
   if (columns.filter(([, column]) => column.type === 'file').length > FILES_PER_MODULE_MAX)
     problems.add(fields.keySpan('columns'), `${label} has too many file columns`, {
@@ -118,7 +120,13 @@ export function checkOutputTable(fields: Fields, problems: Problems): TableSpec 
   return table;
 }
 
-function checkColumn(entry: InputEntry, where: string, problems: Problems): ColumnSpec {
+/** @param inherited The `checksum` of the table. */
+function checkColumn(
+  entry: InputEntry,
+  where: string,
+  inherited: boolean,
+  problems: Problems,
+): ColumnSpec {
   const { value } = entry;
   const entries = value.kind === 'map' ? value.entries : [{ ...entry, key: 'type' }];
   const known = types.keyNames(columnType);
@@ -129,11 +137,15 @@ function checkColumn(entry: InputEntry, where: string, problems: Problems): Colu
     problems.add(value.span, `${where} has the unknown type ${quote(written)}`, {
       allowed: columnTypes.join(', '),
     });
-  const checksum = fields.flag('checksum') === true;
+  const checksum = fields.flag('checksum');
   if (checksum && type !== 'file')
     problems.add(fields.keySpan('checksum'), `${where}: \`checksum\` applies only to files`);
   const required = fields.flag('required') ?? true;
-  return { type: type ?? 'string', required, ...(checksum && { checksum }) };
+  return {
+    type: type ?? 'string',
+    required,
+    ...(type === 'file' && { checksum: checksum ?? inherited }),
+  };
 }
 
 function isEncoding(label: string): boolean {

@@ -86,7 +86,7 @@ scenario(
       assert.equal(await run(chain(false), ['--resume', 'latest']), 'AC 1.5 c, count c');
       rmSync(join(root, 'data'), { recursive: true });
       assert.equal(
-        await skein(['rerun', 'latest', '-p', 'tag=x']),
+        await skein(['runs', 'rerun', 'latest', '-p', 'tag=x']),
         'AC 1.5 007, AC 1.5 c, count 007, count c',
       );
     });

@@ -68,6 +68,7 @@ test('refuses a column that the table lacks, wherever an expression reads it', a
     { run: 'x', requires: { labels: [nope] } },
     { run: 'x', 'continue-on-error': nope },
     { run: 'x', container: nope },
+    { run: 'x', packages: [nope] },
     { run: 'x', cache: { key: nope, paths: ['a'] } },
     { steps: [{ run: 'x', if: 'item.nope' }] },
     { steps: [{ run: `echo ${nope}` }] },

@@ -1,5 +1,4 @@
 /** Reads a module that includes a reusable pipeline: `uses: ./other.yaml` and `with`. */
-import type { OutputSpec } from '../../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../../errors.ts';
 import { namesOf } from '../../../expressions/renaming.ts';
 import { hasExpression, isSingleReference } from '../../../expressions/syntax.ts';
@@ -124,7 +123,10 @@ function checkPart(
  * Returns those `outputs` of a reusable pipeline that are artifacts, that is, direct references to
  * an artifact of one of its modules.
  */
-function filesOfPart({ outputs, modules }: ReusablePipeline): OutputSpec[] {
+function filesOfPart({
+  outputs,
+  modules,
+}: ReusablePipeline): ReusablePipeline['modules'][number]['files']['outputs'] {
   const files = new Map(modules.map((module) => [module.name, module.files.outputs]));
   return Object.entries(outputs).flatMap(([name, value]) => {
     const [reference] = isSingleReference(value) ? namesOf(value) : [];
