@@ -26,6 +26,7 @@ function mount(node: SimNode, share: SimShare | undefined): void {
       ...runtime.context.capabilities,
       tools: { ...tools, ...(share && { [TOOL]: '' }) },
     };
+    runtime.worker.capabilitiesChanged();
   });
 }
 

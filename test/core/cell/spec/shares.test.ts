@@ -5,14 +5,16 @@ import { isSound } from '../../../../src/core/cell/spec/files.ts';
 import { encodeOutcome, readOutcome } from '../../../../src/core/cell/spec/outcome-encoding.ts';
 import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
 import { skippedLinksProblem } from '../../../../src/core/cell/spec/shares/skipped-links.ts';
-import type { Json, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { ownFailure } from '../../../../src/core/cell/rules/outcome.ts';
 import { submittedWith } from '../../../../src/core/cell/state/blob-refs.ts';
 import { EncodedReader } from '../../../../src/core/lib/encoded-value.ts';
 import { Bed, cached } from '../support/cache-bed.ts';
 import { module, spec, type ModuleSketch } from '../support/cells.ts';
-import { cids } from '../support/foreach-cells.ts';
+import { cids, list, over } from '../support/foreach-cells.ts';
+import { ROW_FILES, storedFile } from '../../../../src/core/cell/spec/lists/rows.ts';
+import { shareInputsProblem } from '../../../../src/core/cell/spec/shares/share-inputs.ts';
 
 const share = { name: 'lab', path: 'in/a' };
 const file = { kind: 'file', cid: cids[0]!, name: 'a', size: 2 ** 40, count: 1, share } as const;
@@ -40,6 +42,15 @@ test('refuses a path that could leave its share, and a module that cannot get th
   assert.match(specProblem(taking(file, { requires: {} }))!.message, /must require the tool/);
   assert.equal(unknownAt(5, taking(file)), 'a file on a share');
   assert.equal(isSound(file), false, 'an output cannot be on a share');
+});
+
+test('refuses files on a share for an HTTP worker, as an input and in a row', () => {
+  const action = { type: 'worker' } as ModuleSpec['action'];
+  const run = taking(file);
+  const rows = { param: 'data' } as NonNullable<ModuleSpec['rows']>;
+  const overRows = module('a', [], over(list({ [ROW_FILES]: { reads: storedFile(file) } })));
+  for (const one of [run.modules[0]!, { ...overRows, rows }])
+    assert.match(shareInputsProblem(run, { ...one, action }), /HTTP workers have no shares/);
 });
 
 test('caches neither a result of changed files nor that of a dependent which gets no outputs', () => {

@@ -1,10 +1,11 @@
 /** Checks that a module can be given the files on shares that it takes. */
 import { filesOf, filesOfParam } from '../files.ts';
-import { requiresOf } from '../foreach-spec.ts';
+import { requiresOf, requiresOfItems } from '../foreach-spec.ts';
 import { SOURCE_VARIABLE } from '../source.ts';
-import type { ModuleSpec, RunSpec } from '../types.ts';
+import type { ModuleSpec, Requires, RunSpec } from '../types.ts';
 import { shareFilesText } from './share-files.ts';
 import { shareTool } from './share-path.ts';
+import { sharesOfRow, submittedRows } from '../lists/rows.ts';
 
 /** @returns The error message, or ''. */
 export function shareInputsProblem(
@@ -15,14 +16,32 @@ export function shareInputsProblem(
     if (input === undefined || !('param' in input)) continue;
     const share = filesOfParam(params, input.param)?.share;
     if (share === undefined) continue;
-    const takes = `module ${module.name} takes ${shareFilesText(share)}`;
-    const tool = shareTool(share.name);
-    if (module.action.type === 'worker')
-      return `${takes}, but HTTP workers have no shares; upload the files, or pass the path as text`;
-    if ('variable' in input && input.variable === SOURCE_VARIABLE)
-      return `${takes} as its source, which must be uploaded`;
-    if (!requiresOf(module).every(({ tools }) => Object.hasOwn(tools, tool)))
-      return `${takes}, so it must require the tool ${tool}`;
+    const problem =
+      'variable' in input && input.variable === SOURCE_VARIABLE
+        ? `module ${module.name} takes ${shareFilesText(share)} as its source, which must be uploaded`
+        : placementProblem(module, share.name, requiresOf(module));
+    if (problem !== '') return problem;
   }
+  for (const [at, row] of submittedRows(module).entries())
+    for (const share of sharesOfRow(row)) {
+      const problem = placementProblem(module, share, [
+        requiresOfItems(module.foreach)?.[at] ?? module.requires,
+      ]);
+      if (problem !== '') return problem;
+    }
   return '';
+}
+
+function placementProblem(
+  { name, action }: ModuleSpec,
+  share: string,
+  requires: readonly Requires[],
+): string {
+  const takes = `module ${name} takes files on share ${share}`;
+  const tool = shareTool(share);
+  if (action.type === 'worker')
+    return `${takes}, but HTTP workers have no shares; upload the files, or pass the path as text`;
+  return requires.every(({ tools }) => Object.hasOwn(tools, tool))
+    ? ''
+    : `${takes}, so it must require the tool ${tool}`;
 }
