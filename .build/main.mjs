@@ -34,6 +34,7 @@ const entries = {
   host: 'src/executor/drivers/function/host.ts',
   'local-node': 'src/cli/local/node-process.ts',
   'module-helper': 'src/executor/workdir/isolation/helper-main.ts',
+  publisher: 'src/io/shares/publisher/main.ts',
   scanner: 'src/io/watch/scanner-main.ts',
   'share-reader': 'src/io/shares/reader/main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',

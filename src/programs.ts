@@ -11,6 +11,7 @@ const sources = {
   host: './executor/drivers/function/host.ts',
   'local-node': './cli/local/node-process.ts',
   'module-helper': './executor/workdir/isolation/helper-main.ts',
+  publisher: './io/shares/publisher/main.ts',
   scanner: './io/watch/scanner-main.ts',
   'share-reader': './io/shares/reader/main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',

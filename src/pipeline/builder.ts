@@ -555,6 +555,12 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly 'outputs-on-failure'?: boolean;
   /**
+   * The directory on a share that receives all `outputs`, as `share:NAME/PATH`, or one for each
+   * named output.
+   * @default nothing is published
+   */
+  readonly publish?: string | Readonly<Record<string, string>>;
+  /**
    * A condition. The module is skipped if it is false. `success()` is implied unless the condition
    * calls `success()`, `failure()`, `always()` or `cancelled()`.
    */

@@ -15,6 +15,7 @@ import type {
   Outcome,
 } from '../core/cell/spec/types.ts';
 import type { PackageEnvironment } from './packages.ts';
+import type { SharePath } from '../core/cell/spec/shares/share-path.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.
@@ -101,6 +102,8 @@ export interface Execution {
   readonly item?: ExecutionItem;
   /** The input files, each with the environment variable that gives the command their path. */
   readonly inputs: readonly ExecutionInput[];
+  /** Set for a publisher. */
+  readonly publication?: Publication;
   /** Set if some of the files are on shares. */
   readonly shares?: {
     /** The directories at which this node has those shares. */
@@ -130,6 +133,21 @@ export interface Execution {
    * undefined if the run has no such bundle.
    */
   readonly bundle: (name: string) => string | FilesRef | undefined;
+}
+
+/** The input of a publisher. Its files are named by their position in `Publication.files`. */
+export const PUBLISHED_VARIABLE = 'SKEIN_PUBLISHED';
+
+/** What a publisher writes. The paths of directories and files are below `root`. */
+export interface Publication {
+  readonly destination: SharePath;
+  /** The directory at which this node has the share. */
+  readonly root: string;
+  /** All directories, each after its parent. */
+  readonly directories: readonly string[];
+  readonly files: readonly string[];
+  /** The number of other files, which the share already has. */
+  readonly intact: number;
 }
 
 export interface ExecutionItem {

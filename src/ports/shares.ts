@@ -1,6 +1,7 @@
 /** The port to this node's shares (`--share`). No call blocks, even if a mount hangs. */
 import type { ShareFiles } from '../core/cell/spec/run-types.ts';
 import type { Cid } from '../core/lib/ids.ts';
+import type { BlobFile } from '../core/cell/spec/types.ts';
 
 export interface StampedFile {
   /** The path below `ShareFiles.path`, or '' for that path itself. */
@@ -19,6 +20,8 @@ export interface StampRequest {
    * @default all files that `share` selects now, sorted by path
    */
   readonly paths?: readonly string[];
+  /** Asks instead which of these blobs the share has, at their paths below its root. */
+  readonly equalTo?: readonly BlobFile[];
 }
 
 /** A `problem` is a whole clause, such as "share:lab/a.txt does not exist". */

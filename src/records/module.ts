@@ -376,6 +376,18 @@ const cacheHints = struct({
   listParams: names,
 });
 
+const publishes = struct({
+  /** The name of the share. */
+  name,
+  /** The destination directory below the share's root. */
+  path: text(limits.PATTERN_LENGTH_MAX),
+  /**
+   * The destinations of the module's last inputs. Other publishers write those, and this one only
+   * checks that their paths do not collide with its own.
+   */
+  others: values(text(limits.PATTERN_LENGTH_MAX), limits.FILES_PER_MODULE_MAX),
+});
+
 /**
  * All fields of a module except its name and dependencies. Modules that differ only in name and
  * dependencies share one template.
@@ -503,6 +515,8 @@ export const moduleTemplate = struct({
   rows: added(6, struct({ param: text(limits.NAME_LENGTH_MAX) })),
   /** The conda packages with which the module runs. */
   packages: added(6, packages),
+  /** Makes the module a publisher, which writes its inputs to a share instead of running `action`. */
+  publishes: added(6, publishes),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -3,10 +3,10 @@
  * results have the same name, each is prefixed with its module's name. This also applies if two
  * modules declare the same file name but only one of them produced the file.
  */
-import { consumedFiles } from '../../core/cell/state/copies.ts';
+import { intermediateFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { constantPrefix, isVariable } from '../../core/lib/paths/output-pattern.ts';
+import { belowPattern, isVariable } from '../../core/lib/paths/output-pattern.ts';
 import type { ResultMaker } from '../artifact-paths.ts';
 
 /** A final output of a run: one that no other module takes as an input. */
@@ -34,7 +34,7 @@ export interface ResultFile {
 export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
   const taken = new Set(
     modules.flatMap((module) =>
-      consumedFiles(module).map((input) => `${input.module} ${input.output}`),
+      intermediateFiles(module).map((input) => `${input.module} ${input.output}`),
     ),
   );
   return modules.flatMap((module, position) =>
@@ -42,27 +42,6 @@ export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
       .outputs.filter(({ name }) => !taken.has(`${position} ${name}`))
       .map(({ name, pattern }) => ({ module: position, output: name, pattern })),
   );
-}
-
-/**
- * Strips the literal prefix of a pattern from a file's path. For `out/*.jpg`, `out/a.jpg` becomes
- * `a.jpg`.
- */
-export function belowPattern(file: string, pattern: string): string {
-  const named = constantPrefix(pattern);
-  if (named !== '' && file.startsWith(`${named}/`)) return file.slice(named.length + 1);
-  return isVariable(pattern) ? file : file.slice(file.lastIndexOf('/') + 1);
-}
-
-/**
- * Strips the literal prefix of an output pattern from a directory's path. Returns '' if the
- * directory is itself part of that prefix, such as `out` for `out/*.jpg`; its contents then go at
- * the top level.
- */
-export function folderBelowPattern(folder: string, pattern: string): string {
-  return `${constantPrefix(pattern)}/`.startsWith(`${folder}/`)
-    ? ''
-    : belowPattern(folder, pattern);
 }
 
 /** Characters that are replaced when the name of a module or output becomes part of a file name. */

@@ -3,14 +3,13 @@
  * collisions, so symlinks are updated to point to the new names.
  */
 import type { BlobFolder, BlobFile } from '../../core/cell/spec/types.ts';
-import { isComputed } from '../../core/lib/paths/output-pattern.ts';
-import { safePath, type ResultMaker } from '../artifact-paths.ts';
 import {
   belowPattern,
   folderBelowPattern,
-  type ResultFile,
-  type ResultNames,
-} from './result-names.ts';
+  isComputed,
+} from '../../core/lib/paths/output-pattern.ts';
+import { safePath, type ResultMaker } from '../artifact-paths.ts';
+import type { ResultFile, ResultNames } from './result-names.ts';
 
 /** A file whose path and symlink target are relative to the download directory. */
 export type DownloadFile = Omit<BlobFile, 'cid'> & { readonly cid: string };

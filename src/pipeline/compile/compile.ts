@@ -58,6 +58,7 @@ import { checkSecretUses, secretsLister } from './secrets.ts';
 import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
+import { withPublishers } from '../publish/publishers.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -339,7 +340,10 @@ async function compileWith(
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
-  return withNumberTypes(spec, typedParams(pipeline.params, texts));
+  return withNumberTypes(
+    withPublishers(spec, expanded.modules, context),
+    typedParams(pipeline.params, texts),
+  );
 }
 
 function fileWarnings(wanted: readonly ParamFiles[], source: FoundSource | undefined): string[] {

@@ -133,6 +133,8 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const earlier = positions.get(name);
     const successes = then.successes.get(name);
     if (earlier === undefined || successes === undefined) continue;
+    // A publisher always runs, because its files may have been deleted.
+    if (module.publishes !== undefined) continue;
     const old = then.spec.modules[earlier]!;
     const forced =
       module.wait === undefined && overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);

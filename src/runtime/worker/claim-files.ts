@@ -6,6 +6,7 @@ import type {
   FilesRef,
   FileTree,
   ModuleSpec,
+  RunSpec,
 } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
@@ -35,6 +36,8 @@ export interface ClaimFiles {
   readonly listed: readonly string[];
   /** The checkpoint of an earlier execution; null if there is none. */
   readonly checkpoint: FilesRef | null;
+  /** Set for a publisher, which needs the patterns of other modules' outputs. */
+  readonly run?: RunSpec;
 }
 
 /**

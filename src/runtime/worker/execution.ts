@@ -160,7 +160,8 @@ function inOrder(value: Json): Json {
     : value;
 }
 
-export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): ClaimFiles {
+export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
+  const { modules } = run;
   const { inputs, inputHolders, item, checkpoint } = claim;
   const template = templateOf(claim);
   const gathered = modules[template]!.needs.filter((need) => modules[need]!.foreach !== undefined);
@@ -171,6 +172,7 @@ export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): ClaimFile
     checkpoint,
     gathered: new Set(gathered),
     listed: listedOutputs(modules, template),
+    ...(modules[template]!.publishes && { run }),
   };
 }
 

@@ -36,6 +36,7 @@ import { sentence } from '../../core/cell/spec/sentences.ts';
 import { locateShareFiles, type ShareUse } from './share-files.ts';
 import { ShareGuard } from './share-guard.ts';
 import { isPackagePin, withoutLock } from '../../core/cell/images/package-pins.ts';
+import { withPublication } from './publication.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -255,6 +256,7 @@ export class InputGate {
       if (lists.push(list) % REFS_PER_TURN === 0)
         yield* wait((done) => void this.#context.after(0, done));
     }
+    if (execution.spec.publishes !== undefined) return yield* this.#publish(gathering, lists);
     const { item } = given;
     // `refsOf` puts the list that contains the item's file last.
     const listed = item?.source.type === 'file' ? lists.pop()!.files[item.source.position] : null;
@@ -282,6 +284,19 @@ export class InputGate {
       ...(own === undefined || file === null ? {} : { item: { ...own, file } }),
     };
     yield* this.#prepare(gathering, listedExecution, lists, file);
+  }
+
+  /** Continues with `#prepare` for the files that a publisher has to write. */
+  *#publish(gathering: Gathering, lists: readonly FileTree[]): Flow {
+    const { execution, given } = gathering;
+    const begun = (abandon: () => void): void => void (gathering.giveUp = abandon);
+    const planned = yield* withPublication(this.#context, execution, given, lists, begun);
+    if ('code' in planned) return this.#endUnstarted(gathering, { error: planned });
+    // A use without files makes the guard requeue the module if the share is lost.
+    const share = planned.publication!.destination;
+    gathering.shares = { roots: [], uses: [{ share, files: [], isWhole: false, isItem: false }] };
+    const trees = planned.inputs.map(({ files }) => ({ files, folders: [] }));
+    yield* this.#prepare(gathering, planned, trees, null);
   }
 
   /**

@@ -53,7 +53,7 @@ export class ShareGuard {
     for (const { share } of refs) {
       if (share === undefined) continue;
       const root = this.#context.ports.shares?.root(share.name);
-      if (root === undefined) return lost(share.name);
+      if (root === undefined) return shareLost(share.name);
       roots.set(share.name, root);
     }
     return roots;
@@ -95,7 +95,7 @@ export class ShareGuard {
       missing = check.uses.find(({ share }) => shares!.root(share.name) === undefined)?.share.name;
       timer = this.#context.after(LOOK_EVERY_MS, look);
       if (missing === undefined || before === undefined || spec.effectful) return;
-      stop = lost(missing);
+      stop = shareLost(missing);
       executor.cancel(fence, 'now', 'NODE_EXHAUSTED');
     };
     let timer = this.#context.after(LOOK_EVERY_MS, look);
@@ -127,11 +127,11 @@ export class ShareGuard {
   }
 }
 
-function lost(name: string): ModuleError {
+export function shareLost(name: string): ModuleError {
   return { code: SHARE_LOST, message: `share ${name} is not available on this node` };
 }
 
-function filesOrError(result: Stamped): ShareCheck['stamps'] | ModuleError {
+export function filesOrError(result: Stamped): ShareCheck['stamps'] | ModuleError {
   if (result instanceof Error) return { code: SHARE_LOST, message: result.message };
   const files: (readonly StampedFile[])[] = [];
   for (const stamps of result) {

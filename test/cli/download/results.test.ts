@@ -11,17 +11,14 @@ import {
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import {
-  belowPattern,
-  folderBelowPattern,
-  ResultNames,
-} from '../../../src/io/results/result-names.ts';
+import { ResultNames } from '../../../src/io/results/result-names.ts';
 import type { FilesRef, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
 import { until } from '../../e2e/support/until.ts';
 import type { FakeNode } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 import { TestBed, type CliResult } from '../harness.ts';
+import { belowPattern, folderBelowPattern } from '../../../src/core/lib/paths/output-pattern.ts';
 
 test("downloaded file names omit the literal prefix of the output's glob pattern", () => {
   const cases: [string, string, string][] = [

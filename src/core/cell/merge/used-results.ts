@@ -15,8 +15,9 @@ import { lastFence, sameResults } from './pairs.ts';
 export function usedResults(run: RunRecord, { modules }: RunSpec): Map<number, string> {
   const used = new Map<number, string>();
   for (const at of topologicalOrder(modules).toReversed()) {
-    const { name, needs, effectful } = modules[at]!;
-    const hasActed = effectful && producersOf(run, at).some((one) => lastFence(one) !== 0);
+    const { name, needs, effectful, publishes } = modules[at]!;
+    const isEffect = effectful || publishes !== undefined;
+    const hasActed = isEffect && producersOf(run, at).some((one) => lastFence(one) !== 0);
     const effect = hasActed ? name : used.get(at);
     if (effect !== undefined) for (const need of needs) used.set(need, effect);
   }

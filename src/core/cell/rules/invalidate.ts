@@ -8,7 +8,7 @@
 import type { CommandOf } from '../spec/commands.ts';
 import { logOf, storedLength } from '../state/execution-log.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { moduleName, openNeeds, specOf } from '../state/accessors.ts';
+import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts';
 import { forgetResult } from './cache.ts';
 import { judge } from '../state/conditions.ts';
 import { mustRebuildIfLost, presentHolders } from '../state/copies.ts';
@@ -88,6 +88,12 @@ function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent
     return failRun(state, run, reason, events);
   }
   reopen(state, module, sentence('rebuilding', { loss }), loss, events);
+  // The new outputs may differ from those that were published.
+  for (const child of childrenOf(run, module.template)) {
+    if (child.phase !== 'succeeded' || specOf(child).publishes === undefined) continue;
+    run.flow?.answers.delete(child.index);
+    reopen(state, child, sentence('awaitingRebuild', { module: spec.name }), loss, events);
+  }
   const note = sentence('askedAgain', { module: moduleName(module) });
   for (const approval of approvals) {
     editModule(state, approval).startedAt = 0;

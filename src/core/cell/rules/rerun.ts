@@ -217,6 +217,7 @@ function* takeOver(
     const standing =
       !again.has(index) &&
       !asked.has(index) &&
+      own.publishes === undefined &&
       !(own.wait?.approvers !== undefined && ahead?.has(index) === true) &&
       (own.effectful || !mixed.has(index)) &&
       needs.every((need) => taken[need] === 1) &&

@@ -211,6 +211,7 @@ const features: readonly VersionedFeature[] = [
         : undefined,
   },
   { since: 6, name: '`packages`', usage: ofModules(({ packages }) => packages) },
+  { since: 6, name: '`publish`', usage: ofModules(({ publishes }) => publishes) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
 ];

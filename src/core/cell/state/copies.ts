@@ -29,6 +29,11 @@ export function consumedFiles(
   return module.foreach?.source.type === 'files' ? [...taken, module.foreach.source] : taken;
 }
 
+/** Returns the outputs that a module keeps from being final artifacts. Publishing does not. */
+export function intermediateFiles(module: ModuleSpec): ReturnType<typeof consumedFiles> {
+  return module.publishes === undefined ? consumedFiles(module) : [];
+}
+
 const givenBySpec = new WeakMap<RunSpec, ReadonlySet<number>>();
 
 /**
@@ -41,7 +46,7 @@ function finalArtifactModules(spec: RunSpec): ReadonlySet<number> {
   const given = new Set<number>();
   const taken = new Set(
     spec.modules.flatMap((module) =>
-      consumedFiles(module).map((input) => `${input.module} ${input.output}`),
+      intermediateFiles(module).map((input) => `${input.module} ${input.output}`),
     ),
   );
   for (const [index, module] of spec.modules.entries())

@@ -21,3 +21,24 @@ export function constantPrefix(pattern: string): string {
   const glob = parts.findIndex(isVariable);
   return (glob === -1 ? parts : parts.slice(0, glob)).join('/');
 }
+
+/**
+ * Strips the literal prefix of a pattern from a file's path. For `out/*.jpg`, `out/a.jpg` becomes
+ * `a.jpg`.
+ */
+export function belowPattern(file: string, pattern: string): string {
+  const named = constantPrefix(pattern);
+  if (named !== '' && file.startsWith(`${named}/`)) return file.slice(named.length + 1);
+  return isVariable(pattern) ? file : file.slice(file.lastIndexOf('/') + 1);
+}
+
+/**
+ * Strips the literal prefix of an output pattern from a directory's path. Returns '' if the
+ * directory is itself part of that prefix, such as `out` for `out/*.jpg`; its contents then go at
+ * the top level.
+ */
+export function folderBelowPattern(folder: string, pattern: string): string {
+  return `${constantPrefix(pattern)}/`.startsWith(`${folder}/`)
+    ? ''
+    : belowPattern(folder, pattern);
+}

@@ -15,11 +15,20 @@ import { programOf, withoutScriptVariables } from './program.ts';
 import { findShell } from './shell.ts';
 import { findPerl } from '../../process/start-program.ts';
 import { givenIdentity } from '../../shared/environment.ts';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
+import { programPath } from '../../../programs.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
     start(task) {
       const { execution, action, env, startJob } = task;
+      if (execution.publication !== undefined) {
+        const command = `exec ${[process.execPath, programPath('publisher')].map(singleQuote).join(' ')}`;
+        return startJob({
+          head: { command, env: {} },
+          body: JSON.stringify(execution.publication),
+        });
+      }
       const { invocation } = execution.spec;
       const {
         command,

@@ -14,6 +14,7 @@ import type { Listed } from '../messages.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { Selection, splitSelection } from './select.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
+import { equalFiles } from '../publisher/equal-files.ts';
 
 /** The longest tick of file times that have fractions of a second, and of those without (FAT). */
 const FINE_TICK_MS = 20;
@@ -42,7 +43,8 @@ export class Stamper {
     return results;
   }
 
-  async stamp({ share, paths }: StampRequest): Promise<Stamps> {
+  async stamp({ share, paths, equalTo }: StampRequest): Promise<Stamps> {
+    if (equalTo !== undefined) return { files: await equalFiles(this.#view, equalTo) };
     try {
       if (paths === undefined)
         return { files: await this.#stampAll(share, await this.#select(share)) };

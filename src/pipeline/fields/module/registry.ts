@@ -32,6 +32,7 @@ import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
 import { todoField } from './todo.ts';
 import { waitField } from './action/wait.ts';
+import { publishField } from '../../publish/field.ts';
 
 export const moduleFields = [
   nameField,
@@ -62,6 +63,7 @@ export const moduleFields = [
   sourceField,
   filesField,
   outputsOnFailureField,
+  publishField,
   conditionField,
   continueOnErrorField,
   failedValuesField,

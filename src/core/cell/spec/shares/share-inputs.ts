@@ -3,15 +3,18 @@ import { filesOf, filesOfParam } from '../files.ts';
 import { requiresOf, requiresOfItems } from '../foreach-spec.ts';
 import { SOURCE_VARIABLE } from '../source.ts';
 import type { ModuleSpec, Requires, RunSpec } from '../types.ts';
-import { shareFilesText } from './share-files.ts';
+import { isSoundShare, shareFilesText } from './share-files.ts';
 import { shareTool } from './share-path.ts';
 import { sharesOfRow, submittedRows } from '../lists/rows.ts';
+import { isExclusive } from '../policy.ts';
 
 /** @returns The error message, or ''. */
 export function shareInputsProblem(
   { params }: Pick<RunSpec, 'params'>,
   module: ModuleSpec,
 ): string {
+  if (module.publishes !== undefined && !isSoundPublisher(module))
+    return `module ${module.name} is not a valid publisher; compile it from \`publish\``;
   for (const input of [...filesOf(module).inputs, module.foreach?.source]) {
     if (input === undefined || !('param' in input)) continue;
     const share = filesOfParam(params, input.param)?.share;
@@ -44,4 +47,17 @@ function placementProblem(
   return requires.every(({ tools }) => Object.hasOwn(tools, tool))
     ? ''
     : `${takes}, so it must require the tool ${tool}`;
+}
+
+function isSoundPublisher(module: ModuleSpec): boolean {
+  const { name, path, others } = module.publishes!;
+  return (
+    isSoundShare({ name, path }, 'tree') &&
+    Object.hasOwn(module.requires.tools, shareTool(name)) &&
+    filesOf(module).inputs.length > others.length &&
+    isExclusive(module) &&
+    module.action.type === 'run' &&
+    module.cache !== true &&
+    module.foreach === undefined
+  );
 }

@@ -50,6 +50,7 @@ const workerKeys: readonly string[] = [
   'inputs',
   'outputs',
   'outputs-on-failure',
+  'publish',
   ...itemKeys,
 ];
 const requiresKeys: readonly string[] = ['cpu', 'memory', 'labels'];

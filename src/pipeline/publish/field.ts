@@ -1,0 +1,106 @@
+/** Reads `publish`, which names the directories on shares that receive a module's outputs. */
+import { PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { readSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { namesOf, renamedTemplate } from '../expressions/renaming.ts';
+import { hasExpression, unlessInvalid } from '../expressions/syntax.ts';
+import { defineField } from '../fields/module/field.ts';
+import { filesField, outputPattern } from '../fields/module/files.ts';
+import { checkTemplate } from '../fields/references.ts';
+import * as types from '../fields/value-types.ts';
+import { describe } from '../text/map-reader.ts';
+import { didYouMean, quote, type Span } from '../text/problems.ts';
+import { suggest } from '../text/suggest.ts';
+
+export interface Publish {
+  /** The destination of each published output. It may contain expressions. */
+  readonly publish?: Readonly<Record<string, string>>;
+}
+
+export interface PublishDraft {
+  readonly destinations: readonly {
+    readonly outputs: readonly string[];
+    readonly template: string;
+    readonly span: Span;
+  }[];
+}
+
+const OWN_PATH_HINT =
+  'to give each item its own directory, put it in the path of the output, as in outputs: { result: "out/${{ item.sample }}/*" }';
+
+const destinationType = types.nonEmptyText(PATTERN_LENGTH_MAX);
+
+export const publishField = defineField({
+  keys: {
+    publish: {
+      type: types.anyOf(
+        destinationType,
+        types.mapOf(types.matching(outputPattern), destinationType),
+      ),
+      description:
+        'The directory on a share that receives all `outputs`, as `share:NAME/PATH`, or a map from output names to such directories. An expression may use `params` and `git`.',
+      expressions: true,
+    },
+  },
+  dependsOn: [filesField],
+  draft(fields, problems, { files }): PublishDraft {
+    const node = fields.get('publish');
+    if (node === undefined) return { destinations: [] };
+    const label = fields.label('publish');
+    const names = files.outputs.map(({ name }) => name);
+    if (fields.get('outputs') === undefined) {
+      problems.add(fields.keySpan('publish'), `${label} can only be used with \`outputs\``);
+      return { destinations: [] };
+    }
+    const entries = node.kind === 'map' ? node.entries : undefined;
+    for (const { key, keySpan } of entries ?? [])
+      if (!names.includes(key))
+        problems.add(keySpan, `${label}: the module has no output named ${quote(key)}`, {
+          allowed: names.join(', '),
+          hint: didYouMean(suggest(key, names)),
+        });
+    const written = entries?.map(({ key, value }) => ({ outputs: [key], value }));
+    return {
+      destinations: (written ?? [{ outputs: names, value: node }]).flatMap(({ outputs, value }) => {
+        if (value.kind === 'scalar' && typeof value.value === 'string')
+          return [{ outputs, template: value.value, span: value.span }];
+        problems.add(value.span, `${label} must name a directory on a share`, {
+          found: describe(value),
+          allowed: 'share:NAME/PATH, or { OUTPUT: share:NAME/PATH }',
+        });
+        return [];
+      }),
+    };
+  },
+  read(_fields, _problems, { destinations }): Publish {
+    const entries = destinations.flatMap(({ outputs, template }) =>
+      outputs.map((output) => [output, template] as const),
+    );
+    return entries.length === 0 ? {} : { publish: Object.fromEntries(entries) };
+  },
+  check({ destinations }, { scope, text, problems }) {
+    for (const { template, span } of destinations) {
+      const label = `${scope.label}: \`publish\``;
+      const read = readSharePath(template);
+      const other = unlessInvalid(() => namesOf(template))?.find(
+        ({ context }) => context !== 'params' && context !== 'git',
+      );
+      if (other !== undefined)
+        problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {
+          allowed: 'expressions over params and git',
+          hint: ['item', 'matrix'].includes(other.context) ? OWN_PATH_HINT : undefined,
+        });
+      else if (hasExpression(template))
+        checkTemplate(template, span, text, { ...scope, label }, problems);
+      else if ('problem' in read)
+        problems.add(span, `${label}: ${quote(template)} ${read.problem}`);
+    }
+  },
+  rewrite({ publish }, rename) {
+    if (publish === undefined) return {};
+    const entries = Object.entries(publish).map(
+      ([output, template]) => [output, renamedTemplate(template, rename)] as const,
+    );
+    return { publish: Object.fromEntries(entries) };
+  },
+  toJson: ({ publish }) => (publish === undefined ? {} : { publish }),
+});

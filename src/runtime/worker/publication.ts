@@ -1,0 +1,117 @@
+/** Decides which files a publisher writes, so that only those are fetched. */
+import { filesOf } from '../../core/cell/spec/files.ts';
+import {
+  foldedPath,
+  joinPath,
+  parentsOf,
+  readConflicts,
+} from '../../core/cell/spec/shares/publishing.ts';
+import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
+import type { BlobFile, FileTree, ModuleError } from '../../core/cell/spec/types.ts';
+import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
+import { PUBLISHED_VARIABLE, type Execution } from '../../ports/executor.ts';
+import type { Stamps } from '../../ports/shares.ts';
+import type { NodeContext } from '../context.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { ClaimFiles } from './claim-files.ts';
+import { filesOrError, shareLost } from './share-guard.ts';
+
+const FILES_PER_TURN = 2000;
+
+/** All paths are below the share's root. */
+interface Layout {
+  readonly files: ReadonlyMap<string, BlobFile>;
+  readonly directories: ReadonlySet<string>;
+}
+
+/**
+ * Returns the execution with a `publication`, and with the files that the share lacks as its input.
+ * @param lists One for each of `refsOf(given)`.
+ * @param begun Receives a function that abandons the comparison.
+ */
+export function* withPublication(
+  context: NodeContext,
+  execution: Execution,
+  given: ClaimFiles,
+  lists: readonly FileTree[],
+  begun: (abandon: () => void) => void,
+): Flow<Execution | ModuleError> {
+  const { name, path } = execution.spec.publishes!;
+  const layout = yield* layOut(context, execution, given, lists);
+  if (typeof layout === 'string') return { code: 'MODULE_OUTPUT', message: layout };
+  const { shares } = context.ports;
+  const root = shares?.root(name);
+  if (root === undefined) return shareLost(name);
+  const all = [...layout.files.values()];
+  const request = { share: { name, path: '' }, equalTo: all };
+  const found = filesOrError(
+    yield* wait<readonly Stamps[] | Error>((done) => begun(shares!.stamp([request], done))),
+  );
+  if ('code' in found) return found;
+  const intact = new Set(found[0]!.map((file) => file.path));
+  const missing = all.filter((file) => !intact.has(file.path));
+  const files = missing.map((file, at) => ({ ...file, path: String(at) }));
+  return {
+    ...execution,
+    env: {},
+    inputs: [{ variable: PUBLISHED_VARIABLE, single: false, files }],
+    publication: {
+      destination: { name, path },
+      root,
+      directories: [...layout.directories],
+      files: missing.map((file) => file.path),
+      intact: intact.size,
+    },
+  };
+}
+
+/** Gives the files the paths that `--out` would, but returns an error where that renames one. */
+function* layOut(
+  context: NodeContext,
+  { spec }: Execution,
+  { inputs: refs, run }: ClaimFiles,
+  lists: readonly FileTree[],
+): Flow<Layout | string> {
+  const { name, path: destination, others } = spec.publishes!;
+  const layout = { files: new Map<string, BlobFile>(), directories: new Set<string>() };
+  const conflictAt = readConflicts(run!);
+  const taken = new Map<string, { readonly cid: string; readonly maker: string }>();
+  let [next, count] = [0, 0];
+  for (const [at, input] of filesOf(spec).inputs.entries()) {
+    if ('param' in input) return 'only outputs can be published';
+    const producer = run!.modules[input.module]!;
+    const { pattern } = filesOf(producer).outputs.find((each) => each.name === input.output)!;
+    const maker = `output ${input.output} of ${producer.name}`;
+    const other = others[at - (refs.length - others.length)];
+    const trees = lists.slice(next, (next += refs[at]!.length));
+    for (const entry of trees.flatMap(({ files, folders }) => [...files, ...folders])) {
+      if (++count % FILES_PER_TURN === 0) yield* wait((done) => void context.after(0, done));
+      const isFile = 'cid' in entry;
+      const below = (isFile ? belowPattern : folderBelowPattern)(entry.path, pattern);
+      const path = joinPath(other ?? destination, below);
+      for (const place of ['', ...parentsOf(path), path]) {
+        const cid = isFile && place === path ? entry.cid : '';
+        const first = taken.get(foldedPath(place)) ?? { cid, maker };
+        if (first.cid !== cid)
+          return collision(sharePathText({ name, path: place }), first.maker, maker);
+        // The publisher's own inputs come first. Collisions among the others are not its concern.
+        if (other !== undefined) continue;
+        taken.set(foldedPath(place), first);
+        if (cid === '') layout.directories.add(place);
+      }
+      if (!isFile || other !== undefined) continue;
+      const conflict = conflictAt(name, path);
+      if (conflict) return conflict(producer.name, input.output);
+      // A symlink becomes a copy, which every file system and every client can read.
+      const { link: _link, ...file } = entry;
+      layout.files.set(path, { ...file, path });
+    }
+  }
+  return layout;
+}
+
+function collision(path: string, first: string, second: string): string {
+  return first === second
+    ? `${first} has different files for ${path} (ignoring case); give each item its own path in \`outputs\`, such as "out/\${{ item.sample }}.txt"`
+    : `${first} and ${second} have different files for ${path} (ignoring case); rename one, or publish them to separate directories`;
+}
