@@ -20,6 +20,7 @@ import {
   sumOf,
   SERVICE_VARIABLE,
   TEXT_VARIABLE,
+  UNIQUE_FILES_VARIABLE,
   textOutput,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
@@ -417,8 +418,9 @@ export class SimExecutor implements Executor {
     const sum = sumOf(running.execution);
     const text = textOutput(Number(spec.env[TEXT_VARIABLE] ?? 0), sum);
     const values = { sum, ...listOutput(spec.env, sum), ...(text !== '' && { text }) };
+    const content = spec.env[UNIQUE_FILES_VARIABLE] === undefined ? sum : this.#kernel.now;
     const files = ok
-      ? storeOutputFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added)
+      ? storeOutputFiles(this.#shelf, spec, content, this.#process.wall(), this.#added)
       : {};
     // If the node cannot store the outputs, the module is requeued for another node.
     if (files === undefined)

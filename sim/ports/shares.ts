@@ -12,10 +12,11 @@ export function simShares(
   mounted: ReadonlyMap<string, SimShare>,
   process: Process,
 ): Shares {
-  const stampsOf = ({ share, paths }: StampRequest): Stamps => {
+  const stampsOf = ({ share, paths, equalTo }: StampRequest): Stamps => {
     const content = mounted.get(share.name)!;
+    const equal = equalTo?.filter(({ path, cid }) => content.get(path)?.cid === cid);
     const files = [];
-    for (const path of paths ?? content.keys()) {
+    for (const path of equal?.map((file) => file.path) ?? paths ?? content.keys()) {
       const file = content.get(path || share.path);
       if (file === undefined) return { problem: `${path || share.path} does not exist` };
       files.push({ path, cid: file.cid, version: file.cid, size: file.bytes.byteLength });

@@ -50,6 +50,7 @@ import { imagesApart } from './merged-runs/images-apart.ts';
 import { joinAsWorker } from './membership/join-as-worker.ts';
 import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
+import { publishApart } from './merged-runs/publish-apart.ts';
 import { sharesApart } from './merged-runs/shares-apart.ts';
 import { replacedApart } from './merged-runs/replaced-apart.ts';
 import { resumeAfterFailure } from './scheduling/resume-after-failure.ts';
@@ -218,6 +219,7 @@ export const scenarios: readonly Scenario[] = [
   resumeAfterFailure,
   replacedApart,
   sharesApart,
+  publishApart,
   rowsWithoutRuns,
   triggerInLastLog,
   filesApart,

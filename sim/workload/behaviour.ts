@@ -85,6 +85,9 @@ export function inputsSumOf(execution: Execution): number {
 /** Environment variable that makes a module produce a different output each time it is rebuilt. */
 export const VARIES_VARIABLE = 'VARIES';
 
+/** Every execution of a module that sets this environment variable has different output files. */
+export const UNIQUE_FILES_VARIABLE = 'UNIQUE_FILES';
+
 /** Environment variable that makes an item's output depend on its item alone. */
 export const ITEM_ONLY_VARIABLE = 'ITEM_ONLY';
 

@@ -16,7 +16,7 @@ const [A, B, C] = ['000000', '000001', '000002'];
 const version = (number: number): SimBlob => simBlobOf(Uint8Array.of(number));
 
 /** Gives a node the share, or takes it away. */
-function mount(node: SimNode, share: SimShare | undefined): void {
+export function mount(node: SimNode, share: SimShare | undefined): void {
   if (share === undefined) node.shares.delete(NAME);
   else node.shares.set(NAME, share);
   const { process, runtime } = node.incarnation!;

@@ -1,0 +1,91 @@
+/** A node publishes outputs to its share, and restores them without repeating the work. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { write } from '../../pipeline/git/checkout.ts';
+import { scenario } from '../support/scenario.ts';
+import { script } from '../support/test-node.ts';
+
+const pipeline = (ledger: string): string => `params:
+  to: { default: results }
+modules:
+  make:
+    foreach: [a, b, c]
+    fail-fast: false
+    cache: true
+    run: |
+      printf \${{ item }} >> ${ledger}
+      mkdir -p out/\${{ item }}/empty && cd out/\${{ item }}
+      printf \${{ item }} > name; ln -s name link; truncate -s 8M large; echo end >> large
+      test ! -e ${ledger}.\${{ item }}
+    outputs: { all: "out/\${{ item }}" }
+    publish: share:lab/\${{ params.to }}
+`;
+
+const collisions = `modules:
+  items: { foreach: [a, b], run: "echo \${{ item }} > f", outputs: { o: f }, publish: share:lab/x }
+  one: { run: echo 1 > f, outputs: { o: f }, publish: share:lab/y/z }
+  two: { run: mkdir -p d/z; echo 2 > d/z/f, outputs: { o: d }, publish: share:lab/y }
+  failed: { run: touch f; false, outputs: { o: f }, outputs-on-failure: true, publish: share:lab/x/1 }
+  reader:
+    inputs: { IN: share:lab/results/a/name }
+    run: mkdir d; echo new > d/name
+    outputs: { o: d }
+    publish: share:lab/results/a
+`;
+
+scenario('outputs are published to a share', {}, async (cluster, step) => {
+  const cwd = join(cluster.root, 'project');
+  const ledger = join(cwd, 'ran');
+  const at = (path: string): string => join(cwd, 'nas', path);
+  write(cwd, {
+    'p.yaml': pipeline(ledger),
+    'c.yaml': collisions,
+    'nas/.skein-share': '',
+    'ran.c': '',
+  });
+  const node = await cluster.launch('n0', { args: ['--share', `lab=${at('')}`] });
+  const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
+  const skein = (code: number, ...args: string[]): string => {
+    const options = { cwd, env, encoding: 'utf8', timeout: 60_000 } as const;
+    const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], options);
+    assert.equal(status, code, stdout + stderr);
+    return stdout + stderr;
+  };
+  const content = (path: string): string => readFileSync(at(path), 'utf8');
+
+  await step('the items that succeed are published', async () => {
+    skein(1, 'run', 'p.yaml');
+    assert.deepEqual(readdirSync(at('results')), ['a', 'b']);
+    assert.deepEqual(readdirSync(at('results/a')), ['empty', 'large', 'link', 'name']);
+  });
+  await step('only deleted, altered and new files are written', async () => {
+    const { ino, mtimeMs } = statSync(at('results/a/large'));
+    for (const file of [ledger, `${ledger}.c`, at('results/a/name')]) rmSync(file);
+    writeFileSync(at('results/b/name'), 'x');
+    skein(0, 'run', 'p.yaml', '--out', 'out');
+    const after = statSync(at('results/a/large'));
+    assert.deepEqual([after.ino, after.mtimeMs], [ino, mtimeMs]);
+    assert.equal(spawnSync('diff', ['-r', at('results'), join(cwd, 'out')]).status, 0);
+  });
+  await step('a resume and a new destination repeat no work', async () => {
+    rmSync(at('results/a/name'));
+    skein(0, 'run', 'p.yaml', '--resume', 'latest');
+    skein(0, 'run', 'p.yaml', '-p', 'to=moved');
+    assert.equal(content('results/a/name') + content('moved/b/link'), 'ab');
+    assert.equal(readFileSync(ledger, 'utf8'), 'c');
+  });
+  await step('colliding paths and overwritten inputs fail the run', async () => {
+    const output = skein(1, 'run', 'c.yaml');
+    assert.match(output, /output o of items has different files for share:lab\/x\/f/);
+    assert.match(output, /of two and output o of one have different files for share:lab\/y\/z\/f/);
+    assert.match(output, /also reads share:lab\/results\/a\/name.*needs\.reader\.outputs\.o/);
+    assert.deepEqual(readdirSync(at('')), ['.skein-share', 'moved', 'results', 'y']);
+  });
+  await step('a rerun of the failed modules also restores the files of the others', async () => {
+    rmSync(at('y'), { recursive: true });
+    skein(1, 'runs', 'rerun', 'latest', '--failed');
+    assert.equal(content('y/z/f'), '1\n');
+  });
+});
