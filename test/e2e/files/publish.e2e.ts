@@ -46,6 +46,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     'ran.c': '',
   });
   const node = await cluster.launch('n0', { args: ['--share', `lab=${at('')}`] });
+  await cluster.ready();
   const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
   const skein = (code: number, ...args: string[]): string => {
     const options = { cwd, env, encoding: 'utf8', timeout: 60_000 } as const;
