@@ -83,7 +83,7 @@ export class TestNode {
   readonly exited: Promise<Ended>;
   ended: Ended | undefined;
   readonly #child: ChildProcess;
-  readonly #socketPath: string;
+  readonly socketPath: string;
   #errors = '';
 
   constructor(init: TestNodeInit) {
@@ -93,7 +93,7 @@ export class TestNode {
     this.dataDir = init.dataDir;
     this.mark = init.mark;
     const env = { ...plainEnvironment(), ...init.env, SKEIN_LOG_FORMAT: 'json', [MARK]: init.mark };
-    this.#socketPath = socketPathOf(init.dataDir, env);
+    this.socketPath = socketPathOf(init.dataDir, env);
     const [command = '', ...args] = [
       ...(init.prefix ?? []),
       process.execPath,
@@ -161,7 +161,7 @@ export class TestNode {
         body === undefined ? undefined : typeof body === 'string' ? body : JSON.stringify(body);
       const sent = request(
         {
-          socketPath: this.#socketPath,
+          socketPath: this.socketPath,
           host: 'localhost',
           method,
           path,

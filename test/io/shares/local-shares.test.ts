@@ -136,7 +136,7 @@ test('a missing or empty directory is unavailable until it has a file [full]', a
 
 test('a hanging or lost mount takes only its own share away [full]', { skip }, async (t) => {
   if (spawnSync('bindfs', ['--version']).status !== 0) return t.skip('bindfs is not installed');
-  const [server, lab] = [directory(t, ['real']), directory(t, ['stray'])];
+  const [server, lab] = [directory(t, ['real']), directory(t, [])];
   const bindfs = spawn('bindfs', ['-f', '--no-allow-other', server, lab], { stdio: 'ignore' });
   const exited = once(bindfs, 'exit');
   try {
@@ -157,6 +157,7 @@ test('a hanging or lost mount takes only its own share away [full]', { skip }, a
     assert.deepEqual(await paths('*'), ['real']);
     bindfs.kill('SIGTERM');
     await exited;
+    fs.writeFileSync(join(lab, 'stray'), '');
     await assert.rejects(paths('*'), /is not mounted, although it was earlier/);
   } finally {
     bindfs.kill('SIGCONT');
