@@ -160,6 +160,12 @@ function explainValue(
   const span = { start: at, end: at + value.length };
   const [first = ''] = value;
   if (first === '') return undefined;
+  if (key === 'packages' && first === '[' && /, *[>!]/.test(value))
+    return {
+      span,
+      message: 'YAML cannot read this version range, because its comma ends the list item',
+      detail: { hint: 'put the package in quotes, as in ["python>=3.10,!=3.11"]' },
+    };
   if (value.startsWith('- '))
     return {
       span,

@@ -45,6 +45,11 @@ modules:
   assert.equal(unknownAt(5, spec), '`packages`');
 });
 
+test('explains a version range that YAML cannot read', async () => {
+  for (const range of ['a>=1,!=2', 'a<2,>=1'])
+    await assert.rejects(load(`modules:\n  a:\n    packages: [${range}]\n`), /package in quotes/);
+});
+
 test('an expression keeps the spelling of a number, and yields only a package', async () => {
   const pipeline = await load(`
 params: { v: { type: number, default: 3.10 }, tool: { type: string } }
