@@ -141,6 +141,7 @@ const moduleFiles = z.strictObject({
           .refine(wellFormed, 'must be well-formed Unicode'),
         optional: z.boolean().optional(),
         listsPaths: z.boolean().optional(),
+        table: z.string().optional(),
       }),
     )
     .max(FILES_PER_MODULE_MAX),

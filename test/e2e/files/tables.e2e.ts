@@ -91,8 +91,35 @@ scenario(
       );
     });
 
+    await step(
+      'a resumed row runs again if it is given the other rows of a dependency',
+      async () => {
+        const reader = (name: string, given: object): object => ({
+          foreach,
+          needs: 'first',
+          run: `echo ${name} \${{ item.id }} >> ${ledger}`,
+          ...given,
+        });
+        const pipeline = {
+          params: { samples: { type: 'table', default: 'ids.csv' } },
+          modules: {
+            first: { foreach, run: 'echo n=1 | tee f >> "$SKEIN_OUTPUT"', outputs: { f: 'f' } },
+            files: reader('files', { inputs: { ALL: '${{ needs.first.outputs.f }}' } }),
+            values: reader('values', { env: { ALL: '${{ needs.first.outputs.n }}' } }),
+          },
+        };
+        write('ids.csv', 'id\na\n');
+        await run(pipeline);
+        write('ids.csv', 'id\na\nb\n');
+        assert.equal(
+          await run(pipeline, ['--resume', 'latest']),
+          'files a, files b, values a, values b',
+        );
+      },
+    );
+
     await step('a table that a module wrote is checked, and only its new rows run', async () => {
-      const written = (text: string): object => ({
+      const written = (text: string, cache = true): object => ({
         modules: {
           list: {
             run: `printf '${text}' > x.csv`,
@@ -101,7 +128,7 @@ scenario(
           each: {
             needs: 'list',
             foreach: '${{ needs.list.outputs.sheet }}',
-            cache: true,
+            cache,
             run: `echo \${{ item.path }} \${{ item.name }} >> ${ledger}`,
           },
         },
@@ -111,6 +138,11 @@ scenario(
       assert.match(output, /each \(008\)/);
       await skein(['runs', 'results', 'latest', '-o', 'csv']);
       assert.match(output, /path,name[^]*008,b/);
+      await run(written('path,name\n007,a\n', false));
+      assert.equal(
+        await run(written('path,name\n009,c\n007,a\n', false), ['--resume', 'latest']),
+        '009 c',
+      );
       assert.equal(await run(written('path,nme\n007,a\n'), [], 1), '');
       assert.match(output, /table in output `sheet` has no column `name`/);
     });
