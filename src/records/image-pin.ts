@@ -25,3 +25,8 @@ export const imagePins = list(imagePin, IMAGES_PER_RUN_MAX);
 
 /** Binds an image name to one image for the rest of a run. */
 export type ImagePin = Infer<typeof imagePin>;
+
+/** Returns the size of the pins' locks, which are ASCII. */
+export function lockBytes(pins: readonly ImagePin[]): number {
+  return pins.reduce((sum, { lock = '' }) => sum + lock.length, 0);
+}

@@ -50,11 +50,6 @@ export function withoutLock({ name, arch, id }: ImagePin): ImagePin {
   return { name, arch, id };
 }
 
-/** Returns the size of the pins' locks, which are ASCII. */
-export function lockBytes(pins: readonly ImagePin[]): number {
-  return pins.reduce((sum, { lock = '' }) => sum + lock.length, 0);
-}
-
 /** Lists the packages of a lock (`ports/packages.ts`), ordered by name. */
 function versionsOf({ lock = '' }: ImagePin): PackageVersion[] {
   const files = lock.matchAll(

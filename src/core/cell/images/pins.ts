@@ -3,7 +3,7 @@
  * command in the log decides the image for all executions of the run. See docs/internals/claims.md.
  * Packages are pinned in the same list and by the same rules (`package-pins.ts`).
  */
-import { IMAGES_PER_RUN_MAX, type ImagePin } from '../../../records/image-pin.ts';
+import { IMAGES_PER_RUN_MAX, lockBytes, type ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
@@ -17,7 +17,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { LOCKS_PER_RUN_BYTES_MAX } from '../../../records/packages.ts';
-import { isPackagePin, lockBytes } from './package-pins.ts';
+import { isPackagePin } from './package-pins.ts';
 
 /**
  * The error code of a result that asks the reducer to reuse an earlier result, which the leader

@@ -2,7 +2,7 @@
 import type { StateLimit } from '../../../records/retention.ts';
 import { FINISHED_BYTES_MAX, FINISHED_MODULES_MAX, FINISHED_RUNS_MAX } from '../spec/limits.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { lockBytes } from '../images/package-pins.ts';
+import { lockBytes } from '../../../records/image-pin.ts';
 
 export type Load = Record<StateLimit, number>;
 
