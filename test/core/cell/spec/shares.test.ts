@@ -75,11 +75,17 @@ test('recognises commands that would skip the symlinks of an input', () => {
     'n=$(find "$IN" -type f | wc -l)',
     'cd "${IN}" && find . -type f',
     'tar czf a.tgz -C "$IN" .',
-    'rsync -a "$IN"/ out',
+    'rsync -r "$IN"/ out',
+    'rsync -a "$IN"/ /backup',
+    'rsync -a "$IN"/ host:out',
     'grep -rl x $IN',
   ];
   const right = [
     'find -L "$IN" -type f',
+    'find jobs -type f -exec tool --ref "$IN" {} +',
+    '(cd "$IN" && cat *) > all; find . -type f',
+    'grep -r "$IN" logs',
+    'rsync -a "$IN"/ work && cat work/*',
     'find "$IN" -name "*.mov"',
     'find "$INDEX" -type f',
     'tar -chf a.tar "$IN"',
