@@ -34,6 +34,7 @@ const layouts = {
   'a sep= line': `sep=|\n${CLEAN.replaceAll(',', '|')}`,
   'spaces around quoted values': CLEAN.replaceAll(/[^,\n]+/g, ' "$&" '),
   'empty columns on both sides': CLEAN.replaceAll(/.+/g, ',$&,,').replaceAll(',', '\t'),
+  'all 16,384 columns of a sheet': CLEAN.replaceAll('\n', `${','.repeat(16_381)}\n`),
   'the index column of pandas': ',id,gene,depth\n0,007,SEPT2,1.5\n1,3.10,Mü€,1250\n',
   'decomposed accents': CLEAN.normalize('NFD'),
   JSON: '[{"id":"007","gene":"SEPT2","depth":1.5},\n{"depth":"1250","id":3.10,"gene":"Mü€"}]',
@@ -83,6 +84,19 @@ test('an optional column is null where it is empty or missing', () => {
     assert.deepEqual(cellsOf(content, OPTIONAL), [{ id: 'a', gene: 'b', depth: null }]);
 });
 
+test('a missing optional column is not confused with a value or a numbered column', () => {
+  assert.equal(cellsOf('id,kind\na,depths\nb,c', { ...OPTIONAL, used: [] }).length, 2);
+  const columns = { fastq_2: { type: 'file', required: false } } as const;
+  assert.deepEqual(cellsOf('fastq_1\na', { columns, used: [] }), [{ fastq_1: 'a', fastq_2: null }]);
+});
+
+const SAMPLE = { columns: {}, used: ['sample'] };
+
+test('one name finds the header below a title or a comment, and may also be a value', () => {
+  for (const title of ['', 'Run 7,\n', 'Run 7, Monday\n\n', '# Run 7, Monday\n'])
+    assert.equal(cellsOf(`${title}sample,kind\n\na,sample\nb,blank`, SAMPLE).length, 2);
+});
+
 test('keeps a sample that is called total', () => {
   assert.equal(cellsOf(`${CLEAN}total,TP53,3`).length, 3);
 });
@@ -123,6 +137,12 @@ const refusals: [string, string | Uint8Array, RegExp, Partial<TableRequest>?][] 
   ['an unclosed quote', `${CLEAN}\na,"b,1\nc,d,2`, /unclosed quote in row 5/],
   ['two tables in one file', CLEAN + CLEAN, /repeats its header in row 4/],
   ['a row of totals', `${CLEAN}Total,,1251.5`, /totals in row 4/],
+  ['totals with thousands', 'sample;n\na;1.000,5\nb;2.000,5\nSumme;3.001', /totals/, SAMPLE],
+  ['rounded totals of money', 'sample,n\na,$1.33\nb,$1.33\nTotal,$2.67', /totals/, SAMPLE],
+  ['a value that looks like a header', 'id,kind\na,sample\nb,blank', /row 1 or row 2/, SAMPLE],
+  ['a title that looks like a header', 'Sample,Liver\n\nsample,n\na,1', /row 1 or row 3/, SAMPLE],
+  ['a title that repeats the only column', 'Sample\nsample\na', /repeats its header/, SAMPLE],
+  ['a value beyond the last column', `sample${','.repeat(2000)}x\na`, /1,000 columns/, SAMPLE],
   ['two possible delimiters', 'a,b;c\n1,2;3', /both `;` and `,`.*row 1/, NO_NAMES],
   ['a header that may be a title', 'id,\na,b\nc,d', /row 1 may be a title/, NO_NAMES],
   ['a broken JSON line', '{"id":1}\n\n{"id":', /not valid JSON in row 3/],

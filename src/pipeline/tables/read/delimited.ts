@@ -2,25 +2,30 @@
 import { FOREACH_ITEMS_MAX } from '../../../core/cell/spec/limits.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { quote } from '../../text/problems.ts';
-import { checkNames, checkSize, declaredColumn } from './columns.ts';
+import { checkNames, checkSize, columnKey, declaredColumn } from './columns.ts';
 import { delimiterName, findHeader, type Header } from './header.ts';
+import { readNumber, type DecimalMark } from './numbers.ts';
 import { readRecords } from './records.ts';
 import { TableProblem, type Grid, type GridRow, type TableRequest } from './table.ts';
 
 /** A first line that tells Excel the delimiter. Excel does not show it as a row. */
 const SEPARATOR_LINE = /^"?sep=(.)"?\n/i;
 const TOTAL = /^(?:(?:grand |sub)?total[es]?|totaal|sum|summe|somme|gesamt(?:ergebnis)?):?$/i;
+/** A sheet saves rounded numbers, so their sum may differ from its total by this fraction. */
+const ROUNDING_MAX = 0.01;
 
 export function readDelimited(whole: string, request: TableRequest): Grid {
   const given = SEPARATOR_LINE.exec(whole)?.[1] ?? request.delimiter;
   const text = whole.replace(SEPARATOR_LINE, '');
   const header = findHeader(text, given === undefined ? ['\t', ';', ','] : [given], request);
-  const { number, cells: names } = header.row;
+  const { number, cells: all } = header.row;
+  const names = all.slice(0, all.findLastIndex((name) => name !== '') + 1);
   const named = (cells: readonly string[]): string[] =>
     names.flatMap((name, at) => (name === '' ? [] : [cells[at] ?? '']));
   checkSize(0, names.length);
   checkNames(named(names), request, ` in row ${number}`);
-  const { rows, problem } = readRecords(text, header.delimiter, number + FOREACH_ITEMS_MAX + 1);
+  const rowsMax = number + FOREACH_ITEMS_MAX + 1;
+  const { rows, problem } = readRecords(text, header.delimiter, rowsMax, all.length);
   if (problem !== undefined) throw problem;
   const body = rows.filter((row) => row.number > number);
   checkSize(body.length, names.length);
@@ -51,7 +56,7 @@ function checkRow({ number, cells }: GridRow, { row, delimiter }: Header, cellsM
     throw new TableProblem(
       `has ${formatCount(cells.length, 'cell')} in row ${number}, but the header in row ${row.number} has ${row.cells.length}; complete the row or remove it`,
     );
-  if (row.cells.every((name, at) => name === (cells[at] ?? '')))
+  if (row.cells.every((name, at) => columnKey(name) === columnKey(cells[at] ?? '')))
     throw new TableProblem(`repeats its header in row ${number}; remove that row`);
 }
 
@@ -60,12 +65,16 @@ function refuseTotals(body: readonly GridRow[]): void {
   const [last, others] = [body.at(-1), body.slice(0, -1)];
   const label = last?.cells.find((cell) => cell !== '') ?? '';
   if (last === undefined || others.length < 2 || !TOTAL.test(label)) return;
-  const amount = (cell = ''): number => Number(cell.replace(',', '.'));
+  const isSum = (at: number, mark: DecimalMark): boolean => {
+    const amount = ({ cells }: GridRow): number =>
+      Number(readNumber(cells[at]?.replaceAll(/[\p{Sc}%\s]/gu, '') || '0', mark));
+    const total = others.reduce((sum, row) => sum + amount(row), 0);
+    return Math.abs(total / amount(last) - 1) < ROUNDING_MAX;
+  };
   const isSummary = last.cells.some((cell, at) =>
     cell === ''
       ? others.every(({ cells }) => (cells[at] ?? '') !== '')
-      : Math.abs(others.reduce((sum, { cells }) => sum + amount(cells[at]), 0) / amount(cell) - 1) <
-        1e-6,
+      : isSum(at, '.') || isSum(at, ','),
   );
   if (isSummary)
     throw new TableProblem(

@@ -1,7 +1,7 @@
 /** Finds the delimiter and the header row of a delimited file. */
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
-import { columnKey, knownNames } from './columns.ts';
+import { columnKey, declaredColumn, knownNames } from './columns.ts';
 import { readRecords } from './records.ts';
 import { TableProblem, type GridRow, type TableRequest } from './table.ts';
 
@@ -41,8 +41,7 @@ export function findHeader(
     })),
   );
   if (candidates.length === 0) throw readings[0]!.problem ?? new TableProblem('is empty');
-  const known = [...knownNames(request).keys()];
-  const best = known.length > 0 ? byNames(candidates, known) : byLayout(candidates);
+  const best = byNames(candidates, request) ?? byLayout(candidates);
   const [first, second] = highest(best, ({ row }) => -row.number) as [Candidate, Candidate?];
   if (second !== undefined && second.width > 1 && first.width > 1)
     throw new TableProblem(
@@ -51,18 +50,43 @@ export function findHeader(
   return first;
 }
 
-function byNames(candidates: readonly Candidate[], known: readonly string[]): Candidate[] {
-  const matches = ({ row }: Candidate): number => {
+function byNames(candidates: readonly Candidate[], request: TableRequest): Candidate[] | undefined {
+  const known = [...knownNames(request).keys()];
+  const matches = ({ row }: Candidate): string[] => {
     const keys = new Set(row.cells.map(columnKey));
-    return known.filter((key) => keys.has(key)).length;
+    return known.filter((key) => keys.has(key));
   };
-  const best = highest(candidates, matches);
-  // A title may be the name of a column, and so may a value. Only a title is narrower than the table.
-  if (matches(best[0]!) > 0)
-    return highest(best, (one) => (coversRows(one) ? Math.min(one.width, 2) : 0));
+  const best = highest(candidates, (one) => matches(one).length);
+  if (matches(best[0]!).length > 0) {
+    // A title may be the name of a column, and so may a value. Only a title is narrower than the table.
+    const wide = highest(best, (one) => (coversRows(one) ? Math.min(one.width, 2) : 0));
+    const first = highest(wide, ({ row }) => -row.number)[0]!;
+    const [key, ...more] = matches(first);
+    if (more.length === 0) refuseOtherHeader(first, key!);
+    return wide;
+  }
+  const required = known.find((key) => declaredColumn(request, key)?.required !== false);
+  if (required === undefined) return undefined;
   // No name matches, so choose the row that gives the most helpful error.
-  const near = highest(best, ({ row }) => Number(suggest(known[0]!, row.cells) !== undefined));
+  const near = highest(best, ({ row }) => Number(suggest(required, row.cells) !== undefined));
   return highest(near, ({ width }) => width);
+}
+
+/** A single name may also be a value below the real header, or a label in a title above it. */
+function refuseOtherHeader({ row, above, below, width }: Candidate, key: string): void {
+  const column = row.cells.map(columnKey).indexOf(key);
+  const mayBeData = width > 1 && above.at(-1)?.number === row.number - 1;
+  const other =
+    above.find((one) => mayBeData && widthOf(one) >= width && !one.cells[0]!.startsWith('#')) ??
+    below.find(
+      ({ number, cells }, at) =>
+        number > (below[at - 1] ?? row).number + 1 && columnKey(cells[column] ?? '') === key,
+    );
+  if (other === undefined) return;
+  const numbers = [row.number, other.number].sort((a, b) => a - b);
+  throw new TableProblem(
+    `is ambiguous: its header may be row ${numbers.join(' or row ')}; check that the header has ${quote(key)}, and declare another of its columns in \`columns\``,
+  );
 }
 
 function byLayout(candidates: readonly Candidate[]): Candidate[] {

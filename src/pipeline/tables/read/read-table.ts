@@ -30,7 +30,11 @@ export function readTable(bytes: Uint8Array, request: TableRequest): Table {
   const absent = [...known.values()].filter((name) => !present.includes(name));
   const others = present.filter((name) => !known.has(columnKey(name)));
   for (const name of absent) {
-    const near = suggest(name, others);
+    // `fastq_1` is not a misspelling of `fastq_2`.
+    const near = suggest(
+      name,
+      others.filter((other) => unnumbered(other) !== unnumbered(name)),
+    );
     if (near !== undefined)
       throw new TableProblem(
         `has a column ${quote(near)} in its header, but not the optional column ${quote(name)}; correct the spelling, or declare both`,
@@ -47,6 +51,10 @@ export function readTable(bytes: Uint8Array, request: TableRequest): Table {
     cells: Object.fromEntries(columns.map((name, at) => [name, values[at]![row] ?? null])),
   }));
   return { columns, rows, warnings };
+}
+
+function unnumbered(name: string): string {
+  return columnKey(name).replaceAll(/[1-9]\d*/g, '1');
 }
 
 /** Returns the text of a table, with LF line ends. */

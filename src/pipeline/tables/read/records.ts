@@ -13,11 +13,16 @@ export interface Records {
   readonly problem?: TableProblem;
 }
 
-/** Reads at most `rowsMax` rows that have a value. The lines of `text` must end with LF. */
-export function readRecords(text: string, delimiter: string, rowsMax: number): Records {
+/**
+ * Reads at most `rowsMax` rows that have a value. The lines of `text` must end with LF.
+ * @param width The usual number of cells in a row, which affects only the speed.
+ */
+export function readRecords(text: string, delimiter: string, rowsMax: number, width = 1): Records {
+  // The parser builds a costly error for each row whose width differs from that of the first.
+  const padding = width > 1 ? [delimiter.repeat(width - 1)] : [];
   const rows: GridRow[] = [];
   try {
-    parse(text, {
+    parse([...padding, text].join('\n'), {
       delimiter,
       record_delimiter: '\n',
       ltrim: true,
@@ -29,7 +34,10 @@ export function readRecords(text: string, delimiter: string, rowsMax: number): R
       skip_empty_lines: true,
       on_record(record: string[], info) {
         const cells = record.map((cell) => cell.trim());
-        const number = info.records + info.empty_lines;
+        const number = info.records + info.empty_lines - padding.length;
+        // The cell after the limit holds the rest of the row, which may be only empty columns.
+        if (cells[TABLE_COLUMNS_MAX]?.replaceAll(delimiter, '') === '')
+          cells[TABLE_COLUMNS_MAX] = '';
         if (cells.some((cell) => cell !== '')) rows.push({ number, cells });
         // The parser's own limit would count rows of empty cells too.
         if (rows.length === rowsMax) throw new EnoughRows();
@@ -41,7 +49,7 @@ export function readRecords(text: string, delimiter: string, rowsMax: number): R
   } catch (error) {
     if (error instanceof EnoughRows) return { rows };
     if (!(error instanceof CsvError)) throw error;
-    const number = Number(error['records']) + Number(error['empty_lines']);
+    const number = Number(error['records']) + Number(error['empty_lines']) - padding.length;
     const message = `has a misplaced or unclosed quote in row ${number + 1}; put the whole value in quotes, and double each quote inside it`;
     return { rows, problem: new TableProblem(message) };
   }
