@@ -14,9 +14,10 @@ import { mount } from './shares-apart.ts';
 const OUTPUT = 'result';
 const WRITE_MS = 1000;
 
-/** Submits a producer, its publisher and a module that keeps the run open. The request is sent twice. */
+/** Submits a producer, its publisher and a reader that starts after `openMs`. The request is sent twice. */
 function submit(scene: Scene, openMs: number, change: Partial<ModuleSpec> = {}): string {
   const [producer, publisher] = chain(5000, 2 * WRITE_MS) as [ModuleSpec, ModuleSpec];
+  const files = { inputs: [{ variable: 'IN', module: 0, output: OUTPUT }], outputs: [] };
   const modules: ModuleSpec[] = [
     {
       ...producer,
@@ -28,10 +29,11 @@ function submit(scene: Scene, openMs: number, change: Partial<ModuleSpec> = {}):
       ...publisher,
       requires: { ...publisher.requires, tools: { [shareTool('lab')]: '*' } },
       policy: { ...ordinaryModule, limits: [{ key: 'share:lab', max: 1 }] },
-      files: { inputs: [{ variable: 'IN', module: 0, output: OUTPUT }], outputs: [] },
+      files,
       publishes: { name: 'lab', path: '', others: [] },
     },
     ...modulesOf(1, { kind: 'ok', durationMs: openMs }, { name: 'open', timeoutMs: 0 }),
+    ...modulesOf(1, { kind: 'ok', durationMs: 100 }, { name: 'reader', needs: [0, 2], files }),
   ];
   return scene.submit(modules, { key: scene.submit(modules) });
 }
@@ -99,17 +101,12 @@ export const publishApart: Scenario = {
     mount(leader, share);
     demandPublished(interrupted, 'the loss of the leader', 1);
 
-    // The only copy of an artifact is lost after it was published.
-    const [first, other] = pairOf(scene);
-    const rebuilt = submit(scene, 150_000);
+    // All copies of an artifact are lost after it was published.
+    const rebuilt = submit(scene, 30_000);
     const isPublished = (): boolean => scene.runOf(rebuilt)?.modules[1]!.phase === 'succeeded';
     scene.until('the publication', isPublished, 60_000);
-    first.blobs.lose(written.pop()!);
-    scene.crash(other, 'power');
-    scene.crash(first, 'power');
-    scene.boot(first);
-    scene.newLeader([first]);
-    mount(first, share);
+    const published = written.pop()!;
+    for (const { blobs } of scene.cluster.nodes) blobs.lose(published);
     demandPublished(rebuilt, 'a rebuild', 2);
   },
 };
