@@ -15,6 +15,6 @@ export function remoteShares(client: Client): ShareAccess {
   };
   return shareAccess(ask, async (cid) => {
     const content = await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`);
-    return Buffer.concat(await Array.fromAsync<Uint8Array>(content));
+    return Buffer.concat((await content.toArray()) as Uint8Array[]);
   });
 }

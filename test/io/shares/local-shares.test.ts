@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,6 +13,8 @@ import type { Stamps } from '../../../src/ports/shares.ts';
 import { BLOB_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { decodeTree } from '../../../src/protocol/tree-codec.ts';
 import { until } from '../../e2e/support/until.ts';
+import { cidOfText } from '../../../src/io/shares/reader/text-cid.ts';
+import { cidOf } from '../../../src/protocol/cid.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 
@@ -42,6 +45,11 @@ function open(t: TestContext, ...args: Parameters<LocalShares['start']>) {
   return { shares, list, paths };
 }
 
+test('a stamp is spelled as multiformats spells a CID', () => {
+  for (let at = 0; at < 200; at++)
+    assert.equal(cidOfText(`é${at}`), cidOf('raw', hash('sha256', `é${at}`, 'buffer')));
+});
+
 test('selects the same files as a local parameter [full]', { skip }, async (t) => {
   const names = 'a.txt B.txt é.txt [1].txt .dot ._a.txt Thumbs.db s/c.txt s/d/e.mov @eaDir/x.txt';
   const root = directory(
@@ -62,7 +70,9 @@ test('selects the same files as a local parameter [full]', { skip }, async (t) =
       pattern,
     );
     const requests = [{ share }, { share, paths: files.map(({ path }) => path) }];
-    for (const again of (await new Promise((done) => shares.stamp(requests, done))) as Stamps[])
+    for (const again of (await new Promise<unknown>((done) =>
+      shares.stamp(requests, done),
+    )) as Stamps[])
       assert.deepEqual(
         'files' in again && again.files.map(({ cid }) => cid),
         files.map(({ cid }) => cid),

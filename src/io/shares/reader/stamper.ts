@@ -1,5 +1,5 @@
 /** Lists files on a share with their stamps: CIDs that identify a version of a file on every node. */
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { posix, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShareFiles } from '../../../core/cell/spec/run-types.ts';
@@ -8,13 +8,13 @@ import type { Cid } from '../../../core/lib/ids.ts';
 import type { ShareQuery } from '../../../pipeline/files/param-files.ts';
 import { isFileName } from '../../../pipeline/params/given-files.ts';
 import type { StampedFile, StampRequest, Stamps } from '../../../ports/shares.ts';
-import { cidOf } from '../../../protocol/cid.ts';
 import { byPath, encodeTree } from '../../../protocol/tree-codec.ts';
 import type { Listed } from '../messages.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { Selection, splitSelection } from './select.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
 import { equalFiles } from '../publisher/equal-files.ts';
+import { cidOfText } from './text-cid.ts';
 
 /** The longest tick of file times that have fractions of a second, and of those without (FAT). */
 const FINE_TICK_MS = 20;
@@ -103,8 +103,7 @@ export class Stamper {
       const file = found ?? this.#view.file(where);
       const { size, modifiedUs, isTimeCoarse } = file;
       this.#tickMs = Math.max(this.#tickMs, isTimeCoarse ? COARSE_TICK_MS : FINE_TICK_MS);
-      const stampOf = (state: string): Cid =>
-        cidOf('raw', hash('sha256', `share\0${share.name}\0${where}\0${state}`, 'buffer'));
+      const stampOf = (state: string): Cid => cidOfText(`share\0${share.name}\0${where}\0${state}`);
       // A symlink may be pointed at another file of the same size and time.
       const target = file.real
         .slice(this.#view.root.length)
