@@ -308,7 +308,7 @@ async function assemble(
     });
   const closed = exit.promise.then(() => closeAll(parts));
   return {
-    api: libraryApi(api),
+    api: libraryApi(api, blobs.shares),
     blobs,
     nodeId: basis.identity.nodeId,
     name,

@@ -51,6 +51,11 @@ export interface FileParam extends ParamBase {
    * paths.
    */
   readonly type: 'file' | 'files';
+  /**
+   * Identifies files on a share by their content instead of their size and modification time.
+   * @default false
+   */
+  readonly checksum?: boolean;
   /** The path or pattern to use if none is given, relative to the pipeline file. */
   readonly default?: string;
 }
@@ -73,6 +78,17 @@ export interface TableDefinition {
   readonly decimal?: '.' | ',';
   /** The encoding of a file that is neither UTF-8 nor UTF-16, such as `windows-1252`. */
   readonly encoding?: string;
+}
+
+/** The long form of `share:NAME/PATH` in `inputs` and `foreach`. */
+interface SharePathDefinition {
+  /** A file, directory or pattern, as `share:NAME/PATH`. */
+  readonly path: string;
+  /**
+   * Identifies the files by their content instead of their size and modification time.
+   * @default false
+   */
+  readonly checksum?: boolean;
 }
 
 /** A CSV, TSV, JSON or JSON Lines file whose rows a `foreach` iterates over. */
@@ -624,7 +640,7 @@ export interface ModuleDefinition extends PassthroughFields {
    * `${{ needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with
    * `call`.
    */
-  readonly inputs?: Readonly<Record<string, string | readonly string[]>>;
+  readonly inputs?: Readonly<Record<string, string | readonly string[] | SharePathDefinition>>;
   /**
    * The artifacts to keep, as a map from name to a path or pattern inside the working directory.
    * Not allowed with `call`.
@@ -635,7 +651,7 @@ export interface ModuleDefinition extends PassthroughFields {
    * from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from
    * `${{ fromJSON(params.NAME) }}`. `nodes` runs it once on every node that meets `requires`.
    */
-  readonly foreach?: string | readonly Json[];
+  readonly foreach?: string | readonly Json[] | SharePathDefinition;
   /**
    * With `foreach: 'nodes'`, what happens to the item of a node that is offline, asleep, drained or
    * without slots.

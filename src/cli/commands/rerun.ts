@@ -23,6 +23,7 @@ export const rerun = defineCommand({
   details: [
     'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
     'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
+    'Files on a share are listed again. If they have changed, `--failed` and `--module` are refused.',
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
     'The exit code is 6 if the run has not finished, or if `--failed` is given and no module failed.',
   ],

@@ -30,6 +30,8 @@ import { plainParamsOf } from '../server/json-body.ts';
 import { operation } from '../server/operation.ts';
 import { type View, declaredFields } from '../../api/view.ts';
 import { notImplemented } from '../server/problem.ts';
+import { hasSameModules, outdatedRun } from '../../io/submissions/share-reruns.ts';
+import { decodeSpec } from '../../protocol/spec-codec.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -113,19 +115,29 @@ export const runOperations = [
     handle: async (services, { params: { run }, body, request, write, reply }) => {
       const { params, ...options } = body ?? {};
       const submission = { ...write, by: callerOf(request).actor };
-      if (params === undefined)
+      const outdated = params
+        ? undefined
+        : await outdatedRun(services.api, services.blobs.shares, run);
+      if (params === undefined && outdated === undefined)
         return accepted(reply, await services.api.rerun(run, { ...options, ...submission }));
-      if (options.failedOnly === true || (options.modules ?? []).length > 0)
+      const isPartial = options.failedOnly === true || (options.modules ?? []).length > 0;
+      if (outdated && (isPartial || outdated.spec.origin === undefined)) throw outdated.refusal;
+      if (isPartial)
         throw new SkeinError(
           'REQUEST_INVALID',
           '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
         );
-      const spec = await orPlainNumbers(params, plainParamsOf(request), async (given) =>
+      const spec = await orPlainNumbers(params ?? {}, plainParamsOf(request), async (given) =>
         readSubmission(
           await rerunSubmission(services.api, services.blobs, run, given, options),
           services,
         ),
       );
+      if (
+        outdated &&
+        !hasSameModules(outdated.spec, 'bytes' in spec ? decodeSpec(spec.bytes) : spec)
+      )
+        throw outdated.refusal;
       return accepted(reply, await services.api.submit(spec, submission));
     },
   }),

@@ -29,6 +29,7 @@ import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLANNED_MAX } from './lim
 import { planOnCluster } from './cluster-plan.ts';
 import { parseSubmission } from './read.ts';
 import { previewFilesOf } from './sent-files.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 
 const unread: PipelineCheckJson = {
   valid: false,
@@ -56,7 +57,7 @@ export async function checkPipelineText(
   const { pipeline: text, file = 'pipeline.yaml', params = {}, from, local } = submission;
   let known = unread;
   try {
-    const loaded = await loadText(text, file, from, place, local !== undefined);
+    const loaded = await loadText(text, file, from, withoutChecksums(place), local !== undefined);
     const pipeline = withoutFileDefaults(loaded.pipeline);
     known = { ...unread, name: pipeline.name, params: paramsOf(pipeline) };
     if (pipeline.on) known = { ...known, on: causesOf(pipeline.on) };
@@ -97,9 +98,20 @@ export async function checkPipelineText(
 function withoutFileDefaults(pipeline: Pipeline): Pipeline {
   const params = Object.entries(pipeline.params).map(([name, spec]) => [
     name,
-    isFileType(spec.type) && spec.default !== null ? { ...spec, required: true } : spec,
+    isFileType(spec.type) && spec.default !== null && !isSharePath(String(spec.default))
+      ? { ...spec, required: true }
+      : spec,
   ]);
   return { ...pipeline, params: Object.fromEntries(params) as Pipeline['params'] };
+}
+
+/** A check runs after every edit in the web UI, so it must not read whole files. */
+function withoutChecksums(place: SubmissionStore): SubmissionStore {
+  const { shares } = place;
+  if (shares === undefined) return place;
+  const list: typeof shares.list = (queries) =>
+    shares.list(queries.map((query) => ({ ...query, checksum: false })));
+  return { ...place, shares: { ...shares, list } };
 }
 
 function causesOf(on: PipelineOn): NonNullable<PipelineCheckJson['on']> {
@@ -115,7 +127,7 @@ function causesOf(on: PipelineOn): NonNullable<PipelineCheckJson['on']> {
 }
 
 function paramsOf({ params }: Pipeline): PipelineParamJson[] {
-  return Object.entries(params).map(([name, { written, ...spec }]) => ({
+  return Object.entries(params).map(([name, { written, checksum: _checksum, ...spec }]) => ({
     name,
     ...spec,
     default: written ?? spec.default,

@@ -27,7 +27,7 @@ export const localFilesSchema = z
     }),
     listings: z.record(anyPath, z.array(anyPath)).meta({
       description:
-        'The `.py` files and the subdirectories (ending in `/`) of each needed directory, by its path relative to `directory`',
+        'The `.py` files and the subdirectories (ending in `/`) of each needed directory, by its path relative to `directory`. The key `share:` lists local names that start with `share:`, which then do not refer to shares',
     }),
     files: z.record(anyPath, z.string()).meta({ description: 'The text of each needed file' }),
     source: z

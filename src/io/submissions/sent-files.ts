@@ -18,6 +18,7 @@ import { inParallel } from '../in-parallel.ts';
 import { SentPythonFiles, type LocalFiles } from './local-files.ts';
 import { selectionsOf } from '../../pipeline/fields/module/source.ts';
 import { selectedTree } from '../../pipeline/files/source-selection.ts';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 
 /** The node has not read the source files, so their code may read anything about the run. */
 const unreadSource = {
@@ -36,7 +37,7 @@ export async function sentFilesOf(
   place: BlobPlace,
 ): Promise<SentFiles> {
   refuseOtherFiles(pipeline);
-  const params = paramsWithPaths(pipeline, given);
+  const params = paramsWithPaths(pipeline, given, local);
   const withSource = pipeline.modules.filter(({ source }) => source !== null);
   // Large files are requested last, so that they are not uploaded for an invalid pipeline.
   const bundles = await bundlesOf(pipeline, local);
@@ -113,7 +114,14 @@ function refuseOtherFiles(pipeline: Pipeline): void {
 }
 
 /** Returns the file parameters whose values are still paths on the client. */
-function paramsWithPaths(pipeline: Pipeline, given: Readonly<Record<string, Json>>): object[] {
+function paramsWithPaths(
+  pipeline: Pipeline,
+  given: Readonly<Record<string, Json>>,
+  local: LocalFiles,
+): object[] {
+  // Under this key, a client lists its files whose names look like paths on a share.
+  const names = new Set(local.listings?.['share:']);
+  const isOnShare = (path: string): boolean => isSharePath(path) && !names.has(path.split('/')[0]!);
   // The compiler fills in the computed defaults that are not given.
   const declared = Object.entries(pipeline.params).map(
     ([name, spec]) => [name, spec.computed ? { ...spec, required: false } : spec] as const,
@@ -121,7 +129,9 @@ function paramsWithPaths(pipeline: Pipeline, given: Readonly<Record<string, Json
   const values = resolveParams({ ...pipeline, params: Object.fromEntries(declared) }, given);
   return Object.entries(pipeline.params).flatMap(([name, { type }]) => {
     const files = isFileType(type) ? readGivenFiles(values[name] ?? null, type) : undefined;
-    return files?.from === 'paths' ? [{ name, type, paths: files.paths }] : [];
+    return files?.from === 'paths' && !files.paths.some(isOnShare)
+      ? [{ name, type, paths: files.paths }]
+      : [];
   });
 }
 

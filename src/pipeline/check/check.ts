@@ -218,6 +218,7 @@ function itemScope(
 ): Pick<Scope, 'item' | 'list' | 'isEveryNode'> {
   if (foreach === undefined) return { item: hasItems ? 'value' : 'none', list: '' };
   const { source } = foreach.foreach;
+  if (source.type === 'share') return { item: 'file', list: '' };
   if (source.type === 'nodes') return { item: 'value', list: '', isEveryNode: true };
   const param = source.type === 'expression' ? fileParam(source.text) : undefined;
   if (param !== undefined && Object.hasOwn(params, param) && isFileType(params[param]!.type))

@@ -59,6 +59,7 @@ import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { withPublishers } from '../publish/publishers.ts';
+import { withShareParams } from '../shares/hidden-params.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -220,7 +221,7 @@ async function compileWith(
     options,
     defaults,
   );
-  const wanted = await findParamFiles(pipeline, resolved, given, files);
+  const wanted = await findParamFiles(pipeline, resolved, given, options);
   // Report every error that can be found locally before uploading any files.
   const source =
     (kept ?? sent) === undefined && !isUnfetched
@@ -245,7 +246,13 @@ async function compileWith(
     warn: onDoubt,
   });
   const { trigger = beside?.trigger } = files;
-  const expanded = trigger === undefined ? withEmptyTrigger(withGit) : withGit;
+  const numbers = writtenNumbers(pipeline.params, given);
+  const { pipeline: expanded, ...shared } = await withShareParams(
+    trigger === undefined ? withEmptyTrigger(withGit) : withGit,
+    { params, standIns, numbers, isOnlySeen, place: files.place },
+  );
+  Object.assign(params, shared.refs);
+  wanted.push(...shared.wanted);
   checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
@@ -278,7 +285,7 @@ async function compileWith(
     onDoubt,
     file: expanded.origin.file,
     paramSpecs: expanded.params,
-    numbers: writtenNumbers(pipeline.params, given),
+    numbers,
     positions: new Map(expanded.modules.map(({ name }, position) => [name, position])),
     bundles,
     fileNames: new Map(Array.from(paths, ([param, list]) => [param, fileNames(list)])),

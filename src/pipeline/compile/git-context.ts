@@ -14,6 +14,7 @@ import { NO_CHECKOUT } from '../git/facts.ts';
 import type { GitReader } from '../git/reader.ts';
 import { gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
 import { GitFailure } from '../git/run-git.ts';
+import { renamedLiteral } from '../shares/literal.ts';
 
 export interface GitContextOptions {
   /**
@@ -189,6 +190,7 @@ function inModule(module: PipelineModule, rename: Rename): PipelineModule {
 
 function inList(source: PipelineForeach['source'], rename: Rename): PipelineForeach['source'] {
   if (source.type === 'expression') return { ...source, text: renamed(source.text, rename) };
+  if (source.type === 'share') return { ...source, share: renamedLiteral(source.share, rename) };
   if (source.type !== 'matrix') return source;
   const { matrix } = source;
   // A string in place of a list is an expression.

@@ -20,7 +20,7 @@ export function listParamsOf({ modules, params }: Pipeline): string[] {
     texts.push(JSON.stringify(module ?? null));
     for (const need of module?.needs ?? []) producers.add(need);
   }
-  const references = texts.join('\n').matchAll(/\bparams\s*(?:\.\s*|\[\s*')([\w-]+)/gi);
+  const references = texts.join('\n').matchAll(/\bparams\s*(?:\.\s*|\[\s*')([\w/-]+)/gi);
   const named = new Set(Array.from(references, ([, name = '']) => name.toLowerCase()));
   return Object.keys(params)
     .filter((name) => named.has(name.toLowerCase()))

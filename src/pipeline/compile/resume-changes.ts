@@ -13,6 +13,7 @@ import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 
 export interface ModuleChanges {
   /** Why an earlier success does not stand for the module any more, or ''. */
@@ -66,6 +67,8 @@ export function compareModules(
     inputs.find((name) => !isSourceParam(name)) ??
     params.find(({ name }) => namesParam(name) || (readsValues && !isFiles(name)))?.name;
   let change = used === undefined ? '' : `parameter ${used} has changed`;
+  const [share] = inputs.flatMap((name) => filesOfParam(now.params, name)?.share ?? []);
+  if (share !== undefined) change = `${shareFilesText(share)} has changed`;
   // An answer was given for the run as a whole.
   if (module.wait !== undefined && changed.size > 0)
     change = 'the parameters or source files have changed';

@@ -24,7 +24,7 @@ import {
 } from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
-import { listGiven } from '../shares/list-files.ts';
+import { listGiven, type Lister } from '../shares/list-files.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {
@@ -73,7 +73,7 @@ export async function findParamFiles(
   pipeline: Pick<Pipeline, 'params' | 'origin'>,
   params: Readonly<Record<string, Json>>,
   given: Readonly<Record<string, Json>>,
-  { place, directory = process.cwd() }: FileOptions,
+  { place, directory = process.cwd(), isOnlySeen }: FileOptions & Lister,
 ): Promise<ParamFiles[]> {
   const wanted: ParamFiles[] = [];
   const problems: { param: string; message: string; hint: string }[] = [];
@@ -86,7 +86,7 @@ export async function findParamFiles(
     try {
       const files = readGivenFiles(value, type)!;
       const base = isDefault ? pipeline.origin.directory : directory;
-      const ref = await listGiven(files, { type, checksum }, base, place);
+      const ref = await listGiven(files, { type, checksum }, base, { place, isOnlySeen });
       wanted.push({
         param,
         type,

@@ -159,6 +159,7 @@ function itemsOf(
     return [];
   };
   if (source.type === 'need') return refuse("item of another module's output");
+  if (source.type === 'share') return refuse('file');
   if (source.type === 'nodes') return refuse('node');
   const texts =
     source.type === 'expression'

@@ -54,6 +54,7 @@ import {
 } from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import { renamedLiteral } from '../shares/literal.ts';
 
 /**
  * The maximum length of a generated expression. It is below the expression library's limit, to
@@ -465,6 +466,7 @@ class Assembly {
     const [first = '', section, output = ''] = reference?.path ?? [];
     if (reference?.context === 'params' && section === undefined) {
       const { type, table } = this.#pipeline.params[first]!;
+      if (spec.checksum) this.#params[first] = { ...this.#pipeline.params[first]!, checksum: true };
       const isSameTable = spec.table === undefined || isDeepStrictEqual(table, spec.table);
       if (type === spec.type && isSameTable) return { type: 'param', param: first };
     }
@@ -502,7 +504,7 @@ class Assembly {
       own = `${wanted}_${at === 1 ? '' : at}`;
     const from = path.relative(this.#pipeline.origin.directory ?? '', pipeline.origin.directory!);
     const fallback =
-      typeof spec.default === 'string' && !/^(?:[/~]|blob:)/.test(spec.default)
+      typeof spec.default === 'string' && !/^(?:[/~]|blob:|share:)/.test(spec.default)
         ? path.posix.join(from, spec.default)
         : spec.default;
     this.#params[own] = { ...spec, required: false, default: given ?? fallback };
@@ -525,6 +527,8 @@ class Assembly {
     const { variable } = input;
     if ('module' in input)
       return [{ variable, module: `${part.name}/${input.module}`, output: input.output }];
+    if (input.share)
+      return [{ ...input, share: renamedLiteral(input.share, this.#insideOf(part)) }];
     const bound = this.#boundOf(part).get(input.param)!;
     return bound.type === 'output'
       ? inputsFrom(variable, bound.from)
@@ -574,6 +578,11 @@ class Assembly {
       return {
         ...foreach,
         source: { ...foreach.source, module: `${name}/${foreach.source.module}` },
+      };
+    if (foreach.source.type === 'share')
+      return {
+        ...foreach,
+        source: { type: 'share', share: renamedLiteral(foreach.source.share, rename) },
       };
     if (foreach.source.type === 'matrix')
       return { ...foreach, source: this.#partMatrix(part, foreach.source.matrix, rename) };

@@ -4,12 +4,22 @@ import path from 'node:path';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import { FilesProblem } from '../files/find-files.ts';
+import { FilesProblem, hasPattern } from '../files/find-files.ts';
 import type { BlobPlace, ShareQuery } from '../files/param-files.ts';
 import type { GivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 
-type Wanted = Pick<ShareQuery, 'type' | 'checksum'>;
+interface Wanted {
+  /** With `any`, the result is a tree unless the path names one file. */
+  readonly type: ShareQuery['type'] | 'any';
+  readonly checksum: boolean;
+}
+
+export interface Lister {
+  readonly place?: BlobPlace | undefined;
+  /** Whether a placeholder will do if there is no node to ask. */
+  readonly isOnlySeen?: boolean | undefined;
+}
 
 /** Whether a path is on a share. A local file or directory that has such a name comes first. */
 export function isOnShare(text: string, directory: string | null): boolean {
@@ -26,29 +36,43 @@ export async function listGiven(
   given: GivenFiles,
   wanted: Wanted,
   directory: string | null,
-  place: BlobPlace | undefined,
+  lister: Lister,
 ): Promise<FilesRef | undefined> {
   if (given.from === 'ref' && given.ref.share !== undefined)
-    return listShare(shareFilesText(given.ref.share), wanted, place);
+    return listShare(shareFilesText(given.ref.share), wanted, lister);
   if (given.from !== 'paths' || !given.paths.some((text) => isOnShare(text, directory)))
     return undefined;
   if (given.paths.length > 1)
     throw new FilesProblem(
       `has ${given.paths.length} paths, but files on a share take one; write a pattern such as share:NAME/{a,b}/*.txt`,
     );
-  return listShare(given.paths[0]!, wanted, place);
+  return listShare(given.paths[0]!, wanted, lister);
 }
 
 /** @throws FilesProblem */
 export async function listShare(
   text: string,
-  wanted: Wanted,
-  place: BlobPlace | undefined,
+  { type, checksum }: Wanted,
+  { place, isOnlySeen }: Lister,
 ): Promise<FilesRef> {
-  const where = readSharePath(text);
-  const [found = { problem: 'only a node can look up' }] =
-    'problem' in where ? [where] : ((await place?.shares?.list([{ ...where, ...wanted }])) ?? []);
-  if ('problem' in found)
-    throw new FilesProblem(`refers to ${quote(text)}, which ${found.problem}`);
-  return found;
+  const refuse = (problem: string): never => {
+    throw new FilesProblem(`refers to ${quote(text)}, which ${problem}`);
+  };
+  const share = readSharePath(text);
+  if ('problem' in share) return refuse(share.problem);
+  if (place?.shares === undefined) {
+    if (isOnlySeen !== true) return refuse('only a node can look up');
+    const unknown = { cid: 'unknown' as FilesRef['cid'], size: 0, count: 1, share };
+    return type === 'file'
+      ? { ...unknown, kind: 'file', name: 'unknown' }
+      : { ...unknown, kind: 'tree', name: '' };
+  }
+  const found = (
+    await place.shares.list([{ ...share, type: type === 'any' ? 'file' : type, checksum }])
+  )[0]!;
+  if (!('problem' in found)) return found;
+  if (type !== 'any') return refuse(found.problem);
+  const tree = await listShare(text, { type: 'files', checksum }, { place });
+  // A file that has only just become readable must not be given as a directory.
+  return tree.share?.patterns && !hasPattern(share.path) ? refuse(found.problem) : tree;
 }

@@ -16,6 +16,8 @@ import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './fil
 import { can } from '../api/viewer.ts';
 import { LocalProject } from './local-project.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
+import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
+import type { FilesRef } from '../../core/cell/spec/types.ts';
 
 /** Debounce delay between the last keystroke and the validation request. */
 const TYPING_MS = 300;
@@ -193,6 +195,8 @@ export function formValues(params: RunPipelineJson['params']): Draft['values'] {
 
 function valueOf(value: RunPipelineJson['params'][string]): Value | undefined {
   if (value === null) return undefined;
+  const { share } = value as Pick<FilesRef, 'share'>;
+  if (share !== undefined) return shareFilesText(share);
   if (typeof value === 'object') return knownFiles(value as KnownFiles);
   return typeof value === 'number' ? String(value) : value;
 }
@@ -389,7 +393,9 @@ function given(
   const value = from[name];
   // Check the value's type, because an edit to the pipeline may have changed the parameter's type.
   if (type === 'file' || type === 'files')
-    return typeof value === 'object' ? value.value : undefined;
+    return typeof value === 'object'
+      ? value.value
+      : (typeof value === 'string' && value) || undefined;
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))
     return undefined;
   // An empty field counts as "not set". The exception is a string parameter with a default, where

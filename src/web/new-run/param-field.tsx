@@ -155,6 +155,20 @@ function FileControl({ param, common }: { param: PipelineParamJson; common: Comm
           Choose a directory
         </FileButton>
       ) : null}
+      <span class="field grow">
+        <input
+          type="text"
+          aria-label="Path on a share"
+          aria-describedby={common['aria-describedby']}
+          placeholder="or share:NAME/PATH"
+          spellcheck={false}
+          value={typeof value === 'string' ? value : ''}
+          onInput={({ currentTarget }) => {
+            if (typeof value === 'object') value.cancel();
+            setValue(param.name, currentTarget.value);
+          }}
+        />
+      </span>
       {typeof value === 'object' ? <Progress name={param.name} files={value} /> : null}
     </div>
   );

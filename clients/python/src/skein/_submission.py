@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import glob
 import json
 import os
 import re
+import warnings
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -129,16 +131,26 @@ class Submission:
             )
 
         # Most pipelines need no files, and nodes of earlier versions refuse the key `local`.
-        try:
-            return post()
-        except InvalidPipelineError as error:
-            refusal = error
+        refusal = None
+        lookalikes = [
+            os.path.basename(each)
+            for directory in (".", glob.escape(str(self._directory)))
+            for each in glob.glob(f"{directory}/share:*")
+        ]
+        if lookalikes:
+            self._local["listings"]["share:"] = lookalikes
+            warnings.warn(f"The local {lookalikes[0]} hides any share of that name", stacklevel=3)
+        else:
+            try:
+                return post()
+            except InvalidPipelineError as error:
+                refusal = error
         losses = 0
         for requests in range(_SUBMISSION_REQUESTS_MAX):
             try:
                 return post(local=self._local)
             except ApiError as error:
-                if error.code == "REQUEST_INVALID" and requests == 0:
+                if error.code == "REQUEST_INVALID" and requests == 0 and refusal is not None:
                     raise refusal from None
                 losses += error.code == "BLOB_NOT_FOUND"
                 if error.code not in ("FILES_NEEDED", "BLOB_NOT_FOUND") or losses > _LOSSES_MAX:

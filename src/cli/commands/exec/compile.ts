@@ -9,6 +9,7 @@ import {
 import { sourceParam } from '../../../core/cell/spec/source.ts';
 import type {
   BlobFile,
+  FilesRef,
   InvocationSpec,
   Json,
   ModuleSpec,
@@ -30,6 +31,7 @@ import { itemVariables, legacyScriptOf } from './legacy-script.ts';
 import {
   FILES,
   invocationSpecOf,
+  shareVariable,
   STDIN,
   STDOUT,
   type Invocation,
@@ -40,6 +42,10 @@ import {
   packagesOfFile,
 } from '../../../pipeline/fields/module/action/read-packages.ts';
 import { readEnvFile } from '../../../pipeline/files/env-files.ts';
+import { ROW_FILES, storedFile } from '../../../core/cell/spec/lists/rows.ts';
+import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
+import { withRowShares } from '../../../pipeline/tables/compile-tables.ts';
+import { listShared } from './shares.ts';
 
 /** One run of the command: the only one, or that of an item. */
 export interface Task {
@@ -91,6 +97,11 @@ export async function planRun(
     packages: await packagesOf(flags, cwd),
     // `compilePlan` inserts the command and the values, so that `${{ … }}` in them stays text.
     run: 'true',
+    inputs:
+      local.shareInputs &&
+      Object.fromEntries(
+        local.shareInputs.map((text, at) => [shareVariable(at), asTemplate(text)]),
+      ),
     ...(declared.length > 0 && {
       outputs: Object.fromEntries(declared.map(([name, path]) => [name, { path, optional: true }])),
       'outputs-on-failure': true,
@@ -139,7 +150,9 @@ function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefine
     return { name, kind, invocation, script, items: own };
   };
   if (items === undefined) return [batch('command', 'command', [])];
-  const kinds = Map.groupBy(items, ({ file }) => (file === undefined ? 'values' : 'files'));
+  const kinds = Map.groupBy(items, ({ file, isOnShare }) =>
+    isOnShare ? 'shared' : file === undefined ? 'values' : 'files',
+  );
   return [...kinds].flatMap(([kind, all]) =>
     Array.from({ length: Math.ceil(all.length / LEGACY_FOREACH_ITEMS_MAX) }, (_, at) =>
       batch(
@@ -195,7 +208,7 @@ function asOptionError(error: unknown): never {
 
 export interface Compiled {
   readonly spec: RunSpec;
-  /** The blobs of the files that were sent, by `FoundFile.file`. */
+  /** The blobs of the files that were sent, by `FoundFile.file`, and the stamps of share paths. */
   readonly sent: ReadonlyMap<string, NamedBlob>;
 }
 
@@ -206,7 +219,9 @@ export async function compilePlan(
   place: BlobPlace,
   stdin: NamedBlob | undefined,
 ): Promise<Compiled> {
+  const shared = await listShared(local, place);
   const sent = await upload(local, place);
+  for (const [text, ref] of shared) sent.set(text, ref);
   const params: Record<string, Json> = {};
   for (const { name, items } of batches.filter(({ kind }) => kind === 'files')) {
     const files = items.map((item): BlobFile => {
@@ -232,7 +247,7 @@ export async function compilePlan(
       ? {}
       : { [sourceParam('')]: { ...(await putTree({ files, folders }, place)) } };
   const spec = await compileRun(pipeline, params, { place, beside: { bundles: {}, sources } });
-  const modules = spec.modules.map((module, at) => withBatch(module, batches[at]!));
+  const modules = spec.modules.map((module, at) => withBatch(module, batches[at]!, shared));
   return { spec: withOverrides({ ...spec, modules }, flags), sent };
 }
 
@@ -251,13 +266,26 @@ async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, 
   }
 }
 
-function withBatch(module: ModuleSpec, { kind, invocation, script, items }: Batch): ModuleSpec {
+function withBatch(
+  module: ModuleSpec,
+  { kind, invocation, script, items }: Batch,
+  shared: ReadonlyMap<string, FilesRef>,
+): ModuleSpec {
   const running = { ...module, invocation, action: { type: 'run', command: script } } as const;
-  if (kind !== 'values') return running;
-  const values = items.map((item) => (invocation.isNumbered ? numberedValue(item) : item.argument));
-  return {
+  if (kind === 'command' || kind === 'files') return running;
+  // An item on a share is a table row with one file, so the items can be in any order and place.
+  const rowOf = ({ argument, number }: Item): Json => ({
+    argument,
+    number,
+    [ROW_FILES]: { argument: storedFile(shared.get(argument)!) },
+  });
+  const values = items.map((item) =>
+    kind === 'shared' ? rowOf(item) : invocation.isNumbered ? numberedValue(item) : item.argument,
+  );
+  const listed: ModuleSpec = {
     ...running,
     foreach: { ...module.foreach!, source: { type: 'list', values } },
     itemNames: items.map(({ argument }) => shortened(argument, ITEM_NAME_LENGTH_MAX)),
   };
+  return kind === 'shared' ? withRowShares({ ...listed, rows: { param: '' } }) : listed;
 }

@@ -36,9 +36,10 @@ import { Session, type Job } from './session.ts';
 import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
-import { namedBlob } from '../../client/remote-blobs.ts';
+import { namedBlob, uploading } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 import { followAllNodes } from './all-nodes.ts';
+import { checkStamps, expandPatterns, hintAtShares } from './shares.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -85,7 +86,9 @@ export async function execute(
     throw usageError('--resume continues a list of items, but the command has no {}');
   const hasList = hasItems && (flags.resume !== true || isPiped(io));
   if (hasList || !hasItems) checkStdin(io, flags, hasItems);
-  const lines = hasList ? await readItems(io.stdin, flags.null === true) : undefined;
+  const lines = hasList
+    ? await expandPatterns(io, flags, await readItems(io.stdin, flags.null === true))
+    : undefined;
   if (lines?.length === 0) {
     const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
     line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
@@ -153,6 +156,7 @@ function resume(
       const wanted = new Set(numbers);
       const note = continueStdout(io, batch, outputFile);
       await checkShared(io, batch, await localFiles([]));
+      await uploading(io, client, (place) => checkStamps(io, place, batch, wanted));
       await checkItems(io, batch, wanted);
       await collectEarlier(io, client, batch, session.delivery, wanted);
       await checkStdout(io, client, batch, wanted);
@@ -186,10 +190,16 @@ async function jobOf(
     env: environmentOf(io, flags),
     directory: remotePath(local.root, io.cwd),
     directories: local.directories.map((directory) => remotePath(local.root, directory)),
+    shareInputs: local.shareInputs,
     hasStdin: flags.stdin === true,
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
     capturesStdout: !(io.stdout.isTTY && (io.stderr.isTTY || flags.allNodes === true)),
   };
+  if (local.items?.some((item) => item.isOnShare) && /\{(?:\.|\/\/)\}/.test(words.join(' ')))
+    say(
+      io,
+      '{.} and {//} are paths on the share, and files written there are not downloaded; to get a result here, name it with {/.}',
+    );
   const plan = await planRun(invocation, local, flags, io.cwd);
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
     line(io.stderr, UNMASKED_STDOUT);
@@ -199,6 +209,7 @@ async function jobOf(
 async function run(session: Session, job: Job): Promise<number> {
   const { io, client } = session;
   const { flags } = job;
+  await hintAtShares(io, client, job.plan.local);
   const upload = new RunUpload(io, client, flags.requestKey === undefined);
   const { spec, sent } = await compile(io, client, job, upload);
   if (flags.local === true) await prepareLocalRun(io, client, spec);

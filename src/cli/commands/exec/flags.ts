@@ -7,7 +7,9 @@ import type { FlagsOf } from '../../flags.ts';
 import { offlinePolicies } from '../../../core/cell/spec/foreach-spec.ts';
 
 export const execOptions = {
-  '--in <path>': repeatable('Send this file or directory to the command (repeatable)'),
+  '--in <path>': repeatable(
+    'Send this file or directory to the command, or use share:NAME/PATH in place (repeatable)',
+  ),
   '--out <path>': repeatable(
     'Download only this file, directory or pattern, and fail if it is missing (repeatable)',
   ),

@@ -19,7 +19,7 @@ export const STDIN = 'stdin';
 export const STDOUT = 'stdout';
 
 /** What a module runs: the only command, or one for each of its values or files. */
-export type ModuleKind = 'command' | 'values' | 'files';
+export type ModuleKind = 'command' | 'values' | 'files' | 'shared';
 
 export interface Invocation {
   /** The program and its arguments as typed. */
@@ -30,6 +30,8 @@ export interface Invocation {
   readonly directory: string;
   /** Further directories to create before the command starts. */
   readonly directories: readonly string[];
+  /** The paths of `--in` on shares. The node replaces them in `words` with its own paths. */
+  readonly shareInputs?: readonly string[] | undefined;
   readonly hasStdin: boolean;
   /** Whether standard output goes to the file `STDOUT` instead of the log. */
   readonly capturesStdout: boolean;
@@ -42,16 +44,35 @@ const SHELLS = new RegExp(`^${interpreterPattern('exec-script')}$`);
  * @throws SkeinError OPTION_INVALID if a placeholder is where a shell cannot take a value
  */
 export function invocationSpecOf(
-  { words, isShell, env, directory, directories, hasStdin, capturesStdout }: Invocation,
+  {
+    words,
+    isShell,
+    env,
+    directory,
+    directories,
+    hasStdin,
+    capturesStdout,
+    shareInputs = [],
+  }: Invocation,
   hasItems: boolean,
   omitsUnchanged: boolean,
 ): InvocationSpec {
   const typed = isShell ? [words.join(' ')] : words;
   const scriptAt = isShell ? 0 : scriptPosition(words);
+  const paths = shareInputs.map(
+    (text) => `(?<![\\w/])${text.replaceAll(/[^\w\s]/g, '\\$&')}(?=$|[\\s/"'\`,:;|&<>)])`,
+  );
+  const replaced = [
+    ...paths.toSorted((a, b) => b.length - a.length),
+    ...(hasItems ? [PLACEHOLDER.source.slice(1, -1)] : []),
+  ];
+  const pattern = new RegExp(`(${replaced.join('|')})`);
+  const nameOf = (piece: string): string =>
+    shareInputs.includes(piece) ? shareVariable(shareInputs.indexOf(piece)) : variableOf(piece);
   const piecesOf = (word: string, position: number): string[] => {
-    if (!hasItems) return [word];
-    if (position === scriptAt) return [withVariables(word)];
-    return word.split(PLACEHOLDER).map((piece, at) => (at % 2 === 0 ? piece : variableOf(piece)));
+    if (replaced.length === 0) return [word];
+    if (position === scriptAt) return [withVariables(word.split(pattern), nameOf)];
+    return word.split(pattern).map((piece, at) => (at % 2 === 0 ? piece : nameOf(piece)));
   };
   return {
     words: typed.map((word, position) => ({ pieces: piecesOf(word, position) })),
@@ -66,6 +87,11 @@ export function invocationSpecOf(
   };
 }
 
+/** Returns the input that holds the node's path for one of `shareInputs`. */
+export function shareVariable(position: number): string {
+  return `EXEC_IN_${position + 1}`;
+}
+
 /** Returns the position of the script in a command such as `sh -c SCRIPT`, or -1. */
 function scriptPosition(words: readonly string[]): number {
   const shell = words.findIndex((word) => SHELLS.test(path.posix.basename(word)));
@@ -77,8 +103,7 @@ function scriptPosition(words: readonly string[]): number {
  * Replaces the placeholders of a shell script with variables, so that an item is never code. The
  * form `${X+"$X"}` is one word both inside and outside double quotes.
  */
-function withVariables(script: string): string {
-  const pieces = script.split(PLACEHOLDER);
+function withVariables(pieces: readonly string[], nameOf: (piece: string) => string): string {
   const probe = '${{ x }}';
   const probed = pieces.map((piece, at) => (at % 2 === 0 ? piece.replaceAll('${{', '___') : probe));
   const causes = new Map(
@@ -90,7 +115,7 @@ function withVariables(script: string): string {
       const cause = causes.get(end);
       end += probed[at]!.length;
       if (at % 2 === 0) return piece;
-      const value = `\${${variableOf(piece)}+"$${variableOf(piece)}"}`;
+      const value = `\${${nameOf(piece)}+"$${nameOf(piece)}"}`;
       if (cause === undefined) return value;
       if (cause === 'single-quotes') return `'${value}'`;
       throw usageError(

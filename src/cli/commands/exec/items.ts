@@ -8,6 +8,8 @@ import { decodeText } from '../../../pipeline/text/decode-text.ts';
 import type { CliIo } from '../../io.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX, EXEC_LIST_BYTES_MAX } from '../../limits.ts';
 import type { ExecFlags } from './flags.ts';
+import { isOnShare } from '../../../pipeline/shares/list-files.ts';
+import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 
 const NOT_UTF8_HINT = 'If a file has such a name, rename it, for example with `convmv`.';
 
@@ -70,6 +72,13 @@ export function listWarnings(cwd: string, items: readonly string[], flags: ExecF
     );
   const bare = (text: string): string => text.trim().replace(/^"(.*)"$/s, '$1');
   const warnings: string[] = [];
+  const local = [...items, ...(flags.in ?? [])].find(
+    (text) => isSharePath(text) && !isOnShare(text, cwd),
+  );
+  if (local !== undefined)
+    warnings.push(
+      `${local} is taken for a local path, not one on a share. Write ./${local}, or rename it to use the share`,
+    );
   const padded = items.find((text) => bare(text) !== text && isFile(bare(text)) && !isFile(text));
   if (padded !== undefined)
     warnings.push(

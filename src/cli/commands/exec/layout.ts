@@ -22,6 +22,8 @@ export interface RunTask {
   /** The text of `{}`. It is absent for the only command. */
   readonly argument?: string;
   readonly file?: SentFile;
+  /** The version of the item's file, if it is on a share. */
+  readonly stamp?: string;
 }
 
 export interface Layout {
@@ -36,6 +38,8 @@ export interface Layout {
   readonly shared: readonly SentFile[];
   /** The symlinks to directories among them. */
   readonly links: readonly { readonly path: string; readonly link: string }[];
+  /** The versions of the paths of `--in` that are on a share. */
+  readonly stamps?: readonly (readonly [path: string, stamp: string])[];
   /** The tasks in the order of the items. */
   readonly tasks: readonly RunTask[];
 }
@@ -64,10 +68,14 @@ export function layoutOfPlan(
     allowed: local.outputs.length > 0 ? [local.root] : [...new Set(beside)],
     shared: local.files.map(sentFile),
     links: local.folders.flatMap(({ path, link }) => (link === undefined ? [] : { path, link })),
+    ...(local.shareInputs && {
+      stamps: local.shareInputs.map((text) => [text, sent.get(text)!.cid] as const),
+    }),
     tasks: tasks.map(({ module, item }) => ({
       module,
       number: item?.number ?? 1,
       ...(item !== undefined && { argument: item.argument }),
+      ...(item?.isOnShare && { stamp: sent.get(item.argument)!.cid }),
       ...(item?.file !== undefined && { file: sentFile(item.file) }),
     })),
   };

@@ -14,10 +14,13 @@ import type { ExecFlags } from './flags.ts';
 import { itemDirectories } from './mentioned-paths.ts';
 import { hasPlaceholder } from './placeholders.ts';
 import { MIRROR } from './invocation.ts';
+import { isOnShare } from '../../../pipeline/shares/list-files.ts';
 
 export interface Item extends ExecItem {
   /** The item's file, whose `path` is absolute. It is undefined for a value. */
   readonly file?: FoundFile;
+  /** Set if the argument is `share:NAME/PATH`. */
+  readonly isOnShare?: true;
 }
 
 export interface LocalFiles {
@@ -26,6 +29,8 @@ export interface LocalFiles {
   /** The files and directories of `--in`, with absolute paths. */
   readonly files: readonly FoundFile[];
   readonly folders: readonly BlobFolder[];
+  /** The paths of `--in` that are on a share, as typed. */
+  readonly shareInputs?: readonly string[];
   /** The absolute paths and patterns of `--out`. */
   readonly outputs: readonly string[];
   /** The existing directories that precede a placeholder, with absolute paths. */
@@ -41,7 +46,15 @@ export async function findLocalFiles(
   flags: ExecFlags,
   lines: readonly string[] | undefined,
 ): Promise<LocalFiles> {
-  const inputs = (flags.in ?? []).map((given) => resolveOption(cwd, '--in', given));
+  const { shared, sent = [] } = Object.groupBy(flags.in ?? [], (given) =>
+    isOnShare(given, cwd) ? 'shared' : 'sent',
+  );
+  if ((flags.out || []).some((given) => isOnShare(given, cwd)))
+    throw usageError(
+      '--out takes a local path',
+      'To put results on a share, use `publish` in a pipeline.',
+    );
+  const inputs = sent.map((given) => resolveOption(cwd, '--in', given));
   const outputs = (flags.out || []).map((given) => resolveOption(cwd, '--out', given));
   const files = new Map<string, FoundFile>();
   const folders = new Map<string, BlobFolder>();
@@ -80,6 +93,7 @@ export async function findLocalFiles(
     root,
     files: [...files.values()],
     folders: [...folders.values()],
+    ...(shared && { shareInputs: shared.map((given) => given.replace(/\/$/, '')) }),
     outputs,
     directories: [...directories],
     items: lines && items,
@@ -113,6 +127,7 @@ async function itemOf(
   text: string,
   inputs: readonly string[],
 ): Promise<Omit<Item, 'number'>> {
+  if (isOnShare(text, cwd)) return { argument: text, isOnShare: true };
   // `path.resolve` would drop `link/..` without following the symlink.
   const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
   const there = text === '' ? undefined : await stat(typed).catch(unlessDenied);

@@ -9,6 +9,7 @@ import type { DownloadFile } from '../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../download/trees.ts';
 import { mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { STDOUT } from './invocation.ts';
+import { cellsOf, submittedRows } from '../../../core/cell/spec/lists/rows.ts';
 
 /** The start of the script of level 5. The command's directory follows. */
 const SCRIPT_START = 'set +e; skein_work=$PWD\nmkdir -p ';
@@ -53,6 +54,9 @@ export async function storedLayout(
   for (const module of spec.modules) {
     const { name, foreach, invocation } = module;
     if (foreach === undefined || foreach.source.type === 'nodes') tasks.push({ module: name });
+    else if (module.rows !== undefined)
+      for (const [at, row] of submittedRows(module).entries())
+        tasks.push({ module: `${name}[${at}]`, ...(cellsOf(row) as object) });
     else if (foreach.source.type === 'list')
       for (const [at, value] of (foreach.source.values as readonly string[]).entries()) {
         const item = invocation?.isNumbered === true ? itemOfNumberedValue(value) : undefined;

@@ -101,6 +101,11 @@ export class Resumption {
       const paths = own(this.#spec.paths, name)?.split('\n');
       // The earlier run used the default, which the pipeline provides again.
       if (paths?.[0] === '' && own(params, name)?.default != null) continue;
+      // The compiler lists files on a share again.
+      if (filesOfParam(this.#spec.params, name)?.share !== undefined) {
+        taken.push([name, value]);
+        continue;
+      }
       const isHere = paths !== undefined && paths[0] !== '' && (await this.#exist(paths, type));
       this.#print(
         isHere

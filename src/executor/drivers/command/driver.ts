@@ -42,7 +42,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
       const { env: own, ...containers } = requestContainers(task, services, all);
       const head: Omit<RunHead, Exclude<keyof JobHead, 'program'>> = {
         command,
-        ...(invocation && { program: programOf(invocation, execution.item) }),
+        ...(invocation && { program: programOf(invocation, execution.item, execution.inputs) }),
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
         ...(services.length > 0 &&

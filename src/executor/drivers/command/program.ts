@@ -8,7 +8,7 @@ import {
   type ExecItem,
 } from '../../../core/lib/paths/exec-item.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { ExecutionItem } from '../../../ports/executor.ts';
+import type { ExecutionInput, ExecutionItem } from '../../../ports/executor.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import type { InvocationSpec } from '../../../records/invocation.ts';
 import type { ProgramHead } from '../../shared/messages.ts';
@@ -16,12 +16,22 @@ import type { ProgramHead } from '../../shared/messages.ts';
 const ASSIGNMENT = /^([A-Za-z_]\w*)=(.*)$/s;
 
 /** @throws SkeinError MODULE_SPAWN if `skein exec` cannot have written the invocation. */
-export function programOf(spec: InvocationSpec, given: ExecutionItem | undefined): ProgramHead {
+export function programOf(
+  spec: InvocationSpec,
+  given: ExecutionItem | undefined,
+  inputs: readonly ExecutionInput[] = [],
+): ProgramHead {
+  const pathOf = (name: string | undefined): string | undefined =>
+    inputs.find(({ variable }) => variable === name)?.realPath;
   const { isShell, directory, directories, stdin, stdout, omitsUnchanged } = spec;
-  const item = given && (decodeItem(given, spec) ?? refuse('its item cannot be decoded'));
+  const item =
+    given &&
+    (decodeItem(given, spec, pathOf(given.rowFiles?.[0]?.variable)) ??
+      refuse('its item cannot be decoded'));
   const variables = new Map<string, string>(item && Object.entries(variablesOfItem(item)));
   if (!spec.isNumbered) variables.delete(placeholderVariables['{#}']);
-  const valueOf = (name: string): string => variables.get(name) ?? refuse(`${name} has no value`);
+  const valueOf = (name: string): string =>
+    variables.get(name) ?? pathOf(name) ?? refuse(`${name} has no value`);
   const argv = spec.words.map(({ pieces }) =>
     pieces.map((piece, at) => (at % 2 === 0 ? piece : valueOf(piece))).join(''),
   );
@@ -40,10 +50,14 @@ export function programOf(spec: InvocationSpec, given: ExecutionItem | undefined
   return { argv, isShell, env, directory, directories, stdin, stdout, itemPath, omitsUnchanged };
 }
 
+/** @param rowPath The path of the item's file on a share, if the item is a row. */
 function decodeItem(
   { file, value, index }: ExecutionItem,
   { isNumbered }: InvocationSpec,
+  rowPath: string | undefined,
 ): ExecItem | undefined {
+  if (rowPath !== undefined)
+    return { argument: rowPath, number: (value as { readonly number: number }).number };
   if (file?.realPath !== undefined) return { argument: file.realPath, number: index + 1 };
   if (file !== null) return itemOfListedPath(file.path);
   if (typeof value !== 'string') return undefined;

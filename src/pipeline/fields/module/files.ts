@@ -26,6 +26,14 @@ import * as types from '../value-types.ts';
 import { actionField, kindOfAction } from './action/action.ts';
 import { defineField } from './field.ts';
 import { checkOutputTable, tableKeys, type TableSpec } from '../../tables/declaration.ts';
+import {
+  checkShareLiteral,
+  literalToJson,
+  readShareLiteral,
+  renamedLiteral,
+  shareLiteralType,
+  type ShareLiteral,
+} from '../../shares/literal.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
@@ -33,7 +41,12 @@ import { checkOutputTable, tableKeys, type TableSpec } from '../../tables/declar
  */
 export type PipelineInput =
   | { readonly variable: string; readonly module: string; readonly output: string }
-  | { readonly variable: string; readonly param: string };
+  | {
+      readonly variable: string;
+      readonly param: string;
+      /** Files on a share. `param` is then '' until the run is compiled. */
+      readonly share?: ShareLiteral;
+    };
 
 export type PipelineOutput = Omit<OutputSpec, 'table'> & { readonly table?: TableSpec };
 
@@ -55,7 +68,7 @@ export interface FilesDraft {
 /** The name of an input is used for both an environment variable and a directory. */
 export const variablePattern = /^[A-Za-z_][A-Za-z0-9_]*$/;
 export const outputPattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
-const FORM = '${{ needs.MODULE.outputs.NAME }} or ${{ params.NAME }}';
+const FORM = '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }} or share:NAME/PATH';
 
 const pathType = types.nonEmptyText(PATTERN_LENGTH_MAX);
 const outputType = types.map({
@@ -82,11 +95,14 @@ export const filesField = defineField({
     inputs: {
       type: types.mapOf(
         types.variableName,
-        types.oneOrList(types.expression, { minItems: 1, maxItems: FILES_PER_MODULE_MAX }),
+        types.anyOf(
+          types.oneOrList(types.expression, { minItems: 1, maxItems: FILES_PER_MODULE_MAX }),
+          shareLiteralType,
+        ),
         { maxProperties: FILES_PER_MODULE_MAX },
       ),
       description:
-        'The files to fetch before the module starts. Each key names an environment variable that receives their path. Each value is `${{ needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with `call`.',
+        'The files to fetch before the module starts. Each key names an environment variable that receives their path. Each value is `${{ needs.MODULE.outputs.NAME }}`, a list of those, `${{ params.NAME }}`, or `share:NAME/PATH`. Not allowed with `call`.',
       expressions: true,
     },
     outputs: {
@@ -114,10 +130,14 @@ export const filesField = defineField({
   }),
   check({ files }, context) {
     for (const output of files.outputs) checkOutputExpressions(output, context);
+    for (const input of files.inputs)
+      if ('share' in input) checkShareLiteral(input.share, input.span, context);
   },
   rewrite: ({ files }, rename) => ({
     files: {
-      ...files,
+      inputs: files.inputs.map((input) =>
+        'share' in input ? { ...input, share: renamedLiteral(input.share, rename) } : input,
+      ),
       outputs: files.outputs.map((output) => ({
         ...output,
         pattern: renamedTemplate(output.pattern, rename),
@@ -195,7 +215,8 @@ function filesToJson({ inputs, outputs }: PipelineFiles): Readonly<Record<string
   };
 }
 
-function inputText(input: PipelineInput): string {
+function inputText(input: PipelineInput): Json {
+  if ('share' in input) return literalToJson(input.share);
   return 'param' in input
     ? `\${{ params['${input.param}'] }}`
     : `\${{ needs[${literal(input.module)}].outputs.${input.output} }}`;
@@ -373,6 +394,8 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
     problems.add(keySpan, `${label}: ${quote(key)} is not a valid environment variable name`, {
       allowed: `letters, digits and _, not starting with a digit, at most ${KEY_LENGTH_MAX} characters`,
     });
+  const share = readShareLiteral(value, `${label}: ${quote(key)}`, problems);
+  if (share !== undefined) return { variable: key, param: '', share, span: value.span };
   const text = textOf(entry, label, FORM, problems);
   if (text === undefined) return undefined;
   const source = sourceOf(text);
@@ -440,7 +463,7 @@ export function checkInputs(
       const { variable, span } = input;
       const label = `module ${quote(name)}: \`inputs\`: ${quote(variable)}`;
       if ('param' in input) {
-        checkParamInput(input.param, params, label, span, problems);
+        if (input.share === undefined) checkParamInput(input.param, params, label, span, problems);
         continue;
       }
       const { module, output } = input;

@@ -36,9 +36,11 @@ import type { PipelineFiles } from '../files.ts';
 import type { OfflinePolicy } from '../../../../records/module.ts';
 import { EVERY_NODE, readOffline } from './every-node.ts';
 import { fileColumnsOf } from '../../../tables/declaration.ts';
+import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
+import { readShareLiteral, type ShareLiteral } from '../../../shares/literal.ts';
 
 const FORM =
-  '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, a list, or nodes';
+  '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, share:NAME/PATH, a list, or nodes';
 
 /** The `foreach` or matrix settings of a module that runs once per item. */
 export interface PipelineForeach {
@@ -58,6 +60,8 @@ export interface PipelineForeach {
       }
     /** An expression over parameters, without `${{ }}`. It is evaluated at submission. */
     | { readonly type: 'expression'; readonly text: string }
+    /** Files on a share. They are listed at submission. */
+    | { readonly type: 'share'; readonly share: ShareLiteral }
     /** The nodes that meet the module's requirements. The cluster lists them. */
     | { readonly type: 'nodes'; readonly offline: OfflinePolicy }
     /** A matrix that depends on parameters. Its combinations are computed at submission. */
@@ -137,6 +141,9 @@ export function checkForeach(fields: Fields, problems: Problems): ForeachDraft |
     }
     return undefined;
   }
+  const share = readShareLiteral(node, fields.label('foreach'), problems);
+  const rest = { requires: null, failFast, parallelMax };
+  if (share) return { foreach: { source: { type: 'share', share }, ...rest }, span: node.span };
   const source = isEveryNode
     ? { type: 'nodes' as const, offline: readOffline(fields) }
     : node.kind === 'list'
@@ -149,9 +156,7 @@ export function checkForeach(fields: Fields, problems: Problems): ForeachDraft |
           });
           return undefined;
         });
-  return source === undefined
-    ? undefined
-    : { foreach: { source, requires: null, failFast, parallelMax }, span: node.span };
+  return source === undefined ? undefined : { foreach: { source, ...rest }, span: node.span };
 }
 
 function listSource(
@@ -164,6 +169,12 @@ function listSource(
     return fields.wrong(node, 'foreach', `has ${items.length} items`, {
       allowed: `at most ${FOREACH_ITEMS_MAX}`,
     });
+  const shared = items.find((item) => item.kind === 'scalar' && isSharePath(String(item.value)));
+  if (shared !== undefined)
+    problems.warn(
+      shared.span,
+      `${fields.label('foreach')}: the items of a list are text; for files on a share, write one pattern, such as share:NAME/{a,b}.txt`,
+    );
   const before = problems.count;
   const list = spelledList(items.map((item) => readSpelledValue(item, fields, problems)));
   return problems.count > before ? undefined : { type: 'list', ...list };
@@ -364,6 +375,8 @@ export function checkForeachSources(
       checkNeed(module, source, byName, (message, hint) =>
         problems.add(foreach.span, `${label} ${message}`, { hint }),
       );
+    if (source.type === 'share' && !kindOfAction(module.action).hasFiles)
+      problems.add(foreach.span, `${label}: registered functions cannot receive files`);
     if (source.type !== 'expression') continue;
     for (const { context, path } of referencesOf(parseExpression(source.text), source.text)) {
       const [name] = path;

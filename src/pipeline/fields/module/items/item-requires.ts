@@ -31,7 +31,7 @@ export function withRequires(
   const node = fields.get('requires');
   if (draft === undefined || node === undefined || !holdsExpression(node)) return draft;
   const { source } = draft.foreach;
-  if (source.type === 'need' || source.type === 'nodes') {
+  if (source.type === 'need' || source.type === 'nodes' || source.type === 'share') {
     problems.add(
       node.span,
       `${fields.label('requires')} depends on a list that is not known before the run`,

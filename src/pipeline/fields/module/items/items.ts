@@ -34,6 +34,7 @@ import { checkStrategy, strategyType } from './strategy.ts';
 import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
 import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
+import { checkShareLiteral, literalToJson, shareLiteralType } from '../../../shares/literal.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -55,10 +56,11 @@ export const itemsField = defineField({
       type: types.anyOf(
         types.expression,
         types.choice([EVERY_NODE]),
+        shareLiteralType,
         types.list(types.anything, { maxItems: FOREACH_ITEMS_MAX }),
       ),
       description:
-        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
+        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), from `share:NAME/PATH`, or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
       expressions: true,
     },
     strategy: {
@@ -80,6 +82,10 @@ export const itemsField = defineField({
   read(fields, problems, { foreach }): Items {
     checkEveryNode(fields, problems);
     return { foreach: foreach?.foreach ?? null };
+  },
+  check({ foreach: draft }, context) {
+    if (draft?.foreach.source.type === 'share')
+      checkShareLiteral(draft.foreach.source.share, draft.span, context);
   },
   compile: ({ name, foreach }, context, { action }) =>
     foreach === null ? {} : compileForeach(name, foreach, context, action?.type === 'python'),
@@ -146,6 +152,8 @@ function foreachSource(
     case 'list':
     case 'nodes':
       return source;
+    case 'share':
+      throw new Error('`withShareParams` has replaced this source');
     case 'expression':
       return isMatrix
         ? { type: 'list', ...combinations(name, source.text, context, isPython) }
@@ -200,6 +208,8 @@ function foreachToJson({
       return { foreach: withRawNumbers(listAsValue(source)), ...rest };
     case 'nodes':
       return { foreach: EVERY_NODE, offline: source.offline, ...rest };
+    case 'share':
+      return { foreach: literalToJson(source.share), ...rest };
     case 'expression':
       return over(source.text);
     case 'matrix':

@@ -1,0 +1,148 @@
+/** The items and `--in` paths of `skein exec` that stay on a share. */
+import path from 'node:path';
+import { readSharePath, sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
+import type { FilesRef } from '../../../core/cell/spec/types.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import { usageError } from '../../../errors.ts';
+import { FilesProblem, hasPattern } from '../../../pipeline/files/find-files.ts';
+import { isWithin } from '../../../pipeline/files/links.ts';
+import type { BlobPlace, ShareQuery } from '../../../pipeline/files/param-files.ts';
+import { isOnShare, listShare } from '../../../pipeline/shares/list-files.ts';
+import type { Client } from '../../client/client.ts';
+import { uploading } from '../../client/remote-blobs.ts';
+import type { CliIo } from '../../io.ts';
+import { EXEC_ITEMS_MAX } from '../../limits.ts';
+import { withClient } from '../../local/local-node.ts';
+import type { Batch } from './batch.ts';
+import type { ExecFlags } from './flags.ts';
+import type { LocalFiles } from './local-files.ts';
+import { say } from './resume.ts';
+
+/** A smaller upload is not worth a request for the node's shares. */
+const HINTED_BYTES_MIN = 1024 * 1024;
+const AS_TEXT = 'If the items are text, add --values.';
+
+/** Replaces each pattern on a share with its files, which no local shell can list. */
+export async function expandPatterns(
+  io: CliIo,
+  flags: ExecFlags,
+  lines: string[],
+): Promise<string[]> {
+  const isPattern = (text: string): boolean => isOnShare(text, io.cwd) && hasPattern(text);
+  if (flags.values === true || !lines.some(isPattern)) return lines;
+  const items: string[] = [];
+  const expand = async (place: BlobPlace): Promise<void> => {
+    for (const text of lines) {
+      if (isPattern(text)) {
+        const { cid, share } = await listOne('An item', text, 'files', place);
+        for (const file of await place.files(cid))
+          items.push(`${sharePathText(share!)}/${file.path}`);
+      } else items.push(text);
+      if (items.length > EXEC_ITEMS_MAX)
+        throw usageError(`The patterns give more than ${EXEC_ITEMS_MAX} items`);
+    }
+  };
+  await withClient(io, flags, (client) => uploading(io, client, expand));
+  return items;
+}
+
+function listOne(
+  subject: string,
+  text: string,
+  type: 'files' | 'any',
+  place: BlobPlace,
+): Promise<FilesRef> {
+  return listShare(text, { type, checksum: false }, { place }).catch((error: unknown) => {
+    throw error instanceof FilesProblem ? usageError(`${subject} ${error.message}`) : error;
+  });
+}
+
+function queryOf(text: string): ShareQuery {
+  const where = readSharePath(text);
+  if ('problem' in where)
+    throw usageError(`The item ${JSON.stringify(text)} ${where.problem}`, AS_TEXT);
+  return { ...where, type: 'file', checksum: false };
+}
+
+/** Returns the current files of the items and of `--in`, by their text. */
+export async function listShared(
+  { items = [], shareInputs = [] }: LocalFiles,
+  place: BlobPlace,
+): Promise<Map<string, FilesRef>> {
+  const refs = new Map<string, FilesRef>();
+  for (const text of shareInputs) {
+    const ref = await listOne('--in', text, 'any', place);
+    if (ref.share!.patterns)
+      throw usageError(`--in ${text} must be a file or a directory, not a pattern`);
+    refs.set(text, ref);
+  }
+  const texts = items.filter((item) => item.isOnShare).map(({ argument }) => argument);
+  if (texts.length === 0) return refs;
+  for (const [at, ref] of (await place.shares!.list(texts.map(queryOf))).entries()) {
+    if ('problem' in ref)
+      throw usageError(`The item ${JSON.stringify(texts[at])} ${ref.problem}`, AS_TEXT);
+    refs.set(texts[at]!, ref);
+  }
+  return refs;
+}
+
+/**
+ * Marks the items whose files have changed to run again.
+ * @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in`
+ */
+export async function checkStamps(
+  io: CliIo,
+  place: BlobPlace,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+): Promise<void> {
+  const layouts = Array.from(batch.runs.values(), ({ layout }) => layout);
+  for (const [text, stamp] of layouts.at(-1)?.stamps ?? []) {
+    if ((await listOne('--in', text, 'any', place)).cid === stamp) continue;
+    if (batch.ended.size > 0)
+      throw usageError(
+        `${text} of --in has changed since the finished items ran`,
+        'To run all items, omit --resume.',
+      );
+    batch.add({ type: 'redo', numbers: [...batch.runOf.keys()] });
+  }
+  const tasks = layouts.flatMap(({ runId, tasks: all }) =>
+    all.filter(
+      ({ number, stamp }) => stamp && wanted.has(number) && batch.runOf.get(number) === runId,
+    ),
+  );
+  if (tasks.length === 0) return;
+  const now = await place.shares!.list(tasks.map(({ argument }) => queryOf(argument!)));
+  // As with local files, an input that has been deleted cannot give another result.
+  const changed = tasks.filter(({ stamp }, at) => {
+    const ref = now[at]!;
+    return 'problem' in ref ? ref.isMissing !== true : ref.cid !== stamp;
+  });
+  if (changed.length === 0) return;
+  say(
+    io,
+    `repeating ${formatCount(changed.length, 'item')} whose input has changed, such as ${changed[0]!.argument}`,
+  );
+  batch.add({ type: 'redo', numbers: changed.map(({ number }) => number) });
+}
+
+/** Says so if files that are about to be uploaded lie below the path of one of the node's shares. */
+export async function hintAtShares(
+  io: CliIo,
+  client: Client,
+  { files, items = [] }: LocalFiles,
+): Promise<void> {
+  const all = [...files, ...items.flatMap(({ file }) => file ?? [])];
+  if (all.reduce((sum, { size }) => sum + size, 0) < HINTED_BYTES_MIN) return;
+  const answer = await client.call('GET /api/v1/nodes', {}).catch(() => undefined);
+  const shares = answer?.nodes.find(({ self }) => self)?.capabilities.shares ?? {};
+  for (const [name, root] of Object.entries(shares)) {
+    const found = all.find((file) => root !== '' && isWithin(root, file.path));
+    if (found === undefined) continue;
+    const below = path.relative(root, found.path).replaceAll(path.sep, '/');
+    return say(
+      io,
+      `hint: ${path.relative(io.cwd, found.path)} is on a share; to use it without an upload, write ${sharePathText({ name, path: below })}`,
+    );
+  }
+}

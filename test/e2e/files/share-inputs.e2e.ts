@@ -1,0 +1,82 @@
+/** Pipelines and `skein exec` read files on a share, and never reuse the result of an older file. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { write } from '../../pipeline/git/checkout.ts';
+import { scenario } from '../support/scenario.ts';
+import { script } from '../support/test-node.ts';
+
+const pipeline = (ledger: string): string => `params:
+  name: { default: ref }
+  one: { type: file, checksum: true }
+modules:
+  each: { foreach: share:lab/in/*.txt, cache: true, run: 'cat "\${{ item }}" >> ${ledger}' }
+  literal: { inputs: { F: 'share:lab/\${{ params.name }}' }, run: 'cat "$F" >> ${ledger}' }
+  param: { inputs: { F: '\${{ params.one }}' }, cache: true, run: 'cat "$F" >> ${ledger}' }
+  other: { cache: true, run: printf x >> ${ledger} }
+`;
+
+scenario('modules read files on a share', {}, async (cluster, step) => {
+  const cwd = join(cluster.root, 'project');
+  const content = (path: string): string => readFileSync(join(cwd, path), 'utf8');
+  write(cwd, {
+    'p.yaml': pipeline(join(cwd, 'ran')),
+    'nas/in/a.txt': 'a',
+    'nas/in/b [1].txt': 'b',
+    'nas/ref': 'r',
+    'nas/one': 'o',
+  });
+  const node = await cluster.launch('n0', { args: ['--share', `lab=${join(cwd, 'nas')}`] });
+  await cluster.ready();
+  const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
+  const skein = (args: string[], input = '') =>
+    spawnSync(process.execPath, [script, ...args], {
+      cwd,
+      env,
+      input,
+      encoding: 'utf8',
+      timeout: 60_000,
+    });
+  let run = '';
+  /** Returns what the modules that executed have read, in sorted order. */
+  const executed = (...args: string[]): string => {
+    write(cwd, { ran: '' });
+    const { status, stdout, stderr } = skein([...args, '-o', 'json']);
+    assert.equal(status, 0, stdout + stderr);
+    run = /"runId": ?"(.+?)"/.exec(stdout)![1]!;
+    return content('ran').split('').sort().join('');
+  };
+
+  await step('a rerun lists the files again', async () => {
+    assert.equal(executed('run', 'p.yaml', '-p', 'one=share:lab/one'), 'aborx');
+    write(cwd, { 'nas/in/a.txt': 'A', 'nas/in/0.txt': '0', 'nas/one': 'o' });
+    assert.match(
+      skein(['runs', 'rerun', run, '--module', 'other']).stderr,
+      /has changed.*--resume/s,
+    );
+    assert.equal(executed('runs', 'rerun', run), '0Ar');
+  });
+  await step('a resumed run repeats only the modules whose files have changed', async () => {
+    write(cwd, { 'nas/ref': 'R', 'nas/one': 'O', 'nas/in/0.txt': '1' });
+    assert.equal(executed('run', 'p.yaml', '--resume', run), '1OR');
+  });
+  await step('exec expands a pattern, and resumes with the changed items', async () => {
+    const command = [
+      'exec',
+      '--in',
+      'share:lab/ref',
+      '--shell',
+      '--',
+      'cat {} share:lab/ref > {/.}.out; printf {#}',
+    ];
+    const first = skein(command, 'share:lab/one\nshare:lab/in/*.txt\n');
+    assert.equal(first.stdout, '1234', first.stderr);
+    assert.equal(content('b [1].out'), 'bR');
+    write(cwd, { 'nas/in/a.txt': 'new' });
+    assert.equal(skein(['exec', '--resume']).stdout, '3');
+    assert.equal(content('a.out'), 'newR');
+    write(cwd, { 'nas/ref': 'new' });
+    assert.match(skein(['exec', '--resume']).stderr, /share:lab\/ref of --in has changed/);
+  });
+});

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { findParamFiles, paramNotices } from '../../../src/pipeline/files/submit-files.ts';
+import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
+import { write } from '../git/checkout.ts';
+
+const preview = { isOnlySeen: true };
+
+test('share paths in a reusable pipeline take its parameters and survive printing', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'skein-shares-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  write(directory, {
+    'sub/inner.yaml': `params: { v: {}, f: { type: file, default: share:c/f } }
+modules:
+  a: { run: a, inputs: { F: { path: 'share:a/\${{ params.v }}', checksum: true } } }
+  b: { run: b, foreach: 'share:b/\${{ params.v }}/*' }
+  c: { run: c, inputs: { F: '\${{ params.f }}' } }
+  d: { run: d }`,
+  });
+  const text = `params: { n: { default: x } }
+modules: { m: { uses: ./sub/inner.yaml, with: { v: 'v\${{ params.n }}' } } }`;
+  const pipeline = await loadPipeline({ text, directory });
+  const { params, modules } = await compileRun(pipeline, {}, preview);
+  assert.deepEqual(
+    Object.keys(params).flatMap((name) => filesOfParam(params, name)?.share?.path ?? []),
+    ['f', 'vx', 'vx/*'],
+  );
+  assert.deepEqual(
+    modules.map(({ requires }) =>
+      Object.keys(requires.tools).filter((tool) => tool.startsWith('share:')),
+    ),
+    [['share:a'], ['share:b'], ['share:c'], []],
+  );
+  const printed = await loadPipeline({
+    text: JSON.stringify(pipelineToJson(pipeline)),
+    directory: null,
+  });
+  assert.deepEqual((await compileRun(printed, {}, preview)).params, params);
+});
+
+test('a parameter cannot widen a share path to a parent directory', async () => {
+  const text = `params: { v: {} }\nmodules: { a: { run: a, foreach: 'share:a/in/\${{ params.v }}' } }`;
+  const pipeline = await loadPipeline({ text, directory: null });
+  await assert.rejects(compileRun(pipeline, { v: '' }, preview), /a name is empty/);
+  await assert.rejects(compileRun(pipeline, { v: '..' }, preview), /could leave the share/);
+});
+
+test('a local file that is named like a share is uploaded with a warning', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'skein-shares-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  write(directory, { 'share:x': 'local' });
+  const pipeline = await loadPipeline({
+    text: 'params: { f: { type: file } }\nmodules: { a: { run: a } }',
+    directory,
+  });
+  const given = { f: 'share:x' };
+  const found = await findParamFiles(pipeline, given, given, { directory, place: {} as BlobPlace });
+  assert.match(paramNotices(found).join(), /uploads the local `share:x`/);
+});
