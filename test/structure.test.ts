@@ -37,7 +37,9 @@ const layers = {
   ],
   'src/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
-    'text shell expressions params fields git files python reusable check print compile'.split(' '),
+    'text shell expressions params fields git files python reusable check print tables compile'.split(
+      ' ',
+    ),
 };
 
 function list(pattern: string): string[] {

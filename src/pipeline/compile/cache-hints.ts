@@ -14,15 +14,14 @@ import type { CacheHints } from '../../records/module.ts';
 import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
 import type { Bundle } from '../files/bundle.ts';
-import type { FoundSource, LocalFile } from '../files/find-source.ts';
+import type { FoundSource } from '../files/find-source.ts';
 import type { BlobPlace } from '../files/param-files.ts';
-import { isIn } from '../files/source-tree.ts';
 import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
-import { selects } from '../files/source-selection.ts';
+import { filesIn } from '../files/selected-files.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -163,17 +162,6 @@ async function sourceHints(
     pipelineFile: where,
     sourceDigest: digestWithout(where, tree, await place.files(tree.cid)),
   };
-}
-
-export function filesIn(
-  { folder, paths }: SourceSelection,
-  { source }: Pick<HintSources, 'source'>,
-): LocalFile[] {
-  const isSelected = selects(paths);
-  const start = folder === '' ? 0 : folder.length + 1;
-  return [...(source?.files.values() ?? [])].filter(
-    (file) => isIn(file.path, folder) && isSelected(file.path.slice(start)),
-  );
 }
 
 /** Returns the digest of a tree without the content of one of its files. */

@@ -2,7 +2,7 @@
 import type { Json } from '../../records/json.ts';
 import { valueFault } from '../text/map-reader.ts';
 import { isLargeInteger } from '../../core/lib/spelled-numbers.ts';
-import type { TableSpec } from '../tables/declaration.ts';
+import type { TableSpec } from './table-spec.ts';
 
 /** `file` is one file from the submitter's machine. `files` is any number of files with paths. */
 export type ParamType = 'string' | 'integer' | 'number' | 'boolean' | 'file' | 'files';

@@ -15,7 +15,7 @@ import type { BlobPlace, ShareQuery } from '../files/param-files.ts';
 import { putTree } from '../files/submit-files.ts';
 import { readGivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
-import { fileColumnsOf, type TableSpec } from './declaration.ts';
+import { fileColumnsOf, type TableSpec } from '../params/table-spec.ts';
 import { TableProblem, type Table } from './read/table.ts';
 
 /** What the paths in a table are resolved against. */

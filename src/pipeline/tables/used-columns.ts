@@ -6,7 +6,7 @@ import type { PipelineModule } from '../model.ts';
 import type { Params } from '../params/spec.ts';
 import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
-import type { TableSpec } from './declaration.ts';
+import type { TableSpec } from '../params/table-spec.ts';
 
 /** @throws SkeinError PIPELINE_INVALID */
 export function usedColumns(

@@ -4,17 +4,20 @@
  * the module is then compared by the parts of its cache key.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
-import { ALL_CONTEXT_BITS, isIndexUnread } from '../cache/context-bits.ts';
+import { ALL_CONTEXT_BITS, isIndexUnread, CONTEXT_BITS } from '../cache/context-bits.ts';
 import type { CachePart } from '../cache/parts.ts';
 import { receivedParts } from '../cache/run-parts.ts';
-import { mayUseIndex } from '../cache/scope.ts';
-import { earlierResult, entryOf, type EarlierResult } from '../rules/resume.ts';
+import { mayUseIndex, cacheScope } from '../cache/scope.ts';
+import { earlierResult, entryOf, type EarlierResult, hasKeptResult } from '../rules/resume.ts';
 import { supports } from '../spec/level.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { namesOfModule } from '../state/names/legacy-names.ts';
 import type { CellState, Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
+import { hasSameList, pairedItem } from '../cache/pairs.ts';
+import { filesOf } from '../spec/files.ts';
+import { scriptOf } from '../../../records/actions.ts';
 
 /** Returns the result that a module could take from the run that its run resumes. */
 export function resumedResult(
@@ -26,8 +29,12 @@ export function resumedResult(
   if (entry === undefined) return undefined;
   if (!supports(state.level, 'lookups')) return earlierResult(state, module, images);
   const { run, template } = module;
-  const source = earlierResult(state, module, images, ({ outcome }) =>
-    mayUseIndex(run.spec, template, isIndexUnread(outcome)),
+  const source = earlierResult(
+    state,
+    module,
+    images,
+    ({ outcome }) => mayUseIndex(run.spec, template, isIndexUnread(outcome)),
+    (earlier, need) => hasSameRow(state, module, earlier, need),
   );
   if (typeof source !== 'object' || entry.forced || specOf(module).wait !== undefined)
     return source;
@@ -35,6 +42,29 @@ export function resumedResult(
   const unread = specOf(module).effectful ? ALL_CONTEXT_BITS : (source.outcome?.unread ?? 0);
   const counts = ({ unless }: CachePart): boolean => (unless & unread) === 0;
   return changedParts(state, run.modules[template]!, source).some(counts) ? 'unusable' : source;
+}
+
+/**
+ * Whether a row of a table depends only on the same row of a dependency, as in a cache key, and that
+ * row has kept its result.
+ * @param source The earlier result of `row`.
+ */
+function hasSameRow(
+  state: CellState,
+  row: ModuleRecord,
+  source: ModuleRecord,
+  need: number,
+): boolean {
+  const { run, template } = row;
+  const [spec, needed] = [specOf(row), run.spec.modules[need]!];
+  if (!spec.rows || !needed.rows || !hasSameList(spec, needed)) return false;
+  const seesOthers =
+    cacheScope(run.spec, template).namesNeeds ||
+    filesOf(spec).inputs.some((input) => 'module' in input && input.module === need) ||
+    (scriptOf(spec.action) === undefined &&
+      ((source.outcome?.unread ?? 0) & CONTEXT_BITS.needs) === 0);
+  const other = seesOthers ? undefined : pairedItem(row, need);
+  return other !== undefined && hasKeptResult(state, other, source.run);
 }
 
 /** Memoises the comparison of a module, which all its items share. */

@@ -11,7 +11,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
 import { imagesUsedBy, isMixed, isSameName, usesPins } from '../images/pins.ts';
-import { contentText, filesOf } from '../spec/files.ts';
+import { contentText } from '../spec/files.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -23,10 +23,6 @@ import { isUnreusable } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
-import { hasSameList, pairedItem } from '../cache/pairs.ts';
-import { cacheScope } from '../cache/scope.ts';
-import { CONTEXT_BITS } from '../cache/context-bits.ts';
-import { scriptOf } from '../../../records/actions.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -56,12 +52,14 @@ export function isResumed(module: ModuleRecord): boolean {
  * @param module A ready module or item, or a claimed one that has not started.
  * @param images The module's images, once they are known.
  * @param usesIndex Whether an earlier item's position counts. The default is the rule of level 5.
+ * @param isUnaffected Whether an earlier result stands although a dependency has changed.
  */
 export function earlierResult(
   state: CellState,
   module: ModuleRecord,
   images?: readonly ImagePin[],
   usesIndex?: (source: ModuleRecord) => boolean,
+  isUnaffected?: (source: ModuleRecord, need: number) => boolean,
 ): EarlierResult {
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
@@ -98,7 +96,7 @@ export function earlierResult(
   const readsIndex = (spec: ModuleSpec): boolean =>
     usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
-    comparison.changedNeeds.every((need) => hasSameRow(state, module, source, need)) &&
+    comparison.changedNeeds.every((need) => isUnaffected?.(source, need) === true) &&
     !isUnreusable(source) &&
     !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
@@ -108,33 +106,6 @@ export function earlierResult(
   // A new image is no reason to repeat an effect, or to overrule the user.
   if (entry.forced || specOf(module).effectful || !usesPins(specOf(module))) return source;
   return images !== undefined && hadImages(source, images) ? source : undefined;
-}
-
-/**
- * Whether a row depends only on the same row of a dependency, as in a cache key, and that row has
- * kept its result.
- * @param source The earlier result of `row`.
- */
-function hasSameRow(
-  state: CellState,
-  row: ModuleRecord,
-  source: ModuleRecord,
-  need: number,
-): boolean {
-  const { run, template } = row;
-  const [spec, needed] = [specOf(row), run.modules[need]!];
-  if (!spec.rows || !specOf(needed).rows || !hasSameList(spec, specOf(needed))) return false;
-  const seesOthers =
-    cacheScope(run.spec, template).namesNeeds ||
-    filesOf(spec).inputs.some((input) => 'module' in input && input.module === need) ||
-    (scriptOf(spec.action) === undefined &&
-      ((source.outcome?.unread ?? 0) & CONTEXT_BITS.needs) === 0);
-  const [entry, before] = [entryOf(needed), source.run];
-  const [other, expansion] = [pairedItem(row, need), before.expansions.get(entry?.earlier ?? -1)];
-  if (seesOthers || !entry || !expansion || other?.phase !== 'succeeded') return false;
-  const at = earlierItem(other, entry, compare(state, needed, before, entry));
-  const old = at >= 0 && at < expansion.count ? before.modules[expansion.first + at] : undefined;
-  return old?.phase === 'succeeded' && other.reusedFrom === (old.reusedFrom || before.number);
 }
 
 /** Whether a succeeded module is known to have run in exactly these images. */
@@ -152,6 +123,20 @@ function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {
   return [...ancestorsOf(module)]
     .flatMap((need) => producersOf(module.run, need))
     .every(({ phase, reusedFrom }) => phase === 'skipped' || origins.has(reusedFrom));
+}
+
+/** Whether an item has succeeded with the very result that it had in the resumed run. */
+export function hasKeptResult(state: CellState, item: ModuleRecord, before: RunRecord): boolean {
+  const entry = entryOf(item);
+  const expansion = entry && before.expansions.get(entry.earlier);
+  if (!entry || !expansion || item.phase !== 'succeeded') return false;
+  const at = earlierItem(
+    item,
+    entry,
+    compare(state, item.run.modules[item.template]!, before, entry),
+  );
+  const old = at >= 0 && at < expansion.count ? before.modules[expansion.first + at] : undefined;
+  return old?.phase === 'succeeded' && item.reusedFrom === (old.reusedFrom || before.number);
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */

@@ -25,7 +25,7 @@ import { checkTemplate, isLocalPath, type CheckContext } from '../references.ts'
 import * as types from '../value-types.ts';
 import { actionField, kindOfAction } from './action/action.ts';
 import { defineField } from './field.ts';
-import { checkOutputTable, tableKeys, type TableSpec } from '../../tables/declaration.ts';
+import { checkOutputTable, tableKeys } from '../table.ts';
 import {
   checkShareLiteral,
   literalToJson,
@@ -34,6 +34,7 @@ import {
   shareLiteralType,
   type ShareLiteral,
 } from '../../shares/literal.ts';
+import type { TableSpec } from '../../params/table-spec.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the

@@ -18,7 +18,7 @@ import { suggest } from '../../text/suggest.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 import { checkComputedDefault, type OtherParams } from './param-default.ts';
-import { checkTable, tableKeys } from '../../tables/declaration.ts';
+import { checkTable, tableKeys } from '../table.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {

@@ -4,14 +4,9 @@ import { grouped } from '../../../core/text/count.ts';
 import { commaList } from '../../../core/text/list.ts';
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
-import {
-  TABLE_CELLS_MAX,
-  TABLE_COLUMNS_MAX,
-  TableProblem,
-  type TableColumn,
-  type TableRequest,
-} from './table.ts';
+import { TABLE_CELLS_MAX, TABLE_COLUMNS_MAX, TableProblem, type TableRequest } from './table.ts';
 import { ROW_FILES } from '../../../core/cell/spec/lists/rows.ts';
+import type { TableColumn } from '../../params/table-spec.ts';
 
 const LISTED_COLUMNS_MAX = 12;
 

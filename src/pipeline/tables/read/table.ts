@@ -1,4 +1,5 @@
 /** What the table reader is asked for, and what it returns. */
+import type { TableColumn, TableFormat } from '../../params/table-spec.ts';
 
 /** The size of a table file. @limit pipeline */
 export const TABLE_BYTES_MAX = 32 * 1024 ** 2;
@@ -6,21 +7,6 @@ export const TABLE_BYTES_MAX = 32 * 1024 ** 2;
 export const TABLE_COLUMNS_MAX = 1000;
 /** Cells of a table, including empty ones. @limit pipeline */
 export const TABLE_CELLS_MAX = 5_000_000;
-
-export interface TableColumn {
-  /** The reader returns the path in a `file` column as text. */
-  readonly type: 'string' | 'integer' | 'number' | 'file';
-  /** If false, the column may be missing or have empty cells. Their value is null. */
-  readonly required: boolean;
-}
-
-/** The settings that resolve an ambiguous file. Error messages name them as pipeline keys. */
-export interface TableFormat {
-  readonly delimiter?: string;
-  readonly decimal?: '.' | ',';
-  /** A label that `TextDecoder` knows. It applies only to files that are not UTF-8 or UTF-16. */
-  readonly encoding?: string;
-}
 
 export interface TableRequest extends TableFormat {
   readonly fileName: string;

@@ -35,7 +35,7 @@ import { kindOfAction, type PipelineAction } from '../action/action.ts';
 import type { PipelineFiles } from '../files.ts';
 import type { OfflinePolicy } from '../../../../records/module.ts';
 import { EVERY_NODE, readOffline } from './every-node.ts';
-import { fileColumnsOf } from '../../../tables/declaration.ts';
+import { fileColumnsOf } from '../../../params/table-spec.ts';
 import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import { readShareLiteral, type ShareLiteral } from '../../../shares/literal.ts';
 

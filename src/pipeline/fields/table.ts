@@ -1,20 +1,10 @@
 /** Reads the keys that declare a table, on a parameter or an output. */
 import { FILES_PER_MODULE_MAX } from '../../records/limits.ts';
-import * as types from '../fields/value-types.ts';
+import * as types from './value-types.ts';
 import type { InputEntry } from '../text/input.ts';
 import { Fields, isReserved } from '../text/map-reader.ts';
 import { quote, type Problems } from '../text/problems.ts';
-import type { TableColumn, TableFormat } from './read/table.ts';
-
-export interface ColumnSpec extends TableColumn {
-  /** Whether files on a share are compared by their content. */
-  readonly checksum?: boolean;
-}
-
-/** The declaration, in the form in which a pipeline file can have it. */
-export interface TableSpec extends TableFormat {
-  readonly columns: Readonly<Record<string, ColumnSpec>>;
-}
+import { fileColumnsOf, type ColumnSpec, type TableSpec } from '../params/table-spec.ts';
 
 const columnTypes = ['string', 'integer', 'number', 'file'] as const;
 
@@ -154,8 +144,4 @@ function isEncoding(label: string): boolean {
   } catch {
     return false;
   }
-}
-
-export function fileColumnsOf({ columns }: TableSpec): string[] {
-  return Object.keys(columns).filter((name) => columns[name]!.type === 'file');
 }
