@@ -1,5 +1,5 @@
 /** Reads what Linux has mounted and is set up to mount, without touching any of those mounts. */
-import { globSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 /** Returns the ID of the topmost mount at each mount point. Other systems have none. */
@@ -17,11 +17,20 @@ export function declaredMounts(): Map<string, string> {
   const mounts = new Map<string, string>();
   for (const [, point] of textOf('/etc/fstab').matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm))
     mounts.set(resolve(unescaped(point!)), '/etc/fstab');
-  for (const unit of globSync('/etc/systemd/system/*.mount')) {
+  for (const unit of mountUnits('/etc/systemd/system')) {
     const point = /^Where\s*=\s*(\/.*\S)/m.exec(textOf(unit))?.[1];
     if (point !== undefined) mounts.set(resolve(point), unit);
   }
   return mounts;
+}
+
+function mountUnits(directory: string): string[] {
+  try {
+    const names = readdirSync(directory).filter((name) => name.endsWith('.mount'));
+    return names.map((name) => resolve(directory, name));
+  } catch {
+    return [];
+  }
 }
 
 function textOf(file: string): string {
