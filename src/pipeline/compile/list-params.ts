@@ -4,12 +4,14 @@ import type { Pipeline } from '../model.ts';
 /**
  * Returns the parameters that a `foreach` or matrix refers to, directly or through the modules that
  * produce its list. One more value in such a parameter must not invalidate other cached results.
+ * Neither must another destination, so the parameters of `publish` are included.
  */
 export function listParamsOf({ modules, params }: Pipeline): string[] {
   const byName = new Map(modules.map((module) => [module.name, module]));
   const texts: string[] = [];
   const producers = new Set<string>();
-  for (const { foreach } of modules) {
+  for (const { foreach, publish = {} } of modules) {
+    texts.push(...Object.values(publish));
     if (foreach === null) continue;
     texts.push(JSON.stringify(foreach.source));
     if ('module' in foreach.source) producers.add(foreach.source.module);

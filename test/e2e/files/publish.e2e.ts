@@ -13,7 +13,7 @@ modules:
   make:
     foreach: [a, b, c]
     fail-fast: false
-    cache: true
+    cache: strict
     run: |
       printf \${{ item }} >> ${ledger}
       mkdir -p out/\${{ item }}/empty && cd out/\${{ item }}
