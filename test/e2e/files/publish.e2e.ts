@@ -23,13 +23,15 @@ modules:
     publish: share:lab/\${{ params.to }}
 `;
 
-const collisions = `modules:
+const collisions = `params:
+  old: { type: file, default: share:lab/results/a/name }
+modules:
   items: { foreach: [a, b], run: "echo \${{ item }} > f", outputs: { o: f }, publish: share:lab/x }
   one: { run: echo 1 > f, outputs: { o: f }, publish: share:lab/y/z }
   two: { run: mkdir -p d/z; echo 2 > d/z/f, outputs: { o: d }, publish: share:lab/y }
   failed: { run: touch f; false, outputs: { o: f }, outputs-on-failure: true, publish: share:lab/x/1 }
   reader:
-    inputs: { IN: share:lab/results/a/name }
+    inputs: { IN: "\${{ params.old }}" }
     run: mkdir d; echo new > d/name
     outputs: { o: d }
     publish: share:lab/results/a
