@@ -1,8 +1,7 @@
 /** Parses `--share NAME=PATH`. It never looks at the directory, whose mount may hang. */
 import { isAbsolute, resolve } from 'node:path';
-import { SHARE_NAME } from '../core/cell/spec/shares/share-path.ts';
 import { optionError } from '../errors.ts';
-import { SHARE_ROOT_LENGTH_MAX, SHARES_MAX } from '../records/limits.ts';
+import { SHARE_NAME, SHARE_ROOT_LENGTH_MAX, SHARES_MAX } from '../runtime/limits.ts';
 import { invalid } from './values.ts';
 
 type Share = readonly [name: string, directory: string];

@@ -56,3 +56,7 @@ export const LEGACY_INPUT_BYTES_MAX = 3 * 1024 * 1024;
  * modules, the view would be larger than clients accept.
  */
 export const VIEW_TAILS_BYTES_MAX = 32 * 1024 * 1024;
+
+// The shares in a node's options must fit its capabilities.
+export { SHARE_NAME } from '../core/cell/spec/shares/share-path.ts';
+export { SHARE_ROOT_LENGTH_MAX, SHARES_MAX } from '../records/limits.ts';
