@@ -3,6 +3,7 @@
  * checkers. It can boot, kill and pause nodes; callers decide when.
  */
 import { evaluateCondition } from '../src/pipeline/expressions/condition.ts';
+import { simTriggerCompiler } from './ports/trigger-compiler.ts';
 import { COMPUTING_FUNCTION } from './workload/bundles.ts';
 import { nodeId, type CellId, type NodeId } from '../src/core/lib/ids.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
@@ -265,6 +266,7 @@ export class Cluster {
         imageNames: literalImageNames,
         packages: node.packages.port(process),
         notifier: this.receivers.notifier(node.name, process),
+        compileTrigger: simTriggerCompiler(node, process),
         nextTime: simulatedNextTime,
         sendWakePacket: ({ mac }, done) => {
           this.onWakePacket?.(node, mac);

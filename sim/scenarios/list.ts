@@ -71,6 +71,7 @@ import { secretsApart } from './automation/secrets-apart.ts';
 import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
+import { shareSchedule } from './automation/share-schedule.ts';
 import { schedulesApart } from './automation/schedules-apart.ts';
 import { triggerEditsRace } from './automation/trigger-edits-race.ts';
 import { restoredTriggers } from './automation/restored-triggers.ts';
@@ -226,6 +227,7 @@ export const scenarios: readonly Scenario[] = [
   restoredTriggers,
   imagesApart,
   schedulesApart,
+  shareSchedule,
   triggerEditsRace,
   offlineListed,
   idleCluster,

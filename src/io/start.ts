@@ -16,12 +16,14 @@ import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
+import type { CompileTrigger } from '../ports/trigger-compiler.ts';
 import { AuditOutbox } from '../runtime/audit/outbox.ts';
 import { ClusterAccess } from '../runtime/client/cluster-access.ts';
 import { createNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
+import { triggerCompiler } from './automation/trigger-compiler.ts';
 import { programName } from './program-name.ts';
 import { COMMIT, VERSION } from '../version.ts';
 import { loadAverage, probeCapabilities } from './capabilities/capabilities.ts';
@@ -195,7 +197,9 @@ async function assemble(
     exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
   );
   const { transport, blobStore } = ports;
-  const runtime = createRuntime(basis, ports, exit.resolve);
+  const compileTrigger: CompileTrigger = (trigger, done) =>
+    triggerCompiler(blobs, secretOf)(trigger, done);
+  const runtime = createRuntime(basis, ports, compileTrigger, exit.resolve);
   opened.push(() => runtime.stop());
   blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
   const api = createNodeApi(runtime);
@@ -212,7 +216,14 @@ async function assemble(
   runtime.shareRequests = shares;
   blobs.shares = shares.access;
   const watchesDir = join(dataDir.path, 'watches');
-  const watches = new Watches(runtime, api.triggers, blobs, watchesDir, basis.confinement.user);
+  const watches = new Watches(
+    runtime,
+    api.triggers,
+    blobs,
+    basis.shares,
+    watchesDir,
+    basis.confinement.user,
+  );
   if (!isRehearsal) runtime.onWatchRevision = (revision) => watches.follow(revision);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],
@@ -541,6 +552,7 @@ function createRuntime(
     shares,
   }: Basis,
   { transport, blobStore, executor }: Ports,
+  compileTrigger: CompileTrigger,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
   const logDir = openLogDirectory(dataDir.path);
@@ -555,6 +567,7 @@ function createRuntime(
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {
       evaluateCondition,
+      compileTrigger,
       evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),
       imageNames: imageNamesWith(evaluateEnv, name),
       packageRequest: packageRequestWith(evaluateEnv, name),

@@ -486,6 +486,7 @@ export const commands: Command[] = [
   },
   { type: 'backfillCancel', now: 3, row: 'r', write: 'w' },
   { type: 'backfillStep', now: 3, id: 'b' },
+  { type: 'backfillStep', now: 3, id: 'b', compiled: { version: 'v', spec: '[]' } },
   { type: 'uploadFailed', now: 3, run: 5, sequence: 2, modules: [2], message: 'changed' },
   { type: 'nodesUnavailable', now: 3, run: 5, modules: [2] },
   { type: 'commandPart', now: 3, key: 'k', part: 0, parts: 2, bytes: Uint8Array.of(1, 2) },

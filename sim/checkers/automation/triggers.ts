@@ -151,8 +151,11 @@ export class TriggerChecker implements Checker, LogListener {
     const schedule = JSON.stringify(on.schedule);
     if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
       this.#report('S62', `${what} is from before its schedule was written`);
-    const runId = remembered(this.#runs, `${id} ${version} ${time}`, run.runId);
-    if (runId !== run.runId) this.#report('S60', `${what} is both run ${runId} and ${run.runId}`);
+    // Only two cells that have compiled different runs may make duplicates, which S61 covers.
+    for (const scope of [command.spec, state.cellId]) {
+      const runId = remembered(this.#runs, `${id} ${version} ${time} ${scope}`, run.runId);
+      if (runId !== run.runId) this.#report('S60', `${what} is both run ${runId} and ${run.runId}`);
+    }
     const other = remembered(
       this.#firedBy,
       `${state.cellId} ${name} ${time} ${schedule}${spec}`,

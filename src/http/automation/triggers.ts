@@ -1,6 +1,7 @@
 /** Routes to register, inspect, pause, start and remove triggers. */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
+import { isSourceParam } from '../../core/cell/spec/source.ts';
 import { summaryModule } from '../../core/cell/spec/summary-spec.ts';
 import { SkeinError } from '../../errors.ts';
 import { PARAMS_MAX } from '../../pipeline/limits.ts';
@@ -66,9 +67,13 @@ const addBodySchema = z
       description: 'The parameters in `spec` whose values are not from defaults. By default, all',
     }),
   })
-  .refine(({ on = ONLY_BY_HAND, placeholders = [] }) => !(on.schedule[0] && placeholders[0]), {
-    message: 'a trigger with a schedule needs a value for every parameter',
-  })
+  .refine(
+    ({ on = ONLY_BY_HAND, placeholders = [] }) =>
+      !(on.schedule[0] && placeholders[0]) || placeholders.some(isSourceParam),
+    {
+      message: 'a trigger with a schedule needs a value for every parameter',
+    },
+  )
   .meta({
     examples: [
       {

@@ -1,4 +1,5 @@
 /** Fires a trigger for an occasion that a node received: a delivery, a file or a user's request. */
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type {
@@ -32,7 +33,7 @@ export function triggersOf({ triggers }: NodeApi): TriggerApi {
 
 /**
  * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
- * something or the registered run has placeholders.
+ * something or the registered run has placeholders or files on a share.
  * @throws SkeinError TRIGGER_CHANGED if the trigger does not have `expectedVersion`, and as
  * `recompile` does
  */
@@ -51,7 +52,8 @@ export async function fireTrigger(
         trigger: { name, id },
         version: expectedVersion!,
       });
-    const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
+    const isChanged =
+      placeholders.length > 0 || usesShares(spec) || Object.keys(changes.params ?? {}).length > 0;
     const { job } = changes;
     const fetch: Changes['fetch'] = async ({ secret }) => ({
       credentials:

@@ -21,7 +21,7 @@ import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
-import { fileTriggers } from '../../core/cell/triggers/watchers.ts';
+import { fileTriggers, hasOneWatcher } from '../../core/cell/triggers/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { usageError } from '../../errors.ts';
 import { restoreImage } from '../../runtime/member/snapshot-image.ts';
@@ -156,7 +156,7 @@ async function unpack(
   mkdirSync(logDirectory(directory), { mode: 0o700 });
   await writeLog(logDirectory(directory), meta, state, { nodeId, storageId, cellId });
   const unwatched = fileTriggers(state).flatMap(({ name, files }) =>
-    files.labels.length === 0 ? [name] : [],
+    hasOneWatcher(files) ? [name] : [],
   );
   const isLevelRaised = state.level > level;
   return { ...inspected, held, isLevelRaised, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };

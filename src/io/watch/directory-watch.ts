@@ -6,6 +6,8 @@
 import { createHash, type Hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { hasOneWatcher } from '../../core/cell/triggers/watchers.ts';
 import { backoffMs } from '../../core/lib/backoff.ts';
 import { commaList } from '../../core/text/list.ts';
 import { errorMessage, isSkeinError } from '../../errors.ts';
@@ -44,6 +46,11 @@ export interface WatchPorts {
   upload(content: AsyncIterable<Uint8Array>): Promise<NamedBlob>;
   /** Starts the run of a file. Returns false if the trigger cannot start one now. */
   fire(file: SettledFile, blob: NamedBlob): Promise<boolean>;
+  /**
+   * Starts the run of a file that stays on its share.
+   * @param confirm Throws if the file has changed since it settled. Call it after compiling the run.
+   */
+  fireInPlace(file: SettledFile, confirm: () => Promise<void>): Promise<boolean>;
   /** Returns the digests of the files that were seen in one place. */
   seenIn(place: string): Promise<readonly string[]>;
   forget(place: string, digests: readonly string[]): Promise<void>;
@@ -113,7 +120,7 @@ export class DirectoryWatch {
     await ports.versions.load().catch((error: unknown) => this.#versionsFailed(error));
     if (this.#stopped.signal.aborted) return 0;
     try {
-      if (ports.now() >= this.#scanAt) await this.#rescan();
+      if (ports.now() >= this.#scanAt || this.#directory?.isOpen === false) await this.#rescan();
       await this.#dropSeen();
       await this.#forgetDeleted();
       const isBlocked = await this.#startRuns();
@@ -178,7 +185,7 @@ export class DirectoryWatch {
 
   /** Records which files are new, so that there is no warning if another node takes them first. */
   async #rememberNew(appeared: readonly SettledFile[]): Promise<void> {
-    if (this.#settings.labels.length === 0) return;
+    if (hasOneWatcher(this.#settings)) return;
     const unknown = appeared.filter(({ digest }) => this.#ports.versions.get(digest) === undefined);
     for (let at = 0; at < unknown.length; at += FILE_BATCH_MAX) {
       const files = unknown.slice(at, at + FILE_BATCH_MAX);
@@ -235,6 +242,7 @@ export class DirectoryWatch {
         this.#replacements.remember(file, file.replaces.checksum);
         return 'done';
       }
+      if (isSharePath(this.#settings.path)) return await this.#startInPlace(file);
       const hash = createHash('sha256');
       const blob = await this.#ports.upload(this.#content(file, hash));
       this.#stopped.signal.throwIfAborted();
@@ -252,6 +260,19 @@ export class DirectoryWatch {
       this.#failed.set(file.path, { file, problem, failures, retryAt });
       return 'failed';
     }
+  }
+
+  async #startInPlace(file: WaitingFile): Promise<'done' | 'blocked'> {
+    // Reading the last byte makes the scanner compare the file with the one that settled.
+    const confirm = async (): Promise<void> => {
+      const bytes = await this.#request({ type: 'read', file, offset: file.size - 1 });
+      if (bytes === undefined) throw new FileChanged();
+      this.#stopped.signal.throwIfAborted();
+    };
+    await confirm();
+    if (!(await this.#ports.fireInPlace(file, confirm))) return 'blocked';
+    this.#replacements.remember(file);
+    return 'done';
   }
 
   async #checksum(file: SettledFile): Promise<string> {

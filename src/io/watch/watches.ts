@@ -2,20 +2,29 @@
  * Keeps one watch for each file trigger that selects this node. It has no timer of its own: the
  * leader's keepalive replies say when the file triggers have changed.
  */
+import { posix } from 'node:path';
+import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { selects } from '../../core/cell/triggers/watchers.ts';
 import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import { WATCH_PROBLEM_LENGTH_MAX } from '../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../records/automation/trigger-limits.ts';
+import type { Json } from '../../records/json.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
 import { ClusterClient, STRONG } from '../../runtime/client/cluster-client.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import type { WatchedTrigger } from '../../runtime/triggers/watch-queries.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
-import { DirectoryWatch, type WatchPorts } from './directory-watch.ts';
+import type { LocalShares } from '../shares/local-shares.ts';
+import { DirectoryWatch } from './directory-watch.ts';
 import { KnownVersions, pruneVersions } from './known-versions.ts';
-import { ScannerLink } from './scanner-link.ts';
+import { ScannerLink, type OpenDirectory } from './scanner-link.ts';
+import type { SettledFile } from './scanner.ts';
+import { ShareDirectory } from './share-directory.ts';
+
+/** Starts the run of a file, with `value` as its parameter. */
+type Fire = (file: SettledFile, value: Json, confirm?: () => Promise<void>) => Promise<boolean>;
 
 interface Entry {
   /** The trigger as the cluster last described it. */
@@ -31,6 +40,7 @@ export class Watches {
   readonly #client: ClusterClient;
   readonly #triggers: TriggerApi;
   readonly #blobs: NodeBlobs;
+  readonly #shares: LocalShares;
   readonly #directory: string;
   readonly #link: ScannerLink;
   readonly #entries = new Map<string, Entry>();
@@ -46,6 +56,7 @@ export class Watches {
     runtime: NodeRuntime,
     triggers: TriggerApi,
     blobs: NodeBlobs,
+    shares: LocalShares,
     directory: string,
     user?: ModuleUser,
   ) {
@@ -55,6 +66,7 @@ export class Watches {
     this.#client = new ClusterClient(runtime);
     this.#triggers = triggers;
     this.#blobs = blobs;
+    this.#shares = shares;
   }
 
   /** Follows the `watchRevision` of a keepalive reply. After a failure, the next reply retries. */
@@ -101,12 +113,19 @@ export class Watches {
   #start(trigger: WatchedTrigger): Entry {
     const { id, files } = trigger;
     const { context } = this.#runtime;
+    const open = (path: string): OpenDirectory => this.#link.open({ ...files, path }, context.self);
+    const check = (share: string): Promise<string> => this.#shares.check(share);
+    const fire = this.#firing(() => entry.trigger);
     const watch = new DirectoryWatch(files, {
       versions: new KnownVersions(this.#directory, id),
-      open: () => this.#link.open(files, context.self),
+      open: () =>
+        isSharePath(files.path)
+          ? new ShareDirectory(files.path, { check, open })
+          : open(files.path),
       admission: (digests) => this.#client.read('fileAdmission', { trigger: id, digests }, STRONG),
       upload: (content) => this.#blobs.put(content),
-      fire: this.#firing(() => entry.trigger),
+      fire: (file, { cid }) => fire(file, { cid, name: posix.basename(file.path) }),
+      fireInPlace: (file, confirm) => fire(file, `${files.path}/${file.path}`, confirm),
       seenIn: (place) => this.#client.read('seenFiles', { trigger: id, place }, STRONG),
       forget: (place, digests) =>
         this.#client.write({ type: 'forgetFiles', row: id, place, digests }),
@@ -125,21 +144,22 @@ export class Watches {
     return entry;
   }
 
-  #firing(current: () => WatchedTrigger): WatchPorts['fire'] {
+  #firing(current: () => WatchedTrigger): Fire {
     let view: TriggerView | undefined;
-    return async ({ path, digest, place, modifiedSeconds, changedSeconds }, { cid }) => {
+    return async ({ path, digest, place, modifiedSeconds, changedSeconds }, value, confirm) => {
       const { id, version, files } = current();
       if (view?.version !== version) view = await this.#triggers.get(id);
       // The trigger was edited, and a new watch will decide whether the file still matches.
       if (view.version !== version) return false;
-      const params = { [files.param]: { cid, name: path.slice(path.lastIndexOf('/') + 1) } };
+      const spec = await recompile(view, { params: { [files.param]: value } }, this.#blobs);
+      await confirm?.();
       const answer = await this.#triggers.fire({
         trigger: view,
         version,
         occasion: { kind: 'files', id: `${path.normalize()}#${digest}` },
         file: { digest, place },
         fileTimes: { modified: timeOf(modifiedSeconds), changed: timeOf(changedSeconds) },
-        spec: await recompile(view, { params }, this.#blobs),
+        spec,
       });
       if (answer.outcome !== 'skipped') return true;
       if (answer.reason === 'refused') throw new Error(answer.message);

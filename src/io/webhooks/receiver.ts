@@ -3,9 +3,11 @@
  * continues after they hang up, and every verified delivery that fails is recorded with its trigger.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import { errorMessage, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { COMPILE_RETRY_MS_MAX } from '../../records/automation/trigger-limits.ts';
 import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
 import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import { recompile } from '../automation/recompile.ts';
@@ -41,6 +43,7 @@ type Queue = Set<Promise<FireAnswer>>;
 /** The errors that end when the cluster has a leader again. */
 const passing: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED']);
 const RETRY_MS = 250;
+const SHARE_RETRY_MS = 5000;
 /** A delivery starts over at most this often because its trigger was edited. */
 const RESTARTS_MAX = 3;
 /** Strangers can cause some warnings, so at most one of them is logged in this time. */
@@ -63,13 +66,13 @@ export class WebhookReceiver {
   receive(name: string, delivery: Delivery): Promise<DeliveryAnswer> {
     return new Promise((resolve, reject) => {
       const answerAt = performance.now() + DELIVERY_ANSWER_MS;
-      const pending = (): void =>
+      const pending = (work: string): void =>
         resolve({
           status: 'pending',
-          reason: 'the commit is still being fetched; `skein trigger view` shows the outcome',
+          reason: `${work}; \`skein trigger view\` shows the outcome`,
         });
-      const onRecorded = (): void =>
-        void setTimeout(pending, Math.max(0, answerAt - performance.now())).unref();
+      const onRecorded = (work: string): void =>
+        void setTimeout(pending, Math.max(0, answerAt - performance.now()), work).unref();
       this.#deliver(name, delivery, onRecorded).then(resolve, reject);
     });
   }
@@ -83,7 +86,7 @@ export class WebhookReceiver {
   async #deliver(
     name: string,
     delivery: Delivery,
-    onRecorded: () => void,
+    onRecorded: (work: string) => void,
   ): Promise<DeliveryAnswer> {
     const receivedAtMs = Date.now();
     const init: AuthenticateInit = {
@@ -121,7 +124,7 @@ export class WebhookReceiver {
   #enqueue(
     hook: Authenticated,
     wanted: WantedDelivery,
-    onRecorded: () => void,
+    onRecorded: (work: string) => void,
   ): Promise<FireAnswer> {
     const { trigger } = hook;
     const queue: Queue = this.#queues.get(trigger.id) ?? new Set();
@@ -144,20 +147,33 @@ export class WebhookReceiver {
     hook: Authenticated,
     wanted: WantedDelivery,
     turn: Promise<unknown>,
-    onRecorded: () => void,
+    onRecorded: (work: string) => void,
   ): Promise<FireAnswer> {
-    if (hook.settings.fetches) {
+    const { fetches } = hook.settings;
+    const givesUpAt = performance.now() + COMPILE_RETRY_MS_MAX;
+    const isRecorded = fetches || usesShares(hook.trigger.spec);
+    if (isRecorded) {
       // This also spares the fetch for a redelivery, and for a trigger that is paused or full.
-      const detail = `${this.#init.node} was fetching ${wanted.push?.commit.slice(0, 12) ?? 'the source'}`;
+      const commit = wanted.push?.commit.slice(0, 12) ?? 'the source';
+      const detail = `${this.#init.node} was ${fetches ? `fetching ${commit}` : 'listing a share'}`;
       const answer = await this.#fire(hook, wanted.push, {
         withheld: { reason: 'fetching', detail },
       });
       if (answer.outcome !== 'skipped' || answer.reason !== 'fetching') return answer;
-      onRecorded();
+      onRecorded(fetches ? 'the commit is still being fetched' : 'a share is still being listed');
     }
     await turn;
-    const spec = await this.#compile(hook, wanted);
-    return this.#fire(hook, wanted.push, spec && { spec });
+    for (;;) {
+      try {
+        const spec = await this.#compile(hook, wanted);
+        return await this.#fire(hook, wanted.push, spec && { spec });
+      } catch (error) {
+        // Only a recorded delivery may wait, because its sender has been answered.
+        const isPassing = isRecorded && isSkeinError(error, 'SHARE_UNAVAILABLE');
+        if (!isPassing || performance.now() > givesUpAt) throw error;
+      }
+      await sleep(SHARE_RETRY_MS, undefined, { signal: this.#closing.signal });
+    }
   }
 
   /** Returns undefined if the delivery changes nothing in the registered run. */
@@ -170,7 +186,8 @@ export class WebhookReceiver {
     const params = { ...mapped };
     if (settings.payload !== '')
       params[settings.payload] = { cid: (await blobs.putBytes(payload)).cid, name: 'payload.json' };
-    if (placeholders.length + Object.keys(params).length === 0) return undefined;
+    if (placeholders.length + Object.keys(params).length === 0 && !usesShares(trigger.spec))
+      return undefined;
     const fetch = async ({ secret }: { readonly secret?: string }) => ({
       ...push,
       credentials:

@@ -1,4 +1,5 @@
 /** Compiles a pipeline into what `skein trigger add` registers. */
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -10,6 +11,7 @@ import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { givenNames } from '../params/given.ts';
+import { withStandIns, withTrialListings } from '../shares/stand-ins.ts';
 import { withComputedDefaults } from './computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
@@ -42,7 +44,7 @@ export async function compileRegistration(
   options: CompileOptions & { readonly place: BlobPlace },
 ): Promise<Registration> {
   const { on, params, origin } = pipeline;
-  // A schedule starts the run as it is registered, so it needs every value.
+  // A schedule supplies no parameters, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
   const isRemote = pipeline.remote !== undefined;
   // With a remote `source`, the defaults that read `git` come from the checkout of each run.
@@ -65,15 +67,31 @@ export async function compileRegistration(
     const { type } = params[name]!;
     if (isFileType(type)) values[name] = await emptyFiles(name, type, options.place);
   }
-  const compiled = await compileRun(pipeline, values, {
+  const settings: CompileOptions = {
     ...options,
     isOnlySeen: standIns.length > 0 || isRemote,
     recordsGit: !isRemote,
     ...(isRemote && { git: UNFETCHED }),
     trigger: 'deferred',
+  };
+  const { place, onDoubt } = options;
+  // The first pass reports mistakes in paths and tables. The second leaves out what it has listed.
+  const tried = await compileRun(pipeline, values, {
+    ...settings,
+    place: withTrialListings(place, onDoubt),
   });
+  const compiled = usesShares(tried)
+    ? await compileRun(pipeline, values, {
+        ...settings,
+        place: withStandIns(place),
+        isOnlySeen: true,
+        onDoubt: () => undefined,
+      })
+    : tried;
   const spec = await withOrigin(compiled, pipeline, given, options.place);
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
+  if (usesShares(spec) && spec.origin === undefined)
+    throw notRecompilable(pipeline, 'list its shares for each run');
   const placeholders = [...standIns.map(([name]) => name), ...(isRemote ? [sourceParam('')] : [])];
   const sourceSecret = pipeline.remote?.secret;
   return {
@@ -93,10 +111,13 @@ async function emptyFiles(name: string, type: FileParamType, place: BlobPlace): 
   return { ...(await putTree({ files, folders: [] }, place)) };
 }
 
-function notRecompilable({ origin }: Pipeline): SkeinError {
+function notRecompilable(
+  { origin }: Pipeline,
+  what = 'take parameters or files from its trigger',
+): SkeinError {
   return new SkeinError(
     'PIPELINE_INVALID',
-    `${origin.file} cannot take parameters or files from its trigger, because nodes cannot compile it again`,
+    `${origin.file} cannot ${what}, because nodes cannot compile it again`,
     {
       hint: 'Write the pipeline in YAML or JSON, and do not let parameters decide how often it includes a reusable pipeline.',
     },

@@ -23,7 +23,7 @@ export const FILE_BATCH_MAX = 2000;
 export const WATCH_PROBLEM_LENGTH_MAX = 600;
 
 export const filesTrigger = struct({
-  /** The absolute path of the directory on the watching nodes. */
+  /** The absolute path of the directory on the watching nodes, or `share:NAME/PATH`. */
   path: text(SOURCE_NAME_LENGTH_MAX, 1),
   /** Patterns for paths relative to the directory. One that starts with `!` excludes files. */
   glob: values(text(PATTERN_LENGTH_MAX, 1), WATCH_PATTERNS_MAX),
@@ -33,7 +33,7 @@ export const filesTrigger = struct({
   pollMs: whole(POLL_MS_MIN, WATCH_INTERVAL_MS_MAX),
   /** The parameter of type `file` that receives the file. */
   param: text(NAME_LENGTH_MAX, 1),
-  /** Every node that has all these labels watches. If there are none, only `node` does. */
+  /** Every node that has all these labels watches. Without labels or a share, only `node` does. */
   labels: values(text(NAME_LENGTH_MAX, 1), WATCH_PATTERNS_MAX),
   /** The ID of the node on which the trigger was added; '' in a pipeline that is not stored. */
   node: text(NAME_LENGTH_MAX),

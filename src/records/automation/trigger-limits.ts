@@ -8,6 +8,12 @@ export const SCHEDULES_PER_TRIGGER_MAX = 20;
 export const CRON_LENGTH_MAX = 200;
 /** Characters in the compiled run of a trigger, without its files. @limit triggers */
 export const TRIGGER_SPEC_LENGTH_MAX = 64 * 1024;
+/** Characters in a run that is compiled for one occasion, including the rows of its tables. @limit triggers */
+export const FIRED_SPEC_LENGTH_MAX = 1024 * 1024;
+/** Time for listing the shares and fetching the `source` of a scheduled run. @limit triggers */
+export const COMPILE_MS_MAX = 3_600_000;
+/** Time for which a trigger retries a run that it cannot compile, as when a share is down. @limit triggers */
+export const COMPILE_RETRY_MS_MAX = 5 * 60_000;
 /** Unfinished runs of one trigger. @limit triggers */
 export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
 /** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */

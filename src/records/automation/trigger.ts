@@ -28,6 +28,7 @@ import {
   TRIGGER_SPEC_LENGTH_MAX,
   TRIGGER_TIME_MAX,
   WITHDRAWALS_MAX,
+  FIRED_SPEC_LENGTH_MAX,
 } from './trigger-limits.ts';
 import { EXPECT_MAX_MS, EXPECT_MIN_MS } from './trigger-problems.ts';
 import { webhookSettings } from './webhook.ts';
@@ -273,12 +274,19 @@ export const fireFields = {
   /** Identifies the occasion among those of its kind. For a schedule, it is the time in decimal. */
   occasion: text(OCCASION_LENGTH_MAX, 1),
   /** The run to start instead of the stored one, or ''. */
-  spec: text(TRIGGER_SPEC_LENGTH_MAX),
+  spec: text(FIRED_SPEC_LENGTH_MAX),
   /** The file that the occasion stands for, which the trigger then counts as seen. */
   file: optional(seenFile),
   /** If it is set, the occasion is only recorded. */
   withheld: optional(withheld),
 } as const;
+
+/** The run that the leader has compiled from a version of a trigger, or why there is none. */
+export const compiledRun = struct({
+  version: fireFields.version,
+  spec: fireFields.spec,
+  withheld: fireFields.withheld,
+});
 
 /** The scheduled times that were missed before the one that a `fire` command is for. */
 export const missedTimes = struct({ first: time, last: time });

@@ -2,11 +2,13 @@
  * Handles client requests forwarded by other nodes. The leader appends writes, and any member
  * answers reads.
  */
+import { needsCompiledTriggers } from '../../core/cell/triggers/outline.ts';
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
 import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
+import { TRIGGER_SPEC_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import { tableLevel } from '../../records/tables.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -250,6 +252,8 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   if (level >= LEVEL) return request;
   if (level < levelOf(request)) return undefined;
   if (request.type === 'fire') {
+    if (request.spec.length > TRIGGER_SPEC_LENGTH_MAX && level < featureLevels.compiledTriggers)
+      return undefined;
     const spec = storedRunAt(level, request.spec);
     return spec === undefined ? undefined : { ...request, spec };
   }
@@ -262,6 +266,7 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   const value = decodeValue('triggers', request.value);
   if (value === undefined) return request;
   if (value.on.expectMs !== undefined && level < featureLevels.triggerProblems) return undefined;
+  if (needsCompiledTriggers(value) && level < featureLevels.compiledTriggers) return undefined;
   const spec = storedRunAt(level, value.spec);
   if (spec === undefined) return undefined;
   const known = atLevel(triggerValue, level)({ ...value, spec });

@@ -11,6 +11,7 @@ const subjects = {
   notifications: 'notifications',
   triggers: 'triggers',
   triggerProblems: '`expect` and the problems of triggers',
+  compiledTriggers: 'watched shares and schedules with a remote `source`',
   history: 'summaries of expired runs',
   backfills: 'backfills',
   placement: 'placement policies',

@@ -11,6 +11,7 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { CellEvent, Command, Reply, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import type { Contact, LeaderHint, StopReason, WorkMessage } from '../../protocol/messages.ts';
+import { Compilations } from '../triggers/compilations.ts';
 import { Assigner } from './assigner.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { Conditions } from './conditions.ts';
@@ -102,6 +103,7 @@ export class Leader {
   readonly #pauseReplies: PauseReplies;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
+  readonly #compilations: Compilations;
   readonly #backfills: BackfillDriver;
   readonly workers: WorkerDesk;
   readonly #openings: SessionOpenings;
@@ -237,7 +239,9 @@ export class Leader {
       givenUp: (session) => this.#expiring.has(session.id),
       heard: (session, addresses) => this.#heard(session, addresses),
     });
+    this.#compilations = new Compilations(context, context.ports.compileTrigger);
     this.scheduler = new Scheduler({
+      compilations: this.#compilations,
       isRehearsal: context.init.isRehearsal,
       context,
       nextTime: context.ports.nextTime ?? nextTime,
@@ -250,6 +254,7 @@ export class Leader {
         ),
     });
     this.#backfills = new BackfillDriver({
+      compilations: this.#compilations,
       isRehearsal: context.init.isRehearsal,
       now: () => context.now(),
       state: () => replica.state,
@@ -291,6 +296,7 @@ export class Leader {
     this.planning.stop();
     this.#tickTimer.cancel();
     this.#results.stop();
+    this.#compilations.stop();
     this.#pauseReplies.stop();
     this.workers.stop();
     this.#conditions.stop();
@@ -671,6 +677,7 @@ export class Leader {
     this.#retirement.tick(now);
     this.archiver.tick(now);
     this.#rivals.tick(now);
+    this.#compilations.sweep();
     this.scheduler.tick();
     this.#backfills.tick();
     this.#repair.tick(now);

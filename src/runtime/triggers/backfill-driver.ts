@@ -1,8 +1,11 @@
 /** Proposes the steps of backfills while this node leads. All progress is in the replicated state. */
+import { triggerRow } from '../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../core/cell/spec/commands.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { backfillOf } from '../../core/cell/triggers/backfill/rows.ts';
-import { isStepDue } from '../../core/cell/triggers/backfill/step.ts';
+import { hasUncounted, isStepDue, mayStart } from '../../core/cell/triggers/backfill/step.ts';
+import { isCompiledEachRun } from '../../core/cell/triggers/fire.ts';
+import type { Compilations } from './compilations.ts';
 
 /** How long a backfill waits after the cluster has refused its next run. */
 const RETRY_MS = 15_000;
@@ -10,10 +13,14 @@ const RETRY_MS = 15_000;
 export interface BackfillDriverInit {
   /** A node that rehearses a restore starts no run by itself. */
   readonly isRehearsal?: boolean | undefined;
+  readonly compilations: Compilations;
   /** Returns the monotonic time. */
   now(): number;
   state(): CellState;
-  propose(command: Pick<CommandOf<'backfillStep'>, 'type' | 'id'>, done: () => void): void;
+  propose(
+    command: Pick<CommandOf<'backfillStep'>, 'type' | 'id' | 'compiled'>,
+    done: () => void,
+  ): void;
 }
 
 export class BackfillDriver {
@@ -37,8 +44,13 @@ export class BackfillDriver {
     if (before === undefined || this.#waitsUntil.has(id) || this.#init.isRehearsal === true) return;
     if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
     if (!isStepDue(state, id, before)) return;
+    const row = triggerRow(state, before.name, before.row);
+    const needsRun =
+      row !== undefined && isCompiledEachRun(state, row) && mayStart(state, id, before);
+    const compiled = needsRun ? this.#init.compilations.poll(before.name, row, id) : undefined;
+    if (needsRun && compiled === undefined && !hasUncounted(state, before)) return;
     this.#waitsUntil.set(id, Infinity);
-    this.#init.propose({ type: 'backfillStep', id }, () => {
+    this.#init.propose({ type: 'backfillStep', id, ...(compiled && { compiled }) }, () => {
       const after = backfillOf(this.#init.state(), id);
       this.#waitsUntil.delete(id);
       if (after?.problem) this.#waitsUntil.set(id, this.#init.now() + RETRY_MS);

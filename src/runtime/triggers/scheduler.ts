@@ -8,12 +8,14 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import { progressOf } from '../../core/cell/occasions/progress.ts';
 import { leavesSchedules, triggerRow, triggerValueOf } from '../../core/cell/occasions/rows.ts';
+import { needsCompiling } from '../../core/cell/triggers/fire.ts';
 import type { nextTime } from '../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';
 import { triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
 import { periodsOver } from '../../core/cell/triggers/withdrawals.ts';
 import { AbandonedDeliveries } from './abandoned-deliveries.ts';
+import type { Compilations } from './compilations.ts';
 
 /** The most triggers that one tick plans or fires, because each takes up to a few milliseconds. */
 const TRIGGERS_PER_TICK_MAX = 50;
@@ -30,6 +32,7 @@ export interface SchedulerInit {
   /** A node that rehearses a restore fires no schedule. */
   readonly isRehearsal?: boolean | undefined;
   readonly nextTime: typeof nextTime;
+  readonly compilations: Compilations;
   state(): CellState;
   /** Returns the wall-clock time that most nodes agree on. */
   wall(): number;
@@ -43,6 +46,10 @@ interface Plan {
   readonly after: number | undefined;
   /** The first open time, or Infinity if there is none. */
   readonly next: number;
+  /** The command that waits for its run to be compiled. Its `wall` is when the time was found due. */
+  readonly pending?: ScheduledFire | undefined;
+  /** The time after that of `pending`, which ends its retries. */
+  readonly following?: number | undefined;
 }
 
 export class Scheduler {
@@ -80,7 +87,7 @@ export class Scheduler {
     const wall = this.#init.wall();
     if (this.#init.context.now() >= this.#searchAt) this.withdrawUnscheduled();
     if (!this.#isClockSettled(state, wall)) return;
-    if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
+    if (state.closedFor !== '' || state.lineage.mergingInto !== '') return this.#plans.clear();
     this.#abandoned.tick();
     const isYielding = leavesSchedules(state);
     const isChanged = state.sharedRevision !== this.#revision || isYielding !== this.#isYielding;
@@ -145,7 +152,13 @@ export class Scheduler {
         let plan = this.#plans.get(row.id);
         if (plan?.version !== row.versions[0].id || plan.after !== after)
           plan = budget-- > 0 ? this.#plan(name, row, after, wall) : undefined;
-        if (plan !== undefined && plan.next <= wall && !this.#proposed.has(row.id) && budget-- > 0)
+        if (plan?.pending !== undefined) plan = this.#propose(row, plan, plan.pending, wall);
+        else if (
+          plan !== undefined &&
+          plan.next <= wall &&
+          !this.#proposed.has(row.id) &&
+          budget-- > 0
+        )
           plan = this.#fire(name, row, plan, wall);
         if (plan !== undefined) plans.set(row.id, plan);
         this.#earliest = Math.min(this.#earliest, plan?.next ?? 0);
@@ -160,7 +173,8 @@ export class Scheduler {
     return { version: versions[0].id, after, next };
   }
 
-  #fire(name: string, { id, versions }: Row, plan: Plan, wall: number): Plan {
+  #fire(name: string, row: Row, plan: Plan, wall: number): Plan {
+    const { id, versions } = row;
     const { schedule } = triggerValueOf(versions[0]).on;
     const next = (after: number): number | undefined => this.#init.nextTime(schedule, after);
     const due = this.#computed(name, () => dueAt(next, plan.next, wall));
@@ -172,11 +186,29 @@ export class Scheduler {
       occasion: String(time),
       ...(missed && { missed }),
     } as const;
-    this.#proposed.set(id, Infinity);
-    this.#init.propose({ type: 'fire', wall, ...trigger, ...occasion }, () =>
-      this.#proposed.set(id, this.#init.context.now() + RETRY_MS),
+    const proposed = this.#propose(
+      row,
+      plan,
+      { type: 'fire', wall, ...trigger, ...occasion },
+      wall,
     );
-    return plan;
+    if (proposed.pending === undefined) return proposed;
+    return { ...proposed, following: this.#computed(name, () => next(time)) };
+  }
+
+  #propose(row: Row, plan: Plan, command: ScheduledFire, wall: number): Plan {
+    const { compilations, context } = this.#init;
+    const state = this.#init.state();
+    const mayRetry = wall < (plan.following ?? Infinity);
+    const compiled = needsCompiling(state, row, { ...command, now: state.now })
+      ? compilations.poll(command.name, row, `${command.occasion} ${command.wall}`, mayRetry)
+      : {};
+    if (compiled === undefined) return { ...plan, pending: command };
+    this.#proposed.set(row.id, Infinity);
+    this.#init.propose({ ...command, ...compiled }, () =>
+      this.#proposed.set(row.id, context.now() + RETRY_MS),
+    );
+    return { ...plan, pending: undefined };
   }
 
   /** Reports a schedule that this node cannot compute, such as one in a zone that it lacks. */

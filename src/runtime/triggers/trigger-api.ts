@@ -1,11 +1,12 @@
 /** Implements `TriggerApi` on any node. */
 import { featureLevels, supports } from '../../core/cell/spec/level.ts';
-import { specProblem } from '../../core/cell/spec/run-spec.ts';
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
-import { encodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
+import { needsCompiledTriggers } from '../../core/cell/triggers/outline.ts';
+import { hasOneWatcher } from '../../core/cell/triggers/watchers.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../core/schedule/cron.ts';
 import { fitWords } from '../../core/text/phrase.ts';
@@ -15,6 +16,7 @@ import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
 import {
   OCCASION_LENGTH_MAX,
   TRIGGER_SPEC_LENGTH_MAX,
+  FIRED_SPEC_LENGTH_MAX,
 } from '../../records/automation/trigger-limits.ts';
 import { triggerWriteFields } from '../../records/automation/trigger.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
@@ -35,6 +37,7 @@ import { promised } from '../client/promised.ts';
 import { unavailable } from '../client/unavailable.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { encodeRun, tooLarge } from './encode-run.ts';
 import { skipMessage } from './views.ts';
 
 type Write = Extract<ClientRequest, { type: 'trigger' }>;
@@ -60,6 +63,12 @@ export class RuntimeTriggerApi implements TriggerApi {
       withWatcher(known, this.#runtime.context.self),
       options.isAdmin ?? true,
     );
+    if (usesShares(definition.spec) && definition.spec.origin === undefined)
+      throw new SkeinError(
+        'REQUEST_INVALID',
+        `trigger ${name} cannot list its shares for each run, because it has no pipeline file`,
+        { hint: 'Write the pipeline in YAML or JSON, and add it with `skein trigger add`.' },
+      );
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
     const sent = encodeDefinition(name, released);
@@ -70,6 +79,8 @@ export class RuntimeTriggerApi implements TriggerApi {
       options,
       definition.spec,
     ).catch((error: unknown) => {
+      if (needsCompiledTriggers(definition) && isSkeinError(error, 'VERSION_MISMATCH'))
+        throw unavailable('compiledTriggers');
       const needsExpect = definition.on.expectMs !== undefined;
       throw needsExpect && isSkeinError(error, 'VERSION_MISMATCH')
         ? unavailable('triggerProblems')
@@ -162,7 +173,10 @@ export class RuntimeTriggerApi implements TriggerApi {
           hint: 'Start the trigger by hand with `skein trigger run`.',
         },
       );
-    const encoded = spec === undefined ? '' : encodeRun(spec);
+    const lengthMax = supports(this.#runtime.cellLevel, 'compiledTriggers')
+      ? FIRED_SPEC_LENGTH_MAX
+      : TRIGGER_SPEC_LENGTH_MAX;
+    const encoded = spec === undefined ? '' : encodeRun(spec, lengthMax);
     if (spec !== undefined) await this.#gather(spec);
     const fire: Extract<ClientRequest, { type: 'fire' }> = {
       type: 'fire',
@@ -219,10 +233,10 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 }
 
-/** Makes `node` watch the directory of a file trigger that names no node and no labels. */
+/** Makes `node` watch the directory of a file trigger that names no node, labels or share. */
 function withWatcher(definition: TriggerDefinition, node: string): TriggerDefinition {
   const { on } = definition;
-  if (on.files === undefined || on.files.labels.length > 0) return definition;
+  if (on.files === undefined || !hasOneWatcher(on.files)) return definition;
   return { ...definition, on: { ...on, files: { ...on.files, node: on.files.node || node } } };
 }
 
@@ -256,22 +270,6 @@ export function occasionId(text: string): string {
 function unsupported(spec: RunSpec | undefined): SkeinError {
   const feature = spec && unknownAt(featureLevels.triggers, spec);
   return feature === undefined ? unavailable('triggers') : needsNewer(feature);
-}
-
-function tooLarge(length: number): SkeinError {
-  return new SkeinError(
-    'REQUEST_TOO_LARGE',
-    `the compiled pipeline has ${length} characters, and a trigger can store ${TRIGGER_SPEC_LENGTH_MAX}`,
-    { hint: 'Move long commands into script files, or replace similar modules with a `foreach`.' },
-  );
-}
-
-function encodeRun(spec: RunSpec): string {
-  const problem = specProblem(spec);
-  if (problem !== undefined) throw new SkeinError(problem.code, problem.message);
-  const text = encodeStoredRun(spec);
-  if (text.length > TRIGGER_SPEC_LENGTH_MAX) throw tooLarge(text.length);
-  return text;
 }
 
 /**

@@ -385,3 +385,15 @@ test('the directory watcher makes no extra requests for files that it has alread
   await bench.after(1000);
   assert.equal(bench.work, 3 + 3 * count);
 });
+
+test('a file on a share that changes while its run is compiled has to settle again', async (t) => {
+  const bench = new WatchBench(t);
+  bench.restart('n1', { path: 'share:lab/in' });
+  bench.write('a');
+  bench.beforeFire = () => bench.write('a', 'longer');
+  await bench.settle();
+  assert.equal(bench.runs.length, 0);
+  bench.beforeFire = () => undefined;
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a']);
+});

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
+import { isSharePath } from '../../../src/core/cell/spec/shares/share-path.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DirectoryWatch } from '../../../src/io/watch/directory-watch.ts';
 import { KnownVersions } from '../../../src/io/watch/known-versions.ts';
@@ -78,7 +79,10 @@ export class WatchBench {
     return (this.#watch = new DirectoryWatch(settings, {
       versions: new KnownVersions(join(this.dataDir, node), 'trigger'),
       warn: (_event, message) => void this.warnings.push(message),
-      open: () => this.#open(new Scanner(settings, node, () => this.#now)),
+      open: () =>
+        this.#open(
+          new Scanner(isSharePath(settings.path) ? this.settings : settings, node, () => this.#now),
+        ),
       admission: async (digests) => {
         this.work += digests.length;
         const capacity = Math.min(this.capacity, SEEN_FILES_MAX - seen.size);
@@ -93,6 +97,13 @@ export class WatchBench {
         this.capacity--;
         seen.set(digest, place);
         this.runs.push(`${path}=${cid}`);
+        return true;
+      },
+      fireInPlace: async ({ path, digest, place }, confirm) => {
+        this.beforeFire(path);
+        await confirm();
+        seen.set(digest, place);
+        this.runs.push(path);
         return true;
       },
       seenIn: async (place) => [...seen.keys()].filter((digest) => seen.get(digest) === place),

@@ -60,6 +60,7 @@ class Backfills extends Schedules {
 
   drive(): void {
     const driver = new BackfillDriver({
+      compilations: this.compilations,
       now: () => 0,
       state: () => this.cell.state,
       propose: (step, done) => (this.cell.apply(step), done()),

@@ -9,6 +9,7 @@ import type {
   Withheld,
 } from '../../../src/records/automation/trigger.ts';
 import type { TriggerView } from '../../../src/runtime/api.ts';
+import { Compilations } from '../../../src/runtime/triggers/compilations.ts';
 import { Scheduler, type SchedulerInit } from '../../../src/runtime/triggers/scheduler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
 import { findTriggers } from '../../../src/runtime/triggers/views.ts';
@@ -37,6 +38,9 @@ export class Schedules {
   /** Whether a run ends as soon as it has started. */
   endsRuns = true;
   nextTime = nextTime;
+  /** The callbacks of the runs that are being compiled. */
+  readonly compiling = new Set<(result: RunSpec | Error) => void>();
+  compilations!: Compilations;
   #monotonic = 0;
   #writes = 0;
   #scheduler!: Scheduler;
@@ -55,7 +59,12 @@ export class Schedules {
       note: (_level: string, _code: string, message: string) => void this.notes.push(message),
       timing: { keepaliveMs: 1000 },
     } as unknown as SchedulerInit['context'];
+    this.compilations = new Compilations(context, (_trigger, done) => {
+      this.compiling.add(done);
+      return () => void this.compiling.delete(done);
+    });
     this.#scheduler = new Scheduler({
+      compilations: this.compilations,
       context,
       nextTime: (schedules, after) => {
         this.computed++;
@@ -80,6 +89,7 @@ export class Schedules {
     for (let passed = 0; passed < ms; passed += stepMs) {
       this.wall += stepMs;
       this.#monotonic += stepMs;
+      this.compilations.sweep();
       this.#scheduler.tick();
     }
   }

@@ -9,6 +9,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { wallText } from '../../lib/wall-text.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { filesOfParam } from '../spec/files.ts';
+import { shareFilesText } from '../spec/shares/share-files.ts';
 import { declaredParams } from '../spec/source.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { clip } from '../state/mutate.ts';
@@ -98,7 +99,9 @@ export function workOfOccasion(
     ]);
     return { subject: { ...none, ...push, commit }, work };
   }
-  if (withheld !== undefined || given === undefined)
+  // A scheduled time that could not be compiled is the usual work, unless only a fetch finds its branch.
+  const isUsual = kind === 'schedule' && !/^0+$/.test(stored?.git?.commit ?? '');
+  if ((withheld !== undefined && !isUsual) || given === undefined)
     return { subject: none, work: unknownWork(occasion) };
   const usual = workOfChanges(given, stored);
   // Each backfilled time is separate work, which no other time repeats or recovers.
@@ -157,7 +160,8 @@ function isSameValue(a: RunSpec, b: RunSpec, name: string): boolean {
 
 function valueOf({ params }: RunSpec, name: string): string {
   if (!Object.hasOwn(params, name)) return '';
-  return filesOfParam(params, name)?.cid ?? jsonText(params[name]!);
+  const files = filesOfParam(params, name);
+  return files?.share ? shareFilesText(files.share) : (files?.cid ?? jsonText(params[name]!));
 }
 
 function digestOf(parts: readonly string[]): string {

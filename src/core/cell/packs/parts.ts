@@ -1,4 +1,4 @@
-/** Reassembles a command whose output values are too large for one log entry. */
+/** Reassembles a command that is too large for one log entry. */
 import type { CommandOf } from '../spec/commands.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
@@ -6,10 +6,11 @@ import { addPart, lastPartOf } from '../state/requests.ts';
 import type { CellState } from '../state/state.ts';
 
 type Part = CommandOf<'commandPart'>;
-type Divisible = CommandOf<'results' | 'unpack'>;
+const divisible = ['results', 'unpack', 'fire', 'backfillStep'] as const;
+type Divisible = CommandOf<(typeof divisible)[number]>;
 
 export function isDivisible(command: Command): command is Divisible {
-  return command.type === 'results' || command.type === 'unpack';
+  return divisible.some((type) => type === command.type);
 }
 
 function asSubmitPart({ key, ...part }: Part): CommandOf<'submitPart'> {

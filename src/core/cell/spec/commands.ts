@@ -22,6 +22,7 @@ import {
   missedTimes,
   pushedRef,
   triggerWriteFields,
+  compiledRun,
 } from '../../../records/automation/trigger.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
 import {
@@ -692,7 +693,7 @@ export const commands = {
   },
   /** Removes the results whose values are in an unreadable pack from the result cache. */
   packLost: { since: 6, ...anyTime, fields: { now, run, cid } },
-  /** Carries one part of a large `results` or `unpack`. The last part applies the command. */
+  /** Carries one part of a large command (`isDivisible`). The last part applies the command. */
   commandPart: {
     since: 6,
     ...anyTime,
@@ -774,7 +775,11 @@ export const commands = {
     request: { position: 23 },
   },
   /** Counts the runs of a backfill that have ended, and starts at most one more. */
-  backfillStep: { since: 6, ...newWork, fields: { now, id: name, legacyKeys } },
+  backfillStep: {
+    since: 6,
+    ...newWork,
+    fields: { now, id: name, legacyKeys, compiled: added(6, compiledRun) },
+  },
   /** Keeps a finished run and its files, or releases it. */
   keep: {
     since: 6,

@@ -76,6 +76,7 @@
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  *    - The tables `backfills` and `triggerTimes`, the commands `backfill`, `backfillCancel` and
  *      `backfillStep`, and `backfill` in the trigger of a run.
+ *    - `backfillStep` has `compiled`. It and `fire` may bring a run that needs several entries.
  *    - Triggers have a `path`, and the origin of a run has `authored`.
  *    - The table `placement` holds the placement policy.
  *    - A `foreach` has up to 100,000 items, and large messages are split with `messagePart`.
@@ -241,6 +242,8 @@ export const featureLevels = {
   history: 6,
   /** A trigger records the path of its pipeline file. */
   triggerPaths: 6,
+  /** A schedule can be compiled for each run, and a watched directory can be on a share. */
+  compiledTriggers: 6,
   /** Backfills, and the table `triggerTimes`. */
   backfills: 6,
   /** A write and its audit entry are one log entry. */

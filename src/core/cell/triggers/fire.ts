@@ -39,8 +39,9 @@ import { newRun } from '../state/run-record.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
-import { holdReason } from './holds.ts';
+import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from '../occasions/progress.ts';
+import { outlineOf } from './outline.ts';
 import { advance, record } from './progress.ts';
 import {
   isTriggerPaused,
@@ -135,6 +136,9 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   const { firedUpTo } = progressOf(state, row.id);
   const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
   if (time <= doneUpTo) return only(ok);
+  // The leader expected a skip. The time stays due, and the leader now compiles its run.
+  if (command.spec === '' && command.withheld === undefined && needsCompiling(state, row, command))
+    return only(ok);
   const reason = scheduleSkip(state, row, command);
   const earlier = earlierRun(state, command);
   if (missed !== undefined && missed.last > doneUpTo && missed.first <= missed.last) {
@@ -148,6 +152,21 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   if (reason !== 'elsewhere') advance(state, row.id, time, wall);
   if (earlier !== undefined && reason !== 'elsewhere') return only(earlier);
   return reason === undefined ? start(state, row, command) : skip(state, command, reason);
+}
+
+export function isCompiledEachRun(state: CellState, row: Row): boolean {
+  return supports(state.level, 'compiledTriggers') && outlineOf(row).isCompiledEachRun;
+}
+
+/** Whether a scheduled time has to bring its own run. One that is skipped anyway does not. */
+export function needsCompiling(state: CellState, row: Row, command: Fire): boolean {
+  if (!isCompiledEachRun(state, row)) return false;
+  if ((scheduleSkip(state, row, command) ?? earlierRun(state, command)) !== undefined) return false;
+  return (
+    overlapOf(triggerValueOf(row.versions[0]).on, 'schedule') !== 'skip' ||
+    timeOf(command) <= heldUntil(state, row.id) ||
+    liveRunsOf(state, row.id).every((run) => isInTransit(state, run.number))
+  );
 }
 
 function scheduleSkip(state: CellState, row: Row, command: Fire): SkipReason | undefined {
@@ -235,6 +254,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
       ? skip(state, command, withheld.reason, withheld)
       : skip(state, command, 'full', { detail: String(FETCHING_PER_TRIGGER_MAX) });
 
+  if (command.spec === '' && isCompiledEachRun(state, row))
+    return skip(state, command, 'refused', {
+      detail: 'it was not compiled with its current files',
+    });
   // An older node would run the module without the trigger's name and time.
   if (legacyKeys === true && USES_TRIGGER.test(command.spec || stored))
     return skip(state, command, 'refused', {

@@ -1,7 +1,11 @@
 /** Keeps the few facts about a trigger's run that the leader checks often, without the whole run. */
 import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { specProblem } from '../spec/run-spec.ts';
+import { isSharePath } from '../spec/shares/share-path.ts';
+import { usesShares } from '../spec/shares/uses-shares.ts';
+import { isSourceParam } from '../spec/source.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { Row, Version } from '../tables/table.ts';
 import { triggerValueOf } from '../occasions/rows.ts';
@@ -11,13 +15,15 @@ export interface Outline {
   readonly spec: Pick<RunSpec, 'name' | 'notify'>;
   /** The secrets that the trigger uses, each with whether it must exist. */
   readonly secrets: ReadonlyMap<string, boolean>;
+  /** Whether the stored run must never start, because it has stand-ins for a share or a remote `source`. */
+  readonly isCompiledEachRun: boolean;
 }
 
 const outlines = new WeakMap<Version, Outline>();
 
 export function outlineOf({ versions: [version] }: Row): Outline {
   return getOrCreate(outlines, version, () => {
-    const { on, spec: text, sourceSecret } = triggerValueOf(version);
+    const { on, spec: text, sourceSecret, placeholders = [] } = triggerValueOf(version);
     const stored = decodeStoredRun(text);
     const spec = stored !== undefined && specProblem(stored) === undefined ? stored : undefined;
     const secrets = new Map<string, boolean>();
@@ -32,6 +38,17 @@ export function outlineOf({ versions: [version] }: Row): Outline {
     return {
       spec: { name: spec?.name ?? '', ...(spec?.notify && { notify: spec.notify }) },
       secrets,
+      isCompiledEachRun:
+        spec !== undefined && (placeholders.some(isSourceParam) || usesShares(spec)),
     };
   });
+}
+
+/** Whether a trigger's settings need the feature `compiledTriggers`, whatever its run contains. */
+export function needsCompiledTriggers({
+  on,
+  placeholders = [],
+}: Pick<TriggerValue, 'on' | 'placeholders'>): boolean {
+  const fetches = on.schedule.length > 0 && placeholders.some(isSourceParam);
+  return fetches || isSharePath(on.files?.path ?? '');
 }

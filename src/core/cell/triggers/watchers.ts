@@ -6,6 +6,7 @@ import { isUnlisted } from '../rules/joined-nodes.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { hasLabel } from '../spec/matching.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
+import { isSharePath, shareOfTool, shareTool } from '../spec/shares/share-path.ts';
 import type { Capabilities } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { newRow, type Row } from '../tables/table.ts';
@@ -27,9 +28,21 @@ export function fileTriggers({ tables: { triggers } }: CellState): FileTriggerRo
   );
 }
 
-/** Whether a trigger asks this node to watch. */
+/** Whether only the node on which the trigger was added watches. */
+export function hasOneWatcher({ labels, path }: FilesTrigger): boolean {
+  return labels.length === 0 && !isSharePath(path);
+}
+
+/** Returns the name of the share that holds the watched directory, if any. */
+function shareOf({ path }: FilesTrigger): string | undefined {
+  return shareOfTool(path)?.split('/')[0];
+}
+
+/** Whether a trigger asks this node to watch. A node whose share is unavailable keeps trying. */
 export function selects(files: FilesTrigger, node: string, capabilities: Capabilities): boolean {
-  if (files.labels.length === 0) return files.node === node;
+  if (hasOneWatcher(files)) return files.node === node;
+  const share = shareOf(files);
+  if (share !== undefined && !Object.hasOwn(capabilities.shares ?? {}, share)) return false;
   return files.labels.every((label) => hasLabel(capabilities, label));
 }
 
@@ -52,11 +65,14 @@ export function watchersOf(state: CellState, id: string, files: FilesTrigger): W
   const watching: string[] = [];
   const failures: string[] = [];
   const absences: string[] = [];
+  const share = shareOf(files);
   for (const { nodeId, name, capabilities } of state.sessions.values()) {
     if (!selects(files, nodeId, capabilities)) continue;
     if (state.drained.has(nodeId)) absences.push(`${name} does not watch, because it is drained`);
     else if (capabilities.slots === 0)
       absences.push(`${name} does not watch, because it runs no modules (--slots 0)`);
+    else if (share !== undefined && !Object.hasOwn(capabilities.tools, shareTool(share)))
+      absences.push(`${name} does not watch, because its share ${share} is unavailable`);
     else {
       watching.push(name);
       const problem = watcherProblemOf(state, id, nodeId);
@@ -67,9 +83,15 @@ export function watchersOf(state: CellState, id: string, files: FilesTrigger): W
   return { watching: watching.sort(), failures: failures.sort(), absences: absences.sort() };
 }
 
-function whyNoNode(state: CellState, { labels, node }: FilesTrigger): string {
-  if (labels.length > 0)
-    return `no node watches, because none that is online has the labels ${labels.join(', ')}`;
+function whyNoNode(state: CellState, files: FilesTrigger): string {
+  const { labels, node } = files;
+  const share = shareOf(files);
+  const needed = [
+    ...(share === undefined ? [] : [`the share ${share}`]),
+    ...(labels.length === 0 ? [] : [`the labels ${labels.join(', ')}`]),
+  ];
+  if (needed.length > 0)
+    return `no node watches, because none that is online has ${needed.join(' and ')}`;
   const name = state.nodeNames.get(node as NodeId) ?? 'the node';
   const fate = isUnlisted(state, node as NodeId)
     ? 'has left the cluster; add the trigger again on the node that has the directory'

@@ -22,7 +22,7 @@ import { dismissedAt, rejectionsOf } from '../../cell/triggers/marks.ts';
 import { outlineOf } from '../../cell/triggers/outline.ts';
 import { isTrusted, progressOf } from '../../cell/occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerValueOf } from '../../cell/occasions/rows.ts';
-import { watchersOf } from '../../cell/triggers/watchers.ts';
+import { watchersOf, hasOneWatcher } from '../../cell/triggers/watchers.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { wallText } from '../../lib/wall-text.ts';
 import { formatDuration } from '../../text/duration.ts';
@@ -215,7 +215,7 @@ function unwatched({ state, row, on: { files } }: Subject): Problem | undefined 
   if (files === undefined) return undefined;
   const { watching, absences } = watchersOf(state, row.id, files);
   if (watching.length > 0) return undefined;
-  const node = files.labels.length === 0 ? (files.node as NodeId) : undefined;
+  const node = hasOneWatcher(files) ? (files.node as NodeId) : undefined;
   // A node that sleeps or roams is absent on purpose, and finds the files when it returns.
   const absent = node && !state.sessionOfNode.has(node) ? joinedNode(state, node) : undefined;
   if (absent?.asleep === true || absent?.roaming === true) return undefined;

@@ -13,7 +13,7 @@ import { clip } from '../../state/mutate.ts';
 import { runsOfKey } from '../../state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { findTombstone } from '../../state/tombstones.ts';
-import { start } from '../fire.ts';
+import { isCompiledEachRun, start } from '../fire.ts';
 import { heldUntil } from '../holds.ts';
 import { leavesSchedules, triggerRow, triggerValueOf } from '../../occasions/rows.ts';
 import { actionFor, type TimeAction } from './action.ts';
@@ -28,9 +28,12 @@ type Step = CommandOf<'backfillStep'>;
 
 /** Whether a step has anything to do. */
 export function isStepDue(state: CellState, id: string, backfill: Backfill): boolean {
-  return (
-    backfill.open.some((time) => hasEnded(state, backfill, time)) || mayStart(state, id, backfill)
-  );
+  return hasUncounted(state, backfill) || mayStart(state, id, backfill);
+}
+
+/** Whether a run of the backfill has ended since its last step. */
+export function hasUncounted(state: CellState, backfill: Backfill): boolean {
+  return backfill.open.some((time) => hasEnded(state, backfill, time));
 }
 
 export function stepBackfill(state: CellState, command: Step): Applied {
@@ -69,7 +72,7 @@ function withResults(state: CellState, backfill: Backfill): Backfill {
 }
 
 /** A merge can leave a trigger with several backfills. They share the bound, and the oldest is first. */
-function mayStart(state: CellState, id: string, backfill: Backfill): boolean {
+export function mayStart(state: CellState, id: string, backfill: Backfill): boolean {
   if (nextTimeOf(backfill) === undefined || leavesSchedules(state)) return false;
   const all = backfillsOf(state, backfill.row).map((one) =>
     one.id === id ? backfill : one.backfill,
@@ -82,7 +85,7 @@ function mayStart(state: CellState, id: string, backfill: Backfill): boolean {
 function startNext(
   state: CellState,
   backfill: Backfill,
-  { legacyKeys }: Step,
+  { legacyKeys, compiled }: Step,
   events: CellEvent[],
 ): Backfill {
   const { name, row: id, request, round } = backfill;
@@ -109,6 +112,8 @@ function startNext(
     return { ...backfill, startedUpTo, skipped: withTimes(backfill.skipped, skipped), problem: '' };
   }
   if (actionAt(time) === 'ask') return { ...backfill, stopped: 'unknown' };
+  const own = compiled?.version === version.id ? compiled : undefined;
+  if (own === undefined && isCompiledEachRun(state, row)) return backfill;
 
   const { reply, events: caused } = start(state, row, {
     type: 'fire',
@@ -120,6 +125,7 @@ function startNext(
     kind: 'schedule',
     occasion: occasionOfTime(time, round),
     spec: '',
+    ...own,
     isBackfill: true,
     ...(legacyKeys && { legacyKeys }),
   });

@@ -1,6 +1,11 @@
 /** Reads `on.files`, which starts a run for each new, complete file in a directory. */
 import path from 'node:path';
 import {
+  isSharePath,
+  readSharePath,
+  sharePathText,
+} from '../../../../core/cell/spec/shares/share-path.ts';
+import {
   POLL_MS_MIN,
   SETTLED_MS_MIN,
   WATCH_INTERVAL_MS_MAX,
@@ -27,7 +32,7 @@ const patterns = types.oneOrList(types.nonEmptyText(), { maxItems: WATCH_PATTERN
 const filesType = types.map({
   path: {
     type: types.nonEmptyText(SOURCE_NAME_LENGTH_MAX),
-    description: 'The absolute path of the directory on the watching nodes.',
+    description: 'The absolute path of the directory on the watching nodes, or `share:NAME/PATH`.',
     required: true,
   },
   glob: {
@@ -54,7 +59,7 @@ const filesType = types.map({
   labels: {
     type: patterns,
     description: 'Every node with all these labels watches. Each is `key` or `key=value`.',
-    default: 'only the node on which the trigger was added watches',
+    default: 'every node with the share watches, or else the node on which the trigger was added',
   },
 });
 
@@ -108,6 +113,11 @@ function readPath(fields: Fields, span: Span, problems: Problems): string {
   if (fault !== undefined) fields.wrong(node, 'path', fault);
   else if (text.includes('*'))
     fields.wrong(node, 'path', 'must be a directory', { hint: 'put the pattern in `glob`' });
+  else if (isSharePath(text)) {
+    const where = readSharePath(text);
+    if (!('problem' in where)) return sharePathText(where);
+    fields.wrong(node, 'path', where.problem);
+  }
   // The watching node may run another operating system, and the Windows rule accepts both forms.
   else if (!path.win32.isAbsolute(text))
     fields.wrong(node, 'path', 'must be an absolute path', {

@@ -79,11 +79,10 @@ export const onField = definePipelineField({
     if (node === undefined) return {};
     if (node.kind !== 'map') return refuseEvents(fields, node) ?? {};
     const on = new Fields(node, '`on`', vocabulary, problems);
-    for (const key of ['schedule', 'files'])
-      if (remote !== undefined && on.get(key) !== undefined)
-        problems.add(on.keySpan(key), `${on.label(key)} cannot fetch a remote \`source\``, {
-          hint: 'remove the URL from `source`, and run `git clone` in a module',
-        });
+    if (remote !== undefined && on.get('files') !== undefined)
+      problems.add(on.keySpan('files'), `${on.label('files')} cannot fetch a remote \`source\``, {
+        hint: 'remove the URL from `source`, and run `git clone` in a module',
+      });
     const reading = { params, directory, text, hasRemoteSource: remote !== undefined };
     return { on: Object.assign({}, ...kinds.map((kind) => kind.read(on, problems, reading))) };
   },

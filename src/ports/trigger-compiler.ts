@@ -1,0 +1,19 @@
+/** The port that compiles a trigger's pipeline with its shares and remote `source` as they are now. */
+import type { RunSpec } from '../core/cell/spec/types.ts';
+import type { TriggerValue } from '../records/automation/trigger.ts';
+
+export interface StoredTrigger extends Pick<TriggerValue, 'placeholders' | 'given'> {
+  readonly name: string;
+  readonly id: string;
+  readonly version: string;
+  readonly spec: RunSpec;
+}
+
+/**
+ * Stores the new files of the run on this node. Never calls back synchronously.
+ * @returns A function that abandons the work without calling `done`.
+ */
+export type CompileTrigger = (
+  trigger: StoredTrigger,
+  done: (result: RunSpec | Error) => void,
+) => () => void;

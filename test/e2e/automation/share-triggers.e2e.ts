@@ -1,0 +1,114 @@
+/** Triggers with a share that the leader lacks, and that two nodes have at different paths. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import { runCli } from '../support/cli.ts';
+import { scenario } from '../support/scenario.ts';
+import { until } from '../support/until.ts';
+
+scenario('triggers list their shares for each run', { size: 1 }, async (cluster, step) => {
+  const at = (path: string): string => join(cluster.root, path);
+  for (const directory of ['nas/in', 'nas/drop', 'repo'])
+    mkdirSync(at(directory), { recursive: true });
+  writeFileSync(at('nas/.skein-share'), '');
+  symlinkSync(at('nas'), at('mount'));
+  await cluster.launch('n1', { args: ['--share', `lab=${at('nas')}`] });
+  await cluster.launch('n2', { args: ['--share', `lab=${at('mount')}`] });
+  await cluster.ready();
+  const node = cluster.alive[0]!;
+  const trigger = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runCli(cluster, [
+      'trigger',
+      ...args,
+      '--data-dir',
+      node.dataDir,
+    ]);
+    assert.equal(code, 0, stdout + stderr);
+    return stdout + stderr;
+  };
+  const add = (name: string, pipeline: object): Promise<string> => {
+    writeFileSync(
+      at(`${name}.json`),
+      JSON.stringify({ env: { LEDGER: cluster.ledger }, ...pipeline }),
+    );
+    return trigger('add', at(`${name}.json`));
+  };
+  const view = (name: string) => node.get<TriggerJson>(`/api/v1/triggers/${name}`);
+  const lines = (): string[] =>
+    readFileSync(cluster.ledger, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
+  const on = { schedule: '0 12 15 6 *' };
+  const backfill = (name: string) =>
+    trigger('backfill', name, '--from', '2024-01-01', '--to', '2024-12-31');
+
+  await step('a directory that was empty at first is listed for each run', async () => {
+    const pipeline = {
+      on,
+      params: { texts: { type: 'files', default: 'share:lab/in/*.txt' } },
+      modules: {
+        m: { inputs: { IN: '${{ params.texts }}' }, run: 'echo $(ls "$IN") >> "$LEDGER"' },
+      },
+    };
+    assert.match(await add('nightly', pipeline), /until it has files/);
+    writeFileSync(at('nas/in/a.txt'), 'a');
+    await trigger('run', 'nightly');
+    writeFileSync(at('nas/in/b.txt'), 'b');
+    await backfill('nightly');
+    assert.deepEqual(lines(), ['a.txt', 'a.txt b.txt']);
+    assert.match(await add('nightly', pipeline), /is unchanged/);
+  });
+
+  await step('a table is read again, even if its rows need several log entries', async () => {
+    const write = (prefix: string): void => {
+      const rows = Array.from({ length: 40 }, (_, row) => `${prefix}${row},${'x'.repeat(8000)}\n`);
+      writeFileSync(at('nas/sheet.csv'), `id,note\n${rows.join('')}`);
+    };
+    write('old');
+    await add('sheet', {
+      on,
+      params: { rows: { type: 'table', default: 'share:lab/sheet.csv' } },
+      modules: { m: { foreach: '${{ params.rows }}', run: 'echo "${{ item.id }}" >> "$LEDGER"' } },
+    });
+    write('new');
+    await backfill('sheet');
+    await trigger('run', 'sheet');
+    assert.equal(lines().filter((line) => line.startsWith('new')).length, 80);
+  });
+
+  await step('a scheduled run fetches its remote source', async () => {
+    await add('remote', {
+      on,
+      source: { git: at('repo') },
+      modules: { m: { run: 'cat f >> "$LEDGER"' } },
+    });
+    writeFileSync(at('repo/f'), 'committed\n');
+    for (const args of ['init', 'add f', '-c user.name=a -c user.email=a@example.org commit -m f'])
+      execFileSync('git', args.split(' '), { cwd: at('repo'), stdio: 'ignore' });
+    await backfill('remote');
+    assert.equal(lines().at(-1), 'committed');
+  });
+
+  await step('each watched file runs once in place, although the share goes away', async () => {
+    await add('drop', {
+      on: { files: { path: 'share:lab/drop/', settled: '1s', poll: '200ms' } },
+      params: { text: { type: 'file' } },
+      modules: { m: { inputs: { IN: '${{ params.text }}' }, run: 'realpath "$IN" >> "$LEDGER"' } },
+    });
+    const drop = async (name: string): Promise<void> => {
+      writeFileSync(at(`nas/drop/${name}`), name);
+      await until(`${name} has run`, () => lines().at(-1)!.endsWith(`/nas/drop/${name}`));
+      await until('its run has ended', async () => (await view('drop')).liveRuns.length === 0);
+    };
+    const watchers = async (): Promise<string> => (await view('drop')).watch!.watchers.join();
+    await drop('a [1]*.txt');
+    assert.equal(await watchers(), 'n1,n2');
+    renameSync(at('nas'), at('away'));
+    mkdirSync(at('nas'));
+    await until('no node watches', async () => (await watchers()) === '');
+    assert.match(await trigger('view', 'drop'), /its share lab is unavailable/);
+    renameSync(at('away'), at('nas'));
+    await drop('b.txt');
+    assert.equal((await view('drop')).history.length, 2);
+  });
+});
