@@ -12,7 +12,7 @@ import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 
-const PERIOD_MS = 120_000;
+const PERIOD_MS = 70_000;
 const FILE = simBlobOf(Uint8Array.of(1));
 
 /** Makes these nodes find `count` files, which tells the listings apart. */

@@ -7,8 +7,9 @@ import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
+import { shareFilesText } from '../spec/shares/share-files.ts';
 import { moduleName, specOf } from './accessors.ts';
-import { paramsThatCount } from '../spec/files.ts';
+import { paramsThatCount, filesOfParam} from '../spec/files.ts';
 import { hashItem } from './foreach.ts';
 import { inputsHashOfModule } from './inputs.ts';
 import { declaredParams } from '../spec/source.ts';
@@ -48,7 +49,13 @@ export function legacyKey(runId: string, module: string, inputsHash: string): st
  */
 function requestDigest(run: RunRecord): string {
   return getOrCreate(requestDigests, run, () => {
-    const params = jsonText(paramsThatCount(declaredParams(run.spec.params)));
+    const values = { ...paramsThatCount(declaredParams(run.spec.params)) };
+    // Two sides of a partition may list different files for one occasion, whose key is never reused.
+    for (const name of run.spec.occasion === undefined ? [] : Object.keys(values)) {
+      const share = filesOfParam(run.spec.params, name)?.share;
+      if (share !== undefined) values[name] = shareFilesText(share);
+    }
+    const params = jsonText(values);
     return new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
   });
 }
