@@ -1,23 +1,28 @@
 /** Triggers with a share that the leader lacks, and that two nodes have at different paths. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { createHmac } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import { skip } from '../../pipeline/git/checkout.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
+import { script } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
 
-scenario('triggers list their shares for each run', { size: 1 }, async (cluster, step) => {
+scenario('triggers with shares', { skip: skip || undefined }, async (cluster, step) => {
   const at = (path: string): string => join(cluster.root, path);
   for (const directory of ['nas/in', 'nas/drop', 'repo'])
     mkdirSync(at(directory), { recursive: true });
   writeFileSync(at('nas/.skein-share'), '');
   symlinkSync(at('nas'), at('mount'));
-  await cluster.launch('n1', { args: ['--share', `lab=${at('nas')}`] });
-  await cluster.launch('n2', { args: ['--share', `lab=${at('mount')}`] });
+  const env = { PATH: '/usr/bin:/bin' };
+  const node = await cluster.launch('n0', { env, args: ['--hook-port', '0'], bootstrap: [] });
+  await until('the first node', () => node.event('leader-elected'));
+  await cluster.launch('n1', { env, args: ['--share', `lab=${at('nas')}`] });
+  await cluster.launch('n2', { env, args: ['--share', `lab=${at('mount')}`] });
   await cluster.ready();
-  const node = cluster.alive[0]!;
   const trigger = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await runCli(cluster, [
       'trigger',
@@ -110,5 +115,30 @@ scenario('triggers list their shares for each run', { size: 1 }, async (cluster,
     renameSync(at('away'), at('nas'));
     await drop('b.txt');
     assert.equal((await view('drop')).history.length, 2);
+  });
+
+  await step('a delivery waits for the share, and lists it', async () => {
+    const secret = 'a-secret-that-only-the-sender-knows';
+    execFileSync(process.execPath, [script, 'secret', 'set', 'HOOK', '--data-dir', node.dataDir], {
+      input: secret,
+      env: cluster.environmentOf('cli'),
+    });
+    await add('hook', {
+      on: { webhook: { provider: 'github', secret: 'HOOK' } },
+      modules: {
+        m: { inputs: { IN: 'share:lab/in/*.txt' }, run: 'echo $(ls "$IN") >> "$LEDGER"' },
+      },
+    });
+    writeFileSync(at('nas/in/c.txt'), 'c');
+    renameSync(at('nas'), at('away'));
+    const signature = createHmac('sha256', secret).update('{}').digest('hex');
+    const answer = await fetch(`${String(node.event('node-started')!['hookUrl'])}/hooks/hook`, {
+      method: 'POST',
+      headers: { 'x-hub-signature-256': `sha256=${signature}` },
+      body: '{}',
+    });
+    assert.match(await answer.text(), /still being listed/);
+    renameSync(at('away'), at('nas'));
+    await until('the run', () => lines().at(-1) === 'a.txt b.txt c.txt');
   });
 });

@@ -9,7 +9,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import { shareFilesText } from '../spec/shares/share-files.ts';
 import { moduleName, specOf } from './accessors.ts';
-import { paramsThatCount, filesOfParam} from '../spec/files.ts';
+import { paramsThatCount, filesOfParam } from '../spec/files.ts';
 import { hashItem } from './foreach.ts';
 import { inputsHashOfModule } from './inputs.ts';
 import { declaredParams } from '../spec/source.ts';
