@@ -58,7 +58,7 @@ import { checkSecretUses, secretsLister } from './secrets.ts';
 import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
-import { withPublishers } from '../publish/publishers.ts';
+import { withPublishers } from './publishers.ts';
 import { withShareParams } from '../shares/hidden-params.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */

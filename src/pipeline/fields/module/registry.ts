@@ -32,7 +32,7 @@ import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
 import { todoField } from './todo.ts';
 import { waitField } from './action/wait.ts';
-import { publishField } from '../../publish/field.ts';
+import { publishField } from './publish.ts';
 
 export const moduleFields = [
   nameField,

@@ -1,15 +1,15 @@
 /** Reads `publish`, which names the directories on shares that receive a module's outputs. */
-import { PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import { readSharePath } from '../../core/cell/spec/shares/share-path.ts';
-import { namesOf, renamedTemplate } from '../expressions/renaming.ts';
-import { hasExpression, unlessInvalid } from '../expressions/syntax.ts';
-import { defineField } from '../fields/module/field.ts';
-import { filesField, outputPattern } from '../fields/module/files.ts';
-import { checkTemplate } from '../fields/references.ts';
-import * as types from '../fields/value-types.ts';
-import { describe } from '../text/map-reader.ts';
-import { didYouMean, quote, type Span } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import { namesOf, renamedTemplate } from '../../expressions/renaming.ts';
+import { hasExpression, unlessInvalid } from '../../expressions/syntax.ts';
+import { defineField } from './field.ts';
+import { filesField, outputPattern } from './files.ts';
+import { checkTemplate } from '../references.ts';
+import * as types from '../value-types.ts';
+import { describe } from '../../text/map-reader.ts';
+import { didYouMean, quote, type Span } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 export interface Publish {
   /** The destination of each published output. It may contain expressions. */
