@@ -59,7 +59,7 @@ import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { withPublishers } from './publishers.ts';
-import { withShareParams } from '../shares/hidden-params.ts';
+import { withShareParams } from './share-params.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {

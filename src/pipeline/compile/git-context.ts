@@ -14,7 +14,7 @@ import { NO_CHECKOUT } from '../git/facts.ts';
 import type { GitReader } from '../git/reader.ts';
 import { gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
 import { GitFailure } from '../git/run-git.ts';
-import { renamedLiteral } from '../shares/literal.ts';
+import { renamedLiteral } from '../fields/share-literal.ts';
 
 export interface GitContextOptions {
   /**

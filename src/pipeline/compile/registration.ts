@@ -11,7 +11,7 @@ import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { givenNames } from '../params/given.ts';
-import { withStandIns, withTrialListings } from '../shares/stand-ins.ts';
+import { withStandIns, withTrialListings } from '../files/share-stand-ins.ts';
 import { withComputedDefaults } from './computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';

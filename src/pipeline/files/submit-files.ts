@@ -24,7 +24,7 @@ import {
 } from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
-import { listGiven, type Lister } from '../shares/list-files.ts';
+import { listGiven, type Lister } from './share-files.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {

@@ -54,7 +54,7 @@ import {
 } from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
-import { renamedLiteral } from '../shares/literal.ts';
+import { renamedLiteral } from '../fields/share-literal.ts';
 
 /**
  * The maximum length of a generated expression. It is below the expression library's limit, to

@@ -45,7 +45,7 @@ import { readEnvFile } from '../../../pipeline/files/env-files.ts';
 import { ROW_FILES, storedFile } from '../../../core/cell/spec/lists/rows.ts';
 import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
 import { withRowShares } from '../../../pipeline/tables/compile-tables.ts';
-import { listShared } from './shares.ts';
+import { listShared } from './share-listing.ts';
 
 /** One run of the command: the only one, or that of an item. */
 export interface Task {

@@ -8,7 +8,7 @@ import { decodeText } from '../../../pipeline/text/decode-text.ts';
 import type { CliIo } from '../../io.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX, EXEC_LIST_BYTES_MAX } from '../../limits.ts';
 import type { ExecFlags } from './flags.ts';
-import { isOnShare } from '../../../pipeline/shares/list-files.ts';
+import { isOnShare } from '../../../pipeline/files/share-files.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 
 const NOT_UTF8_HINT = 'If a file has such a name, rename it, for example with `convmv`.';

@@ -14,7 +14,7 @@ import type { ExecFlags } from './flags.ts';
 import { itemDirectories } from './mentioned-paths.ts';
 import { hasPlaceholder } from './placeholders.ts';
 import { MIRROR } from './invocation.ts';
-import { isOnShare } from '../../../pipeline/shares/list-files.ts';
+import { isOnShare } from '../../../pipeline/files/share-files.ts';
 
 export interface Item extends ExecItem {
   /** The item's file, whose `path` is absolute. It is undefined for a value. */

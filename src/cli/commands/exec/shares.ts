@@ -1,13 +1,12 @@
 /** The items and `--in` paths of `skein exec` that stay on a share. */
 import path from 'node:path';
-import { readSharePath, sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
-import type { FilesRef } from '../../../core/cell/spec/types.ts';
+import { sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { usageError } from '../../../errors.ts';
-import { FilesProblem, hasPattern } from '../../../pipeline/files/find-files.ts';
+import { hasPattern } from '../../../pipeline/files/find-files.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
-import type { BlobPlace, ShareQuery } from '../../../pipeline/files/param-files.ts';
-import { isOnShare, listShare } from '../../../pipeline/shares/list-files.ts';
+import type { BlobPlace } from '../../../pipeline/files/param-files.ts';
+import { isOnShare } from '../../../pipeline/files/share-files.ts';
 import type { Client } from '../../client/client.ts';
 import { uploading } from '../../client/remote-blobs.ts';
 import type { CliIo } from '../../io.ts';
@@ -17,10 +16,10 @@ import type { Batch } from './batch.ts';
 import type { ExecFlags } from './flags.ts';
 import type { LocalFiles } from './local-files.ts';
 import { say } from './resume.ts';
+import { listOne, queryOf } from './share-listing.ts';
 
 /** A smaller upload is not worth a request for the node's shares. */
 const HINTED_BYTES_MIN = 1024 * 1024;
-const AS_TEXT = 'If the items are text, add --values.';
 
 /** Replaces each pattern on a share with its files, which no local shell can list. */
 export async function expandPatterns(
@@ -44,46 +43,6 @@ export async function expandPatterns(
   };
   await withClient(io, flags, (client) => uploading(io, client, expand));
   return items;
-}
-
-function listOne(
-  subject: string,
-  text: string,
-  type: 'files' | 'any',
-  place: BlobPlace,
-): Promise<FilesRef> {
-  return listShare(text, { type, checksum: false }, { place }).catch((error: unknown) => {
-    throw error instanceof FilesProblem ? usageError(`${subject} ${error.message}`) : error;
-  });
-}
-
-function queryOf(text: string): ShareQuery {
-  const where = readSharePath(text);
-  if ('problem' in where)
-    throw usageError(`The item ${JSON.stringify(text)} ${where.problem}`, AS_TEXT);
-  return { ...where, type: 'file', checksum: false };
-}
-
-/** Returns the current files of the items and of `--in`, by their text. */
-export async function listShared(
-  { items = [], shareInputs = [] }: LocalFiles,
-  place: BlobPlace,
-): Promise<Map<string, FilesRef>> {
-  const refs = new Map<string, FilesRef>();
-  for (const text of shareInputs) {
-    const ref = await listOne('--in', text, 'any', place);
-    if (ref.share!.patterns)
-      throw usageError(`--in ${text} must be a file or a directory, not a pattern`);
-    refs.set(text, ref);
-  }
-  const texts = items.filter((item) => item.isOnShare).map(({ argument }) => argument);
-  if (texts.length === 0) return refs;
-  for (const [at, ref] of (await place.shares!.list(texts.map(queryOf))).entries()) {
-    if ('problem' in ref)
-      throw usageError(`The item ${JSON.stringify(texts[at])} ${ref.problem}`, AS_TEXT);
-    refs.set(texts[at]!, ref);
-  }
-  return refs;
 }
 
 /**

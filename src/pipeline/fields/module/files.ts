@@ -33,7 +33,7 @@ import {
   renamedLiteral,
   shareLiteralType,
   type ShareLiteral,
-} from '../../shares/literal.ts';
+} from '../share-literal.ts';
 import type { TableSpec } from '../../params/table-spec.ts';
 
 /**

@@ -37,7 +37,7 @@ import type { OfflinePolicy } from '../../../../records/module.ts';
 import { EVERY_NODE, readOffline } from './every-node.ts';
 import { fileColumnsOf } from '../../../params/table-spec.ts';
 import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
-import { readShareLiteral, type ShareLiteral } from '../../../shares/literal.ts';
+import { readShareLiteral, type ShareLiteral } from '../../share-literal.ts';
 
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, share:NAME/PATH, a list, or nodes';

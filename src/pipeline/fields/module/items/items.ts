@@ -34,7 +34,7 @@ import { checkStrategy, strategyType } from './strategy.ts';
 import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
 import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
-import { checkShareLiteral, literalToJson, shareLiteralType } from '../../../shares/literal.ts';
+import { checkShareLiteral, literalToJson, shareLiteralType } from '../../share-literal.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */

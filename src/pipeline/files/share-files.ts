@@ -4,8 +4,8 @@ import path from 'node:path';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import { FilesProblem, hasPattern } from '../files/find-files.ts';
-import type { BlobPlace, ShareQuery } from '../files/param-files.ts';
+import { FilesProblem, hasPattern } from './find-files.ts';
+import type { BlobPlace, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 

@@ -3,8 +3,8 @@ import { isSharePath, readSharePath } from '../../core/cell/spec/shares/share-pa
 import type { Json } from '../../records/json.ts';
 import { namesOf, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import { unlessInvalid } from '../expressions/syntax.ts';
-import { checkTemplate, type CheckContext } from '../fields/references.ts';
-import * as types from '../fields/value-types.ts';
+import { checkTemplate, type CheckContext } from './references.ts';
+import * as types from './value-types.ts';
 import type { InputNode } from '../text/input.ts';
 import { Fields } from '../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';

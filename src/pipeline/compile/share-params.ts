@@ -11,8 +11,8 @@ import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers } from '../params/number-params.ts';
 import type { GivenParams } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
-import { listShare, type Lister } from './list-files.ts';
-import type { ShareLiteral } from './literal.ts';
+import { listShare, type Lister } from '../files/share-files.ts';
+import type { ShareLiteral } from '../fields/share-literal.ts';
 import { parseTemplate } from '../expressions/syntax.ts';
 
 type Context = GivenParams & Lister & { readonly numbers: ReadonlyMap<string, string> };

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import type { BlobPlace, NamedBlob, ShareAccess, ShareQuery } from '../files/param-files.ts';
+import type { BlobPlace, NamedBlob, ShareAccess, ShareQuery } from './param-files.ts';
 
 /** Returns a place that lists nothing. Its references keep only the path or pattern. */
 export function withStandIns(place: BlobPlace): BlobPlace {
