@@ -25,6 +25,7 @@ import { describeLoop, measureLoop } from './loop.bench.ts';
 import { describeMakespan, measureMakespan } from './makespan.bench.ts';
 import { describeMdns, measureMdns } from './mdns.bench.ts';
 import { describeMemory, measureMemory } from './memory.bench.ts';
+import { describePackages, measurePackages } from './packages.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
 import { PeerMissing } from './peers/bullmq-api.ts';
 import { compareLatency, compareThroughput, describeComparison } from './peers/compare.ts';
@@ -33,6 +34,7 @@ import { describeProfile, measureProfile } from './profile.bench.ts';
 import { describePython, measurePython } from './python.bench.ts';
 import { describeItems, measureItems } from './items.bench.ts';
 import { describeScale, measureScale } from './scale.bench.ts';
+import { describeShares, measureShares } from './shares.bench.ts';
 import { describeShellRun, measureShellRun } from './shell-run.bench.ts';
 import { describeShell, measureShell } from './shell.bench.ts';
 import { describeNodes, describeSim, measureNodes, measureSim } from './sim.bench.ts';
@@ -84,6 +86,8 @@ const alone: readonly Bench[] = [
     describeMemory,
   ),
   bench('history', (full) => measureHistory(full ? 500_000 : 50_000, 7), describeHistory),
+  bench('shares', (full) => measureShares(full ? 50_000 : 5000, full ? 3 : 1), describeShares),
+  bench('packages', (full) => measurePackages(100, full ? 5 : 2), describePackages),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),
   bench('shell-run', (full) => measureShellRun(1000, full ? 7 : 2), describeShellRun),
   bench(
