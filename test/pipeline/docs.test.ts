@@ -20,6 +20,8 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { Pipeline } from '../../src/pipeline/model.ts';
 import { pipelinePages } from '../docs/support/pages.ts';
 import { folderWith, repository } from './helpers.ts';
+import type { ShareAccess } from '../../src/pipeline/files/param-files.ts';
+import { withStandIns } from '../../src/pipeline/files/share-stand-ins.ts';
 
 const page = pipelinePages
   .map((file) => readFileSync(path.join(repository, file), 'utf8'))
@@ -84,7 +86,9 @@ test('every pipeline in the manual compiles unless it is intentionally invalid [
           (pipeline) =>
             compileRun(pipeline, givenTo(pipeline), {
               git: { branch: 'main', tag: '', commit: 'a', dirty: false, defaultBranch: 'main' },
-              place: new DryRunUploads(),
+              place: withStandIns(
+                Object.assign(new DryRunUploads(), { shares: {} as ShareAccess }),
+              ),
               directory: folder,
             }),
           (error: unknown) => error,

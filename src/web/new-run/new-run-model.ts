@@ -16,8 +16,6 @@ import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './fil
 import { can } from '../api/viewer.ts';
 import { LocalProject } from './local-project.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
-import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
-import type { FilesRef } from '../../core/cell/spec/types.ts';
 
 /** Debounce delay between the last keystroke and the validation request. */
 const TYPING_MS = 300;
@@ -195,8 +193,9 @@ export function formValues(params: RunPipelineJson['params']): Draft['values'] {
 
 function valueOf(value: RunPipelineJson['params'][string]): Value | undefined {
   if (value === null) return undefined;
-  const { share } = value as Pick<FilesRef, 'share'>;
-  if (share !== undefined) return shareFilesText(share);
+  const { share } = value as { share?: { name: string; path: string; patterns?: string[] } };
+  if (share !== undefined)
+    return [`share:${share.name}`, share.path, ...(share.patterns ?? [])].filter(Boolean).join('/');
   if (typeof value === 'object') return knownFiles(value as KnownFiles);
   return typeof value === 'number' ? String(value) : value;
 }
