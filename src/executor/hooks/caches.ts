@@ -38,6 +38,7 @@ const NOT_RESTORED = 'not restored, because its files refer to';
 class CachesHook implements Hook {
   readonly #caches: NonNullable<JobHead['caches']>;
   readonly #inputs: JobHead['inputs'];
+  readonly #prefix: string | undefined;
   readonly #id: number;
   readonly #tools: HookTools;
   readonly #hurry = new AbortController();
@@ -47,9 +48,10 @@ class CachesHook implements Hook {
   #built: BuildInputs | undefined;
   #print: ((line: string) => void) | undefined;
 
-  constructor({ caches = [], inputs }: JobHead, id: number, tools: HookTools) {
+  constructor({ caches = [], inputs, environment }: JobHead, id: number, tools: HookTools) {
     this.#caches = caches;
     this.#inputs = inputs;
+    this.#prefix = environment?.prefix;
     this.#id = id;
     this.#tools = tools;
   }
@@ -124,6 +126,8 @@ class CachesHook implements Hook {
     if (origin === undefined) {
       if (await mentionsOldDirectory(this.#caches[cache]!.archive, over))
         this.#refuse(cache, 'misplaced', `${NOT_RESTORED} a working directory that is gone`);
+    } else if (origin.prefix !== undefined && origin.prefix !== this.#prefix) {
+      this.#refuse(cache, 'misplaced', `${NOT_RESTORED} another installation of the packages`);
     } else if (origin.isBound && origin.directory !== path) {
       const isLocal = this.#tools.stablePaths?.offers(origin.directory) === true;
       const isTaken = this.#origins.some((other) => other?.isBound && other.directory === path);
@@ -166,7 +170,7 @@ class CachesHook implements Hook {
       files ??= await this.#built.describe();
       const archive = join(this.#tools.folder, `c${this.#id}-${cache}`);
       const problem = await packCache(
-        folder,
+        { path: folder.path, work: folder.work, prefix: this.#prefix },
         paths,
         files,
         archive,

@@ -14,7 +14,12 @@ import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
 import { failureText, type Program } from '../../process/run-program.ts';
 import type { Cgroups } from '../process/cgroups/cgroups.ts';
 import { runLimited } from '../process/cgroups/limited-program.ts';
-import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
+import {
+  appendOrigin,
+  contentLengthOf,
+  type CacheOrigin,
+  type OriginFile,
+} from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
@@ -38,11 +43,12 @@ const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'E
 /**
  * Creates the archive and returns '', or returns the reason it could not and leaves no file. Never
  * rejects.
+ * @param place Its `prefix` is the directory of the module's packages.
  * @param files The files from which the cache was built.
  * @param report Receives a remark for each pattern that passed over hidden files.
  */
 export async function packCache(
-  { path: directory, work }: Pick<ExecutionDirectory, 'path' | 'work'>,
+  place: Pick<ExecutionDirectory, 'path' | 'work'> & Pick<CacheOrigin, 'prefix'>,
   patterns: readonly string[],
   files: readonly OriginFile[],
   archive: string,
@@ -50,6 +56,7 @@ export async function packCache(
   report?: (remark: string) => void,
   cgroups?: Cgroups,
 ): Promise<string> {
+  const { path: directory, work, prefix } = place;
   try {
     const names = await namesOf(work, patterns, report);
     if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
@@ -57,17 +64,24 @@ export async function packCache(
       return "too many files match the cache's paths: list their directory instead";
     // The directory's own name is unique, and is also part of its path with symlinks resolved.
     const name = path.basename(directory);
-    const pack = async (...options: readonly string[]): Promise<boolean> => {
+    const prefixEnd = prefix && Buffer.from(prefix).subarray(-MENTION_BYTES_MAX);
+    const pack = async (...options: readonly string[]): Promise<CacheOrigin> => {
       const search = new Search((bytes) => bytes.includes(name));
+      const packages = new Search((bytes) => prefixEnd !== undefined && bytes.includes(prefixEnd));
       await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, cgroups, {
         output: (output) =>
-          pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
+          pipeline([
+            output,
+            search,
+            packages,
+            ...compressing(),
+            createWriteStream(archive, { mode: 0o600 }),
+          ]),
       });
-      return search.isFound;
+      return { directory, isBound: search.isFound, files, ...(packages.isFound && { prefix }) };
     };
     // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
-    const isBound = await pack('--format=pax').catch(() => pack());
-    await appendOrigin(archive, { directory, isBound, files });
+    await appendOrigin(archive, await pack('--format=pax').catch(() => pack()));
     return '';
   } catch (error) {
     await rm(archive, { force: true }).catch(() => undefined);

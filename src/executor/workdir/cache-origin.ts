@@ -21,6 +21,8 @@ export interface CacheOrigin {
   readonly directory: string;
   /** Whether the cached files mention `directory`, so that they work only there. */
   readonly isBound: boolean;
+  /** The directory of the module's packages, if the cached files mention it. */
+  readonly prefix?: string | undefined;
   readonly files: readonly OriginFile[];
 }
 

@@ -28,7 +28,7 @@ export interface RestoredCaches {
 
 /**
  * Looks up and fetches the caches of an execution.
- * @param lockId Identifies its packages. What was built with them may have their paths in it.
+ * @param lockId Identifies its packages, which are part of the scope like the versions of tools.
  * @throws Error if an expression in a key cannot be evaluated.
  */
 export function* restoreCaches(

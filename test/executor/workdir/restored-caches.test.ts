@@ -238,3 +238,21 @@ test('a function that times out or exits keeps its outputs and caches [full]', a
     assert.notEqual(project.archive, undefined);
   }
 });
+
+test('a cache that mentions the path of its packages is a miss once they have another [full]', async (t) => {
+  const project = new Project(t);
+  const hits = async (target: string, ...prefixes: string[]): Promise<string> => {
+    project.archive = undefined;
+    const script = `mkdir -p made; ln -sfn ${target} made/python; echo $SKEIN_CACHE_HIT`;
+    const found = [];
+    for (const prefix of prefixes) {
+      const environment = { prefix, variables: { PREFIX: prefix } };
+      const caches = [project.cache(true)];
+      const { tail } = await project.node.run(command(script, { environment, caches }));
+      found.push(tail.trim().split('\n').at(-1));
+    }
+    return found.join(' ');
+  };
+  assert.equal(await hits('$PREFIX/python', '/1/env', '/2/env', '/2/env'), 'false false true');
+  assert.equal(await hits('/bin/python', '/1/env', '/2/env'), 'false true');
+});
