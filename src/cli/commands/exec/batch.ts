@@ -4,6 +4,8 @@
  */
 import { unreachable } from '../../../core/lib/assert.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { PinnedPackages } from '../../../core/cell/images/package-pins.ts';
+import type { PackagesSpec } from '../../../records/packages.ts';
 import type { ExecFlags } from './flags.ts';
 import { readJournal, type Journal, type StoredBatch } from './journal.ts';
 import type { Layout } from './layout.ts';
@@ -74,7 +76,13 @@ export type Entry =
   | { readonly type: 'lines'; readonly lines: readonly string[] }
   | { readonly type: 'start'; readonly pid: number; readonly staging: string }
   /** @property foundMs A time before the run's local files were read. */
-  | { readonly type: 'run'; readonly layout: Layout; readonly foundMs: number }
+  | {
+      readonly type: 'run';
+      readonly layout: Layout;
+      readonly foundMs: number;
+      readonly packages?: PackagesSpec | undefined;
+    }
+  | { readonly type: 'pins'; readonly runId: string; readonly pins: readonly PinnedPackages[] }
   /** Precedes the move of a result to `path`, or without `placement` to the other directory. */
   | {
       readonly type: 'result';
@@ -108,6 +116,8 @@ export class Batch {
   command: Command | undefined;
   readonly lines: string[] = [];
   readonly runs = new Map<string, Of<'run'>>();
+  /** What `--packages` resolved to in each run. */
+  readonly pins = new Map<string, readonly PinnedPackages[]>();
   /** The run that has, or will have, the valid result of each item. */
   readonly runOf = new Map<number, string>();
   /** The items whose files have been delivered. */
@@ -157,6 +167,8 @@ export class Batch {
         this.runs.set(entry.layout.runId, entry);
         for (const { number } of entry.layout.tasks) this.runOf.set(number, entry.layout.runId);
         return;
+      case 'pins':
+        return void this.pins.set(entry.runId, entry.pins);
       case 'result':
         return this.#addResult(entry);
       case 'takenBack':

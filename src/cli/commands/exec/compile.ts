@@ -41,6 +41,7 @@ import {
   isEnvironmentPath,
   packagesOfFile,
 } from '../../../pipeline/fields/module/action/read-packages.ts';
+import type { PackagesSpec } from '../../../records/packages.ts';
 import { readEnvFile } from '../../../pipeline/files/env-files.ts';
 import { ROW_FILES, storedFile } from '../../../core/cell/spec/lists/rows.ts';
 import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
@@ -67,6 +68,8 @@ interface Batch {
 export interface Plan {
   readonly local: LocalFiles;
   readonly pipeline: Pipeline;
+  /** The packages as the user has listed them. */
+  readonly packages?: PackagesSpec | undefined;
   readonly batches: readonly Batch[];
   /** The tasks in the order of the items. */
   readonly tasks: readonly Task[];
@@ -136,7 +139,8 @@ export async function planRun(
     batches.flatMap(({ name, items }) => items.map((item, at) => [item, `${name}[${at}]`])),
   );
   const tasks = local.items?.map((item) => ({ module: modules.get(item)!, item }));
-  return { local, pipeline, batches, outputs, tasks: tasks ?? [{ module: 'command' }] };
+  const packages = pipeline.modules[0]?.packages;
+  return { local, pipeline, packages, batches, outputs, tasks: tasks ?? [{ module: 'command' }] };
 }
 
 function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefined): Batch[] {

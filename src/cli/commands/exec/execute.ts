@@ -32,6 +32,7 @@ import {
   warnOfChangedShared,
   withoutResults,
 } from './resume.ts';
+import { withEarlierVersions } from './packages.ts';
 import { Session, type Job } from './session.ts';
 import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
@@ -173,7 +174,8 @@ function resume(
       const foundMs = Date.now();
       const local = await localFiles(rest);
       warnOfChangedShared(io, batch, local);
-      return run(session, await jobOf(io, command, local, foundMs));
+      const job = await jobOf(io, command, local, foundMs);
+      return run(session, { ...job, plan: withEarlierVersions(batch, job.plan) });
     });
   });
 }

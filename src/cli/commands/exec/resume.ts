@@ -17,6 +17,7 @@ import type { ExecFlags } from './flags.ts';
 import { digestOf, reopenJournal, storedBatches, type StoredBatch } from './journal.ts';
 import { nameOf, type RunTask, type SentFile } from './layout.ts';
 import type { LocalFiles } from './local-files.ts';
+import { recordPins } from './packages.ts';
 import type { Delivery } from './results.ts';
 import { isSpooled, outputFileOf } from './stdout.ts';
 import { cancelRun } from './watch.ts';
@@ -348,6 +349,7 @@ export async function collectEarlier(
       // The run was on the private node of `--local`, or has been deleted.
       if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
     });
+    if (view !== undefined) recordPins(batch, view);
     const tasks = undelivered.filter(
       ({ number }) => wanted.has(number) && batch.runOf.get(number) === runId,
     );

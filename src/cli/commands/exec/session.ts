@@ -12,6 +12,7 @@ import type { Compiled, Plan } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
 import { layoutOfPlan } from './layout.ts';
 import { reportFailures } from './outcome.ts';
+import { mixedBuildsWarning, recordPins } from './packages.ts';
 import { Delivery } from './results.ts';
 import { resumeCommand } from './resume.ts';
 import type { Invocation } from './invocation.ts';
@@ -120,7 +121,7 @@ export class Session {
     const shortId = runId.split('-')[0]!;
     this.#shortId = shortId;
     const layout = layoutOfPlan(io.cwd, runId, job.invocation, job.plan, sent);
-    batch.add({ type: 'run', layout, foundMs: job.foundMs });
+    batch.add({ type: 'run', layout, foundMs: job.foundMs, packages: job.plan.packages });
     this.delivery.begin(layout);
     this.#stdout.advance();
     try {
@@ -153,20 +154,23 @@ export class Session {
   /** Writes the remaining standard output and the problems. Returns whether there were none. */
   async finish(): Promise<boolean> {
     const isComplete = this.delivery.report();
+    const warning = mixedBuildsWarning(this.batch);
+    if (warning !== undefined) line(this.io.stderr, `skein: ${warning}`);
     await this.#stdout.finish();
     return isComplete;
   }
 
   async #cancel({ plan, flags }: Job, runId: string): Promise<number> {
     const { io, batch } = this;
-    const { moduleList } = await cancelRun(io, this.client, runId);
+    const view = await cancelRun(io, this.client, runId);
+    recordPins(batch, view);
     if (plan.local.items === undefined) {
       if (batch.ended.size === 0) line(io.stderr, 'skein: cancelled; no results were downloaded');
       return exitCodes.interrupted;
     }
     line(io.stderr, 'skein: cancelled; saving the finished items (Ctrl-C again to stop)');
     await this.delivery.complete(
-      moduleList.filter(({ phase }) => phase === 'succeeded'),
+      view.moduleList.filter(({ phase }) => phase === 'succeeded'),
       false,
     );
     await this.finish();
@@ -176,6 +180,7 @@ export class Session {
 
   async #conclude({ plan, invocation }: Job, final: RunJson): Promise<number> {
     const { io } = this;
+    recordPins(this.batch, final);
     // With the only command, there is nothing that a signal should wait for.
     this.#isFollowing = plan.local.items !== undefined;
     const results = new Map(final.moduleList.map((module) => [module.name, module]));

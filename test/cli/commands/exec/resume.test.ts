@@ -6,8 +6,13 @@ import { PassThrough } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { clientFor } from '../../../../src/cli/client/connect.ts';
 import { Batch } from '../../../../src/cli/commands/exec/batch.ts';
+import type { Plan } from '../../../../src/cli/commands/exec/compile.ts';
 import { Journal, storedBatches } from '../../../../src/cli/commands/exec/journal.ts';
 import type { Layout } from '../../../../src/cli/commands/exec/layout.ts';
+import {
+  mixedBuildsWarning,
+  withEarlierVersions,
+} from '../../../../src/cli/commands/exec/packages.ts';
 import { Delivery } from '../../../../src/cli/commands/exec/results.ts';
 import { checkItems } from '../../../../src/cli/commands/exec/resume.ts';
 import { orderWarning } from '../../../../src/cli/commands/exec/stdout.ts';
@@ -118,4 +123,31 @@ test('an item whose result became empty is not repeated on the input that it has
   fs.writeFileSync(input, 'A');
   await checkItems(io, batch, new Set([1]));
   assert.equal(batch.isDone(1), false);
+});
+
+test('--resume keeps the versions of the listed packages, and warns of other builds', () => {
+  const batch = new Batch();
+  batch.add({ type: 'command', words: ['a'], flags: { packages: ['e.yml'] } });
+  const packages = { specs: ['tool>=1'], channels: [] };
+  const finish = (number: number, runId: string): void => {
+    batch.add({ type: 'run', layout: { ...layout, runId }, foundMs: 0, packages });
+    batch.add({ type: 'ended', number, runId, hasSucceeded: true });
+  };
+  const pin = (runId: string, id: string): string | undefined => {
+    const versions = ['lib', 'tool'].map((name) => ({ name, version: '1.2', build: '0' }));
+    batch.add({ type: 'pins', runId, pins: [{ request: '', platform: 'linux-64', id, versions }] });
+    return mixedBuildsWarning(batch);
+  };
+  const resumed = (spec: string): unknown => {
+    const plan = { packages: { specs: [spec], channels: [] }, pipeline: { modules: [{}] } };
+    return withEarlierVersions(batch, plan as unknown as Plan).pipeline.modules[0]!.packages!.specs;
+  };
+  finish(1, 'first');
+  pin('first', 'old');
+  assert.deepEqual(resumed('tool>=1'), ['tool>=1', 'tool==1.2']);
+  assert.throws(() => resumed('tool=2'), /file of --packages has changed/);
+  finish(2, 'second');
+  assert.match(mixedBuildsWarning(batch)!, /may have had other builds/);
+  assert.equal(pin('second', 'old'), undefined);
+  assert.match(pin('second', 'new')!, /earlier had other builds/);
 });
