@@ -1,4 +1,5 @@
 /** Evaluates the `packages` of an execution, on the node that runs the execution. */
+import { requirementOf } from '../../core/cell/spec/matching.ts';
 import { SkeinError } from '../../errors.ts';
 import type { EvaluatePackages } from '../../ports/image-names.ts';
 import { channelFault, packageNameOf, specFault } from '../../records/packages.ts';
@@ -7,7 +8,7 @@ import { evaluateTemplates } from './cache-keys.ts';
 
 export function packageRequestWith(evaluate: EvaluateEnv, nodeName: string): EvaluatePackages {
   return (execution) => {
-    const { packages, action } = execution.spec;
+    const { packages, action, requires } = execution.spec;
     const { channels } = packages!;
     const named = packages!.specs.map((spec, at) => [`(package ${at + 1})`, spec] as const);
     const open = named.filter(([, spec]) => spec.includes('${{'));
@@ -17,7 +18,10 @@ export function packageRequestWith(evaluate: EvaluateEnv, nodeName: string): Eva
     for (const channel of channels) refuse('a channel', channelFault(channel));
     if (action.type === 'python' && !specs.some((spec) => packageNameOf(spec) === 'python'))
       specs.push('python>=3.9');
-    return { specs, channels, ...((execution.gpus?.length ?? 0) > 0 && { usesGpus: true }) };
+    // The label `gpu` may assign no device, and `requires.gpu` may differ between items.
+    const hasLabel = requires.gpu === undefined && requirementOf(execution.spec).usesGpus;
+    const usesGpus = hasLabel || (execution.gpus?.length ?? 0) > 0;
+    return { specs, channels, ...(usesGpus && { usesGpus }) };
   };
 }
 

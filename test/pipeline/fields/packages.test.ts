@@ -108,3 +108,9 @@ test('a Python function gets its interpreter from its packages, and never from u
   assert.deepEqual(requestOf({ ...command('a'), spec }).specs, ['python-dateutil', 'python>=3.9']);
   await assert.rejects(compile('# /// script\n# dependencies = []\n# ///\n'), /PEP 723/);
 });
+
+test('a module with the label `gpu` gets GPU builds, although it is assigned no device', async () => {
+  const text = 'modules: { a: { run: a, packages: [jax], requires: { labels: [gpu] } } }';
+  const spec = (await compileRun(await load(text))).modules[0]!;
+  assert.equal(requestOf({ ...command('a'), spec }).usesGpus, true);
+});
