@@ -15,7 +15,7 @@ export interface PackageLock {
   readonly id: string;
   /**
    * A line `CHANNEL/SUBDIR/NAME-VERSION-BUILD.conda#CHECKSUM` for each package (or `.tar.bz2`).
-   * Lines that begin with `#` record the request.
+   * Lines that begin with `#` record the request, or a `# warning` for users.
    */
   readonly text: string;
 }
@@ -79,7 +79,7 @@ export interface Packages {
   /** The node's conda platform, such as `linux-64`. */
   readonly platform: string;
   readonly storage?: PackageStorage;
-  /** Finds the builds that satisfy a request now. */
+  /** Finds the builds that satisfy a request now, or installed ones if the channels do not answer. */
   resolve(request: PackageRequest, done: (result: ResolvedPackages) => void): void;
   /** Installs exactly these builds, unless this node already has them. */
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void;

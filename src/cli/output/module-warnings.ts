@@ -1,4 +1,4 @@
-/** Formats the warnings in the notes of a run's modules. */
+/** Formats the warnings about a run's packages, and those in the notes of its modules. */
 import { warningIn } from '../../core/cell/spec/sentences.ts';
 import { firstLines } from '../../core/text/list.ts';
 import type { RunJson } from '../../http/views/runs.ts';
@@ -7,11 +7,14 @@ import type { Paint } from './render.ts';
 
 const WARNINGS_SHOWN_MAX = 10;
 
-export function warningLines({ moduleList }: RunJson, paint: Paint): string[] {
+export function warningLines({ moduleList, packages = [] }: RunJson, paint: Paint): string[] {
   const lines = moduleList.flatMap(({ name, note }) => {
     const warning = warningIn(note);
     if (warning === undefined) return [];
     return `${paint('yellow', 'warning')}: module ${oneLine(name)}: ${oneLine(warning)}`;
   });
+  for (const { request, warning } of packages)
+    if (warning !== undefined)
+      lines.unshift(`${paint('yellow', 'warning')}: ${oneLine(`packages ${request}: ${warning}`)}`);
   return firstLines(lines, WARNINGS_SHOWN_MAX, { noun: 'warnings' });
 }

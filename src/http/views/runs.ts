@@ -269,6 +269,7 @@ const packages = z
       versions: z.array(
         z.strictObject({ name: z.string(), version: z.string(), build: z.string() }),
       ),
+      warning: z.string().exactOptional().meta({ description: 'Why they may be out of date' }),
     }),
   )
   .exactOptional()

@@ -1,6 +1,7 @@
 /** The real `Packages` port, which resolves and installs conda packages with micromamba. */
 import { lstatSync, mkdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import { packagePinName } from '../../core/cell/images/package-pins.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { errorMessage } from '../../errors.ts';
 import { scopeOf } from '../../executor/node/supervisor-link.ts';
@@ -18,11 +19,13 @@ import type {
   ResolvedPackages,
 } from '../../ports/packages.ts';
 import { syncFileSystem } from '../blobs/sync-file-system.ts';
+import { findMicromamba, MICROMAMBA_ADVICE } from '../capabilities/micromamba.ts';
 import { removeTree } from '../disk/remove-tree.ts';
-import { lockOf, readLock, withoutCredentials, type PackageRecord } from './lock.ts';
+import { lockOf, readLock, withoutCredentials, withWarning, type PackageRecord } from './lock.ts';
 import { Micromamba, Unsolvable } from './micromamba.ts';
+import { nodeSettings } from './node-settings.ts';
 import { LAYER_SETUP_ARGUMENTS } from './python-layer.ts';
-import { PackageStore } from './store.ts';
+import { PackageStore, type Lease } from './store.ts';
 import { seal } from './trees.ts';
 
 const PLATFORMS: Readonly<Record<string, string>> = {
@@ -49,6 +52,9 @@ const EXACT_OPTIONS = [
 /** A module's `micromamba install` stops at this unbalanced pin, and quotes it in its error. */
 const REFUSING_PIN = '[Other modules share this environment, so add the package to `packages`';
 const REASON_LENGTH_MAX = 4000;
+const WARNING_LENGTH_MAX = 400;
+const DEFAULTS_ADVICE =
+  "The channel `defaults` is Anaconda's. If the nodes cannot use it, replace it with `conda-forge`.";
 const KEY_DIGITS = 32;
 
 export interface CondaPackagesInit {
@@ -84,29 +90,46 @@ class CondaPackages implements Packages {
   }
 
   resolve(request: PackageRequest, done: (result: ResolvedPackages) => void): void {
-    const key = JSON.stringify([request.specs, request.channels, request.usesGpus === true]);
+    const key = packagePinName(request);
     const start = (): Promise<ResolvedPackages> =>
       (this.#lastSolve = this.#lastSolve
         .then(() => this.#withIndex((index) => this.#solve(request, index)))
-        .catch((error) => failure(error, `resolve ${request.specs.join(', ')}`))
+        .catch((error) => this.#afterFailedSolve(request, error))
         .finally(() => this.#solves.delete(key)));
     void getOrCreate(this.#solves, key, start).then(done);
   }
 
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void {
     const key = `packages-${lock.id.replace('sha256:', '').slice(0, KEY_DIGITS)}`;
-    this.storage
-      .acquire(key, (directory) => this.#build(lock, directory))
-      .then(
-        ({ environment, release }) => done({ type: 'ready', environment: environment!, release }),
-        // The solver has accepted this lock before, so another node may be able to install it.
-        (error) => done({ ...failure(error, 'install the packages'), type: 'unavailable' }),
-      );
+    const acquire = async (): Promise<Lease> => {
+      const request = packagePinName(readLock(lock).request);
+      const lease = await this.storage.acquire(key, (directory) => this.#build(lock, directory));
+      this.storage.remember(key, request, lock);
+      return lease;
+    };
+    acquire().then(
+      ({ environment, release }) => done({ type: 'ready', environment: environment!, release }),
+      // The solver has accepted this lock before, so another node may be able to install it.
+      (error) => done({ ...failure(error, 'install the packages'), type: 'unavailable' }),
+    );
+  }
+
+  /** An installed environment stays usable while its channels cannot be reached. */
+  #afterFailedSolve(request: PackageRequest, error: unknown): ResolvedPackages {
+    const { type, reason } = failure(error, 'resolve the packages');
+    const lock = this.storage.installedLock(packagePinName(request));
+    if (type === 'failed' || lock === undefined) {
+      const advice = request.channels.includes('defaults') ? `\n${DEFAULTS_ADVICE}` : '';
+      return { type, reason: reason + advice };
+    }
+    const message = `the versions of an earlier run are used, because the node ${reason}`;
+    this.#init.observer.notify({ level: 'warn', event: 'packages-offline', message });
+    return { type: 'resolved', lock: withWarning(lock, message.slice(0, WARNING_LENGTH_MAX)) };
   }
 
   /** Prefers builds that every node can run, so that the result does not depend on the node. */
   async #solve(request: PackageRequest, index: string): Promise<ResolvedPackages> {
-    const mamba = this.#micromamba(index);
+    const mamba = await this.#micromamba(index);
     const options = ['--dry-run', `--prefix=${join(index, 'unused')}`];
     const { specs, channels, usesGpus } = request;
     const portable = { ...OLDEST_HOST, ...(usesGpus !== true && { CONDA_OVERRIDE_CUDA: '' }) };
@@ -131,7 +154,7 @@ class CondaPackages implements Packages {
     const message = `installing packages for ${about}`;
     this.#init.observer.notify({ level: 'info', event: 'packages-installing', message });
     const [prefix, downloads] = [join(directory, 'env'), join(directory, 'pkgs')];
-    const mamba = this.#micromamba(downloads);
+    const mamba = await this.#micromamba(downloads);
     // Copies get new times, which makes Python's bytecode stale, so links are preferred.
     const copy = (await mamba.hasSharedCache()) ? ['--always-copy'] : [];
     const install = (channels: readonly string[]): Promise<readonly PackageRecord[]> =>
@@ -167,11 +190,15 @@ class CondaPackages implements Packages {
     return use(index.directory).finally(index.release);
   }
 
-  #micromamba(scratch: string): Micromamba {
+  async #micromamba(scratch: string): Promise<Micromamba> {
     const { env, user, workDir, stopped } = this.#init;
+    const file = findMicromamba(env);
+    if (file === undefined) throw new Error(`micromamba was not found. ${MICROMAMBA_ADVICE}`);
     // If the node is killed, its next start ends the processes that have this mark.
     const marked = { ...baseEnvironment(env), [MARKER_VARIABLE]: `${scopeOf(workDir)}/packages` };
-    return new Micromamba(environmentOfUser(marked, user), user, stopped, scratch);
+    const mamba = new Micromamba(file, environmentOfUser(marked, user), user, stopped, scratch);
+    if (user !== undefined) await mamba.addSettings(nodeSettings(env));
+    return mamba;
   }
 }
 

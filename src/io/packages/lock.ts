@@ -22,6 +22,7 @@ export interface LockContent {
 const PACKAGE_LINE =
   /^(.+)\/[\w-]+\/(\w[\w.+-]*)-([\w.+!]+)-([\w.+]+)\.(?:conda|tar\.bz2)#([\da-f]{64}|[\da-f]{32})$/;
 const MD5_LENGTH = 32;
+const GPU_LINE = '# for GPUs';
 
 export function withoutCredentials(text: string): string {
   return text.replaceAll(/https?:\/\/\S+/g, (url) =>
@@ -38,12 +39,19 @@ export function lockOf(request: PackageRequest, records: readonly PackageRecord[
   const lines = [
     ...request.specs.map((spec) => `# spec ${spec}`),
     ...request.channels.map((channel) => `# channel ${channel}`),
+    ...(request.usesGpus === true ? [GPU_LINE] : []),
     ...sorted.map(({ channel }, at) => `${channel}/${files[at]}`),
   ];
   return {
     id: `sha256:${hash('sha256', files.join('\n'))}`,
     text: withoutCredentials(lines.join('\n')),
   };
+}
+
+/** Adds or replaces the warning, which is shown with every run that pins this lock. */
+export function withWarning({ id, text }: PackageLock, warning: string): PackageLock {
+  const line = `# warning ${warning.replaceAll(/\s+/g, ' ').toWellFormed()}`;
+  return { id, text: `${line}\n${text.replace(/^# warning .*\n/, '')}` };
 }
 
 /** Throws if a line is malformed. */
@@ -60,6 +68,10 @@ export function readLock({ text }: PackageLock): LockContent {
       origins.add(channel!);
       return `${name}==${version}=${build}[${sum.length === MD5_LENGTH ? 'md5' : 'sha256'}=${sum}]`;
     });
-  const request = { specs: after('# spec '), channels: after('# channel ') };
+  const request = {
+    specs: after('# spec '),
+    channels: after('# channel '),
+    usesGpus: lines.includes(GPU_LINE),
+  };
   return { request, exactSpecs, origins: [...origins] };
 }

@@ -5,7 +5,6 @@ import { asUser } from '../../executor/process/module-spawner.ts';
 import type { ModuleUser } from '../../executor/shared/confinement.ts';
 import type { PackageEnvironment } from '../../ports/packages.ts';
 import { failureText, runProgram, type ProgramResult } from '../../process/run-program.ts';
-import { findMicromamba, MICROMAMBA_ADVICE } from '../capabilities/micromamba.ts';
 import type { PackageRecord } from './lock.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -32,6 +31,9 @@ const WITH_WRITABLE_HOME = `if ! { mkdir -p ~/.conda && touch ~/.conda/environme
 fi
 exec "$@"`;
 
+/** micromamba's advice about its own cache and issue tracker does not help a pipeline's author. */
+const BOILERPLATE = /^Multiple errors occurred:\s*|\s*If you run into this error repeatedly[^]*/g;
+
 /** No set of packages satisfies the request. */
 export class Unsolvable extends Error {}
 
@@ -44,21 +46,33 @@ interface Report {
 }
 
 export class Micromamba {
-  readonly #env: Variables;
+  readonly #env: Record<string, string>;
   readonly #user: ModuleUser | undefined;
   readonly #signal: AbortSignal;
   readonly #file: string;
   readonly #scratch: string;
 
-  /** @param scratch The directory for downloads. Throws if micromamba is not installed. */
-  constructor(env: Variables, user: ModuleUser | undefined, signal: AbortSignal, scratch: string) {
-    const file = findMicromamba(env);
-    if (file === undefined) throw new Error(`micromamba was not found. ${MICROMAMBA_ADVICE}`);
+  /** @param scratch The directory for downloads. */
+  constructor(
+    file: string,
+    env: Variables,
+    user: ModuleUser | undefined,
+    signal: AbortSignal,
+    scratch: string,
+  ) {
     this.#env = Object.fromEntries(Object.entries(env).filter(([n]) => !IGNORED_VARIABLE.test(n)));
     this.#user = user;
     this.#signal = signal;
     this.#file = file;
     this.#scratch = scratch;
+  }
+
+  /** Makes later calls also read this text as a `.condarc`, unless it is empty. */
+  async addSettings(text: string): Promise<void> {
+    if (text === '') return;
+    const write = 'mkdir -p "$0" && printf %s "$1" > "$0/.condarc"';
+    await this.output(['sh', '-c', write, this.#scratch, text]);
+    this.#env['CONDARC'] = join(this.#scratch, '.condarc');
   }
 
   /** Returns the packages that were installed, or with `--dry-run` those that would be. */
@@ -120,7 +134,7 @@ export class Micromamba {
     if (result.ok && report !== undefined) return report ?? {};
     const errors = (report?.log_history ?? [])
       .filter(({ level }) => level === 'error' || level === 'critical')
-      .map(({ message }) => message);
+      .map(({ message }) => message.replaceAll(BOILERPLATE, ''));
     if (report?.solver_problems) throw new Unsolvable(errors[0] ?? failureText(result));
     throw new Error(errors.join('\n') || failureText(result));
   }

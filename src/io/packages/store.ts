@@ -8,12 +8,19 @@ import { join } from 'node:path';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { errorMessage, tryOr } from '../../errors.ts';
 import type { ModuleUser } from '../../executor/shared/confinement.ts';
-import type { PackageEnvironment, PackageStorage, StoredPackages } from '../../ports/packages.ts';
+import type {
+  PackageEnvironment,
+  PackageLock,
+  PackageStorage,
+  StoredPackages,
+} from '../../ports/packages.ts';
 import { removeTree } from '../disk/remove-tree.ts';
 import { looksUnchanged, seal, survey, type Survey } from './trees.ts';
 
 /** The pause between two surveys of a busy environment, as a multiple of a survey's duration. */
 const SURVEY_PAUSE_FACTOR = 50;
+/** The number of requests that one environment remembers. */
+const REQUESTS_MAX = 16;
 
 interface StoredRecord {
   readonly key: string;
@@ -23,6 +30,8 @@ interface StoredRecord {
   readonly digest: string;
   /** The index has none, and may change. */
   readonly environment: PackageEnvironment | undefined;
+  /** The requests that have resolved to this environment. */
+  locks?: readonly (PackageLock & { readonly request: string })[];
   size: number;
   usedAt: number;
 }
@@ -111,6 +120,22 @@ export class PackageStore implements PackageStorage {
       isHeld = false;
     };
     return { ...entry.record, release };
+  }
+
+  /** Records that a request has resolved to the environment with this key. */
+  remember(key: string, request: string, lock: PackageLock): void {
+    const record = this.#entries.get(key)?.record;
+    if (record === undefined || record.locks?.some((one) => one.request === request)) return;
+    record.locks = [...(record.locks ?? []), { ...lock, request }].slice(-REQUESTS_MAX);
+    tryOr(() => save(record), undefined);
+  }
+
+  /** Returns the lock of the most recently used environment to which a request has resolved. */
+  installedLock(request: string): PackageLock | undefined {
+    return [...this.#entries.values()]
+      .sort((a, b) => b.record.usedAt - a.record.usedAt)
+      .flatMap(({ record }) => record.locks ?? [])
+      .find((one) => one.request === request);
   }
 
   #isListed(entry: Entry): boolean {

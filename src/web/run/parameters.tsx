@@ -51,7 +51,7 @@ export function Parameters({ table }: { table: RunTableJson }) {
           <pre class="pipeline-text">{pipeline.text}</pre>
         </Card>
       ) : null}
-      {table.packages?.map(({ request, platform, id, versions }) => (
+      {table.packages?.map(({ request, platform, id, versions, warning }) => (
         <Card
           key={`${request} ${platform} ${id}`}
           title="Packages"
@@ -59,7 +59,10 @@ export function Parameters({ table }: { table: RunTableJson }) {
           note={`${request} (${platform})`}
         >
           <Values
-            rows={versions.map(({ name, version, build }) => [name, `${version} ${build}`])}
+            rows={[
+              ...(warning === undefined ? [] : [['Warning', warning] as const]),
+              ...versions.map(({ name, version, build }): Row => [name, `${version} ${build}`]),
+            ]}
           />
         </Card>
       ))}

@@ -3,12 +3,14 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { pinnedPackages } from '../../../src/core/cell/images/package-pins.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleUser } from '../../../src/executor/shared/confinement.ts';
 import { canSandbox } from '../../../src/io/capabilities/bubblewrap.ts';
 import { findMicromamba } from '../../../src/io/capabilities/micromamba.ts';
 import { openPackages } from '../../../src/io/packages/conda-packages.ts';
 import { lockOf } from '../../../src/io/packages/lock.ts';
+import { nodeSettings } from '../../../src/io/packages/node-settings.ts';
 import type {
   LocalPackages,
   PackageLock,
@@ -206,18 +208,58 @@ test('activates an environment for commands, steps and the sandbox [full]', { sk
 });
 
 test(
-  'package scripts run as the module user, who can then only read the result [full]',
+  "the module user installs from the node's mirror, and can then only read the result [full]",
   { skip: skip || (process.getuid?.() !== 0 && 'needs root') },
   async (t) => {
     const home = mirror(t, [withScript('echo noise; id -u > "$PREFIX/uid"')]);
     const ids = { uid: 65534, gid: 65534 };
-    const a = node(t, home, {}, { name: 'nobody', ...ids, groups: [ids.gid], home });
+    fs.chmodSync(join(home, '.condarc'), 0o600);
+    const a = node(
+      t,
+      home,
+      {},
+      { name: 'nobody', ...ids, groups: [ids.gid], home: '/nonexistent' },
+    );
     const { prefix: cwd } = (await a.ready(await a.lock(['tool']))).environment;
     const script = 'cat uid; bin/tool; find .. -writable';
     assert.equal(
       spawnSync('sh', ['-c', script], { ...ids, cwd }).stdout.toString(),
       '65534\ntool 1.0\n',
     );
+  },
+);
+
+test("the module user gets the node's channel settings, but no credentials", (t) => {
+  const HOME = temporaryFolder(t);
+  fs.writeFileSync(join(HOME, '.condarc'), 'channels: [a]\ntoken: secret');
+  fs.writeFileSync(join(HOME, '.mambarc'), 'channels: [b]');
+  assert.equal(nodeSettings({ HOME }), '{"channels":["b","a"]}');
+  fs.writeFileSync(join(HOME, '.mambarc'), 'channel_alias: https://me:secret@localhost');
+  assert.throws(() => nodeSettings({ HOME }), /\.mambarc has credentials/);
+  assert.equal(nodeSettings({ HOME, CONDARC: '/etc/conda/.condarc' }), '');
+});
+
+test(
+  'uses installed versions with a warning while the channel is gone [full]',
+  { skip },
+  async (t) => {
+    const home = mirror(t, [tool]);
+    fs.appendFileSync(join(home, '.condarc'), `default_channels: ["file://${home}/none"]\n`);
+    const lock = await node(t, mirror(t, [tool])).lock(['tool']);
+    const { environment } = await node(t, home).ready(lock);
+    fs.rmSync(join(home, 'conda-forge'), { recursive: true });
+    const restarted = node(t, home);
+    const earlier = await restarted.lock(['tool']);
+    assert.deepEqual((await restarted.ready(earlier)).environment, environment);
+    const [shown] = pinnedPackages([
+      { name: 'packages tool', arch: '', id: '', lock: earlier.text },
+    ]);
+    assert.match(shown!.warning!, /^the versions of an earlier run are used, because/);
+    assert.equal((await restarted.resolve(['tool'], { usesGpus: true })).type, 'unavailable');
+    const other = await restarted.resolve(['tool'], { channels: ['defaults'] });
+    assert.match(JSON.stringify(other), /replace it with `conda-forge`/);
+    writeChannel(join(home, 'conda-forge'), [{ ...tool, name: 'other' }]);
+    assert.equal((await restarted.resolve(['tool'])).type, 'failed');
   },
 );
 

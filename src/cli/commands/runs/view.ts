@@ -68,11 +68,13 @@ function startLines(run: RunJson, wide: boolean): string[] {
 
 /** Lists the versions of the requested packages. `-o wide` adds builds and all other packages. */
 function packageLines({ packages = [] }: RunJson, wide: boolean): string[] {
-  const lines = packages.flatMap(({ request, platform, versions }) => {
+  const lines = packages.flatMap(({ request, platform, versions, warning }) => {
+    const warnings = warning === undefined ? [] : [`    warning: ${oneLine(warning)}`];
     const title = `  ${oneLine(`${request} (${platform})`)}:`;
     if (wide)
       return [
         title,
+        ...warnings,
         ...versions.map(
           ({ name, version, build }) => `    ${oneLine(`${name} ${version} ${build}`)}`,
         ),
@@ -82,7 +84,10 @@ function packageLines({ packages = [] }: RunJson, wide: boolean): string[] {
       .filter(({ name }) => words.has(name))
       .map(({ name, version }) => `${name} ${version}`);
     const others = versions.length - named.length;
-    return `${title} ${oneLine(named.join(', '))}${others > 0 ? ` and ${others} more` : ''}`;
+    return [
+      `${title} ${oneLine(named.join(', '))}${others > 0 ? ` and ${others} more` : ''}`,
+      ...warnings,
+    ];
   });
   return lines.length === 0 ? [] : ['packages:', ...lines];
 }

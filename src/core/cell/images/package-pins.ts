@@ -24,6 +24,8 @@ export interface PinnedPackages {
   readonly platform: string;
   readonly id: string;
   readonly versions: readonly PackageVersion[];
+  /** Why the versions may be out of date. */
+  readonly warning?: string;
 }
 
 /** Returns the name of a request's pin. It is stored, and part of cache keys. */
@@ -69,6 +71,7 @@ export function pinnedPackages(pins: readonly ImagePin[]): PinnedPackages[] {
     platform: pin.arch,
     id: pin.id,
     versions: versionsOf(pin),
+    .../^# warning (?<warning>.*)/.exec(pin.lock ?? '')?.groups,
   }));
 }
 

@@ -120,7 +120,7 @@ function entryFault(item: InputNode): [fault: string, hint: string] {
   if (item.kind === 'map' && entryOf(item, 'pip') !== undefined)
     return [
       'a `pip` section is not supported, because its versions would not be pinned',
-      'list the conda packages instead, or run `pip install` in the command',
+      'move its packages up into the list if conda-forge has them. Install the others in the command, as in `pip install NAME==VERSION && python main.py`, which affects no other module',
     ];
   if (item.kind === 'map' && item.entries.some(({ key }) => key.startsWith('sel(')))
     return ['selectors are not supported', SELECTOR_HINT];
