@@ -1,12 +1,13 @@
 /** The port that compiles a trigger's pipeline with its shares and remote `source` as they are now. */
 import type { RunSpec } from '../core/cell/spec/types.ts';
-import type { TriggerValue } from '../records/automation/trigger.ts';
 
-export interface StoredTrigger extends Pick<TriggerValue, 'placeholders' | 'given'> {
+export interface StoredTrigger {
   readonly name: string;
   readonly id: string;
   readonly version: string;
   readonly spec: RunSpec;
+  readonly placeholders?: readonly string[];
+  readonly given?: readonly string[];
 }
 
 /**

@@ -91,6 +91,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'roaming-laptop',
   'secret-limits-apart',
   'sleep-apart',
+  'share-schedule',
   'slow-follower',
   'slow-link',
   'snapshot-crash',
