@@ -51,6 +51,8 @@ const EXACT_OPTIONS = [
 ];
 /** A module's `micromamba install` stops at this unbalanced pin, and quotes it in its error. */
 const REFUSING_PIN = '[Other modules share this environment, so add the package to `packages`';
+/** How long a module whose packages are installed waits for a solve. */
+const SOLVE_PATIENCE_MS = 60_000;
 const REASON_LENGTH_MAX = 4000;
 const WARNING_LENGTH_MAX = 400;
 const DEFAULTS_ADVICE =
@@ -96,7 +98,15 @@ class CondaPackages implements Packages {
         .then(() => this.#withIndex((index) => this.#solve(request, index)))
         .catch((error) => this.#afterFailedSolve(request, error))
         .finally(() => this.#solves.delete(key)));
-    void getOrCreate(this.#solves, key, start).then(done);
+    const first = Promise.withResolvers<ResolvedPackages>();
+    // The solve continues, so that a slow download still serves the next run.
+    const timer = setTimeout(() => {
+      const error = new Error(`micromamba gave no answer within ${SOLVE_PATIENCE_MS / 1000} s`);
+      const earlier = this.#afterFailedSolve(request, error);
+      if (earlier.type === 'resolved') first.resolve(earlier);
+    }, SOLVE_PATIENCE_MS).unref();
+    void getOrCreate(this.#solves, key, start).then(first.resolve);
+    void first.promise.finally(() => clearTimeout(timer)).then(done);
   }
 
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void {
@@ -187,7 +197,13 @@ class CondaPackages implements Packages {
   async #withIndex<T>(use: (directory: string) => Promise<T>): Promise<T> {
     const empty = { about: 'the package lists of conda channels', environment: undefined };
     const index = await this.storage.acquire('packages-index', () => Promise.resolve(empty));
-    return use(index.directory).finally(index.release);
+    try {
+      // micromamba stores a list under the channel's name, whichever mirror it came from.
+      const digest = await (await this.#micromamba(index.directory)).mirrorsDigest();
+      return await use(join(index.directory, digest.slice(0, KEY_DIGITS)));
+    } finally {
+      index.release();
+    }
   }
 
   async #micromamba(scratch: string): Promise<Micromamba> {

@@ -1,4 +1,5 @@
 /** Runs micromamba and the code of packages, as the module user if there is one. */
+import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { tryOr } from '../../errors.ts';
 import { asUser } from '../../executor/process/module-spawner.ts';
@@ -70,7 +71,7 @@ export class Micromamba {
   /** Makes later calls also read this text as a `.condarc`, unless it is empty. */
   async addSettings(text: string): Promise<void> {
     if (text === '') return;
-    const write = 'mkdir -p "$0" && printf %s "$1" > "$0/.condarc"';
+    const write = 'mkdir -p "$0" && printf %s "$1" > "$0/$$" && mv "$0/$$" "$0/.condarc"';
     await this.output(['sh', '-c', write, this.#scratch, text]);
     this.#env['CONDARC'] = join(this.#scratch, '.condarc');
   }
@@ -96,6 +97,12 @@ export class Micromamba {
     // micromamba appends the configured channels by itself, but not its default one.
     const own = (await this.#report(['config', 'list', 'channels'])).channels ?? ['conda-forge'];
     return own.join() === 'conda-forge' ? [...options, '--channel=conda-forge'] : options;
+  }
+
+  /** Returns a digest of the settings that turn a channel's name into a URL. */
+  async mirrorsDigest(): Promise<string> {
+    const settings = Object.entries(await this.#report(['config', 'list']));
+    return hash('sha256', JSON.stringify(settings.filter(([key]) => key.includes('channel'))));
   }
 
   /** Whether the settings name a package cache besides the directory for downloads. */

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { pinnedPackages } from '../../../src/core/cell/images/package-pins.ts';
@@ -259,9 +262,32 @@ test(
     const other = await restarted.resolve(['tool'], { channels: ['defaults'] });
     assert.match(JSON.stringify(other), /replace it with `conda-forge`/);
     writeChannel(join(home, 'conda-forge'), [{ ...tool, name: 'other' }]);
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const slow = restarted.lock(['tool']);
+    t.mock.timers.tick(60_000);
+    t.mock.timers.reset();
+    assert.match((await slow).text, /^# warning .*no answer within 60 s/);
     assert.equal((await restarted.resolve(['tool'])).type, 'failed');
   },
 );
+
+test("a new mirror is not searched with the old one's package list [full]", { skip }, async (t) => {
+  const home = temporaryFolder(t);
+  const server = createServer(({ url }, response) =>
+    fs.readFile(join(home, url!), (error, bytes) =>
+      response.writeHead(error ? 404 : 200, { 'cache-control': 'max-age=600' }).end(bytes),
+    ),
+  );
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const a = node(t, home);
+  for (const version of ['1', '2']) {
+    writeChannel(join(home, version, 'conda-forge'), [{ ...tool, version }]);
+    fs.writeFileSync(join(home, '.condarc'), `channel_alias: http://127.0.0.1:${port}/${version}`);
+    assert.match((await a.lock(['tool'])).text, new RegExp(`/tool-${version}-0`));
+  }
+});
 
 /** Writes a wheel for version 999 of `wheel`, which the environment already has. */
 const WRITE_WHEEL = String.raw`
