@@ -26,6 +26,7 @@ test("downloaded file names omit the literal prefix of the output's glob pattern
     ['out/north/a.jpg', 'out/**/*.jpg', 'north/a.jpg'],
     ['public/css/s.css', './public/', 'css/s.css'],
     ['deep/film.mkv', 'deep/film.mkv', 'film.mkv'],
+    ['a/b.txt', '.', 'a/b.txt'],
     ['a/b.txt', '**/*.txt', 'a/b.txt'],
   ];
   for (const [file, pattern, name] of cases) assert.equal(belowPattern(file, pattern), name);

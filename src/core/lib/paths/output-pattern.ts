@@ -28,7 +28,8 @@ export function constantPrefix(pattern: string): string {
  */
 export function belowPattern(file: string, pattern: string): string {
   const named = constantPrefix(pattern);
-  if (named !== '' && file.startsWith(`${named}/`)) return file.slice(named.length + 1);
+  if (named === '') return file;
+  if (file.startsWith(`${named}/`)) return file.slice(named.length + 1);
   return isVariable(pattern) ? file : file.slice(file.lastIndexOf('/') + 1);
 }
 
