@@ -5,6 +5,7 @@ import {
   joinPath,
   parentsOf,
   readConflicts,
+  withLinksFollowed,
 } from '../../core/cell/spec/shares/publishing.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import type { BlobFile, FileTree, ModuleError } from '../../core/cell/spec/types.ts';
@@ -84,7 +85,8 @@ function* layOut(
     const maker = `output ${input.output} of ${producer.name}`;
     const other = others[at - (refs.length - others.length)];
     const trees = lists.slice(next, (next += refs[at]!.length));
-    for (const entry of trees.flatMap(({ files, folders }) => [...files, ...folders])) {
+    for (const entry of trees.values().flatMap(withLinksFollowed)) {
+      if (typeof entry === 'string') return `${maker} ${entry}`;
       if (++count % FILES_PER_TURN === 0) yield* wait((done) => void context.after(0, done));
       const isFile = 'cid' in entry;
       const below = (isFile ? belowPattern : folderBelowPattern)(entry.path, pattern);

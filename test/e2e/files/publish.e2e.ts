@@ -18,6 +18,7 @@ modules:
       printf \${{ item }} >> ${ledger}
       mkdir -p out/\${{ item }}/empty && cd out/\${{ item }}
       printf \${{ item }} > name; ln -s name link; truncate -s 8M large; echo end >> large
+      mkdir lib; touch lib/f; ln -s lib lib64
       test ! -e ${ledger}.\${{ item }}
     outputs: { all: "out/\${{ item }}" }
     publish: share:lab/\${{ params.to }}
@@ -61,7 +62,8 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
   await step('the items that succeed are published', async () => {
     skein(1, 'run', 'p.yaml');
     assert.deepEqual(readdirSync(at('results')), ['a', 'b']);
-    assert.deepEqual(readdirSync(at('results/a')), ['empty', 'large', 'link', 'name']);
+    assert.equal(readdirSync(at('results/a')).join(' '), 'empty large lib lib64 link name');
+    assert.deepEqual(readdirSync(at('results/a/lib64')), ['f']);
   });
   await step('only deleted, altered and new files are written', async () => {
     const { ino, mtimeMs } = statSync(at('results/a/large'));

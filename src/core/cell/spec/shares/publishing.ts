@@ -1,9 +1,10 @@
 /** The rules for the paths of published files, which the compiler and the worker both apply. */
 import { Hasher } from '../../../lib/hash.ts';
 import { compilePattern } from '../../../patterns/pattern.ts';
-import { submittedFiles } from '../files.ts';
+import { submittedFiles, withoutLinked } from '../files.ts';
+import { FILES_COUNT_MAX } from '../limits.ts';
 import { filesOfRow, submittedRows } from '../lists/rows.ts';
-import type { RunSpec } from '../types.ts';
+import type { BlobFile, BlobFolder, FileTree, RunSpec } from '../types.ts';
 import { shareFilesText } from './share-files.ts';
 import { sharePathText, type SharePath } from './share-path.ts';
 
@@ -23,6 +24,32 @@ export function foldedPath(path: string): string {
 
 export function destinationId(destination: SharePath): string {
   return new Hasher().text(sharePathText(destination)).hex();
+}
+
+/** Linux also takes a path through more symlinks than this for a loop. */
+const LINKS_PER_PATH_MAX = 40;
+
+/**
+ * Yields the entries of an output, with a copy of everything that its symlinks to directories lead
+ * to. If that is too much, it yields a problem last, which continues a sentence about the output.
+ */
+export function* withLinksFollowed(tree: FileTree): Generator<BlobFile | BlobFolder | string> {
+  const { files, folders } = withoutLinked(tree);
+  const linksTo = Map.groupBy(folders, ({ link }) => link);
+  const queue = [...files, ...folders].map((entry) => ({ entry, links: 0 }));
+  const lengthMax = queue.length + FILES_COUNT_MAX;
+  for (const { entry, links } of queue) {
+    yield entry;
+    for (const target of parentsOf(entry.path))
+      for (const { path } of linksTo.get(target) ?? []) {
+        if (links === LINKS_PER_PATH_MAX || queue.length === lengthMax) {
+          yield `has symlinks, such as ${path}, that form a loop or lead to more than ${FILES_COUNT_MAX} files and directories; remove them, or publish an archive`;
+          return;
+        }
+        const copy = { ...entry, path: path + entry.path.slice(target.length) };
+        queue.push({ entry: copy, links: links + 1 });
+      }
+  }
 }
 
 /** Words the error for the output that would be published. */
