@@ -90,7 +90,9 @@ function heldBack(
   );
   return new Map(
     [...behindAny].filter(([at]) => {
-      const { condition } = modules[at]!;
+      const { condition, publishes } = modules[at]!;
+      // A publisher takes whatever has succeeded.
+      if (publishes !== undefined) return false;
       const under = condition?.under ?? SUCCESS;
       const mayRun = (under & (behindWhole.has(at) ? SKIPPED : SUCCESS | SKIPPED)) !== 0;
       return mayRun && !runsAfterFailure(condition, unaffected);
@@ -123,7 +125,8 @@ function runsAfterFailure(
  */
 export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
   const [first] = unplaceable ?? [];
-  if (first === undefined || modules.some(({ condition }) => condition?.under !== 0)) return;
+  const hasWork = modules.some(({ condition, publishes }) => condition?.under !== 0 && !publishes);
+  if (first === undefined || hasWork) return;
   throw usageError(
     `--skip-unplaceable would skip every module; for example, ${first.name} needs ${first.lacks}`,
     'Add a node that meets the requirements, or change `requires`.',

@@ -333,9 +333,10 @@ function endWithout(run: RunRecord, need: number, lost: ReadonlySet<ModuleRecord
   const texts = producersOf(run, need)
     .filter((source) => lost.has(source))
     .map((source) => LOST_FILES_TEXT.prefix + moduleTitle(source) + LOST_FILES_TEXT.suffix);
-  return texts.length === 0
-    ? end
-    : { ...end, failures: [...end.failures, ...texts].slice(0, NEED_FAILURES_MAX) };
+  if (texts.length === 0) return end;
+  // At least one loss must fit, or a publisher would succeed without those files.
+  const failures = [...end.failures.slice(0, NEED_FAILURES_MAX - 1), ...texts];
+  return { ...end, failures: failures.slice(0, NEED_FAILURES_MAX) };
 }
 
 function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[] {

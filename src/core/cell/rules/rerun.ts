@@ -253,8 +253,11 @@ function repeatedModules(
   order: Iterable<number>,
 ): ModuleRecord[] {
   const found = new Set(Array.from(again, (position) => before.modules[position]!.template));
-  for (const at of order)
-    if (spec.modules[at]!.needs.some((need) => found.has(need))) found.add(at);
+  for (const at of order) {
+    const { needs, publishes } = spec.modules[at]!;
+    // A publisher also depends on unrelated modules that have the same destination.
+    if (publishes === undefined && needs.some((need) => found.has(need))) found.add(at);
+  }
   return Array.from(found, (at) => modules[at]!);
 }
 

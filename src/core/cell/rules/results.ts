@@ -202,7 +202,9 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
   const current = inputsHashOfModule(state, module);
   // The cached result that a success must replace cannot be found without the module's inputs.
   const replaces = isCached(specOf(module)) && bypassesCache(module);
-  if (current === '' ? !replaces : item.inputsHash === current) return kept;
+  // A publisher must write the rebuilt files, which may differ.
+  const needsInputs = replaces || specOf(module).publishes !== undefined;
+  if (current === '' ? !needsInputs : item.inputsHash === current) return kept;
   return {
     outcome: ownFailure('INPUT_MISSING', sentence('inputsChanged')),
     valuesBytes: 0,

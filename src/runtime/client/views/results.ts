@@ -33,6 +33,7 @@ export function* runResults(
   const rows: ResultRow[] = [];
   const itemKeys = new Set<string>();
   for (const module of run.modules.slice(0, run.spec.modules.length)) {
+    if (spec?.modules[module.index]?.publishes !== undefined) continue;
     const expansion = run.expansions.get(module.index);
     if (expansion === undefined) {
       rows.push(rowOf(module, {}));

@@ -76,8 +76,11 @@ function workBehind(run: RunRecord, approval: number): number[] {
 
 /** Whether a module, or one of its items, succeeded in `earlier` and is not reused by `run`. */
 function repeatsSuccess(run: RunRecord, earlier: RunRecord, position: number): boolean {
+  const { condition, publishes } = run.spec.modules[position]!;
+  // A publisher runs in every rerun, and only restores the files of results that are reused.
+  if (publishes !== undefined) return false;
   // A module that runs only after a failure or a cancel, such as a rollback, is part of each attempt.
-  if (((run.spec.modules[position]!.condition?.under ?? SUCCESS) & SUCCESS) === 0) return false;
+  if (((condition?.under ?? SUCCESS) & SUCCESS) === 0) return false;
   // An expired request key may have been used for another pipeline.
   if (position >= earlier.spec.modules.length) return true;
   const own = producersOf(run, position);
