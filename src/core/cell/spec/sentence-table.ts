@@ -13,7 +13,7 @@
 export const notes = {
   declined: {
     stored: 'the node had no room for it',
-    shown: 'requeued because the node could not start it',
+    shown: 'requeued because the node could not run it',
   },
   released: { stored: 'the node handed it back', shown: 'requeued by its node' },
   contactLost: { stored: 'lost contact with its node' },
