@@ -17,11 +17,11 @@ const LINKED_PICKLE_BYTES_MIN = 4 * 1024 * 1024;
 
 export const inputsHook: HookFactory = (head) => {
   addShareRoots(head.shareRoots);
-  // The source, and the uploaded item of a program, go into the working directory instead.
+  // The source, and the item of a program, go into the working directory instead.
   const inputs = head.inputs.filter(
-    ({ variable, realPath }) =>
+    ({ variable }) =>
       variable !== SOURCE_VARIABLE &&
-      (variable !== ITEM_PATH_VARIABLE || head.program === undefined || realPath !== undefined),
+      (variable !== ITEM_PATH_VARIABLE || head.program === undefined),
   );
   if (inputs.length === 0) return undefined;
   let placement: Placement | undefined;
@@ -29,6 +29,8 @@ export const inputsHook: HookFactory = (head) => {
     async beforeStart(folder, over, print) {
       placement = await placeInputs(folder.inputs, inputs, over);
       if (placement.warning !== '') print(placement.warning);
+      for (const { variable, single, files } of inputs)
+        if (!single && files.some(({ isOnShare }) => isOnShare)) print(linksNote(variable));
       return placement.variables;
     },
     verify() {
@@ -84,6 +86,10 @@ export async function placeInputs(
   }
   const warning = sharingWarning(placer.shared.map((file) => path.relative(folder, file)));
   return { variables, changed: () => placer.changed() || pickles.changed(), warning };
+}
+
+function linksNote(variable: string): string {
+  return `the files in $${variable} are symlinks to a share, which some tools skip. Use \`find -L\`, \`tar -h\`, \`rsync -L\` or \`grep -R\``;
 }
 
 /** A hard link has the modification time of its blob, which marks the blob as intact. */

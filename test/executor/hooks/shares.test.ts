@@ -12,6 +12,9 @@ import { bench, bundled, command, temporaryFolder } from '../harness.ts';
 
 const skip = !(await canSandbox(process.env['PATH'] ?? '')) && 'needs bubblewrap';
 
+const NOTE =
+  'skein: the files in $SOME are symlinks to a share, which some tools skip. Use `find -L`, `tar -h`, `rsync -L` or `grep -R`\n';
+
 function lab(t: TestContext) {
   const root = realpathSync(temporaryFolder(t));
   for (const name of ['a', 'b']) writeFileSync(join(root, name), `${name}!\n`);
@@ -38,9 +41,11 @@ test('commands and functions get real paths, and links to selected files [full]'
   const { root, given, run } = lab(t);
   const script = 'echo "$ALL $P $SKEIN_ITEM_PATH"; cat "$SOME"/*/*';
   const { tail } = await run(command(script, { ...given, env: { P: '${{ item.path }}' } }));
-  assert.equal(tail, `${root} ${root}/a ${root}/a\na!\n`);
+  assert.equal(tail, `${NOTE}${root} ${root}/a ${root}/a\na!\n`);
   const source = 'export const f = ({ inputs, item }) => ({ all: inputs.ALL, item })';
-  assert.deepEqual((await run(bundled(source, 'f', given))).values, {
+  const called = await run(bundled(source, 'f', given));
+  assert.equal(called.tail, NOTE);
+  assert.deepEqual(called.values, {
     all: root,
     item: `${root}/a`,
   });
@@ -63,5 +68,5 @@ test('a sandbox sees a share read-only, even below /tmp [full]', { skip }, async
   const { given, run } = lab(t);
   const script = 'cat "$ALL/b" "$SOME/d/a"; touch "$ALL/c" 2> /dev/null || echo refused';
   const { tail } = await run(command(script, { ...given, spec: { sandbox: true } }));
-  assert.equal(tail, 'b!\na!\nrefused\n');
+  assert.equal(tail, `${NOTE}b!\na!\nrefused\n`);
 });

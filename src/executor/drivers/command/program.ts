@@ -40,10 +40,7 @@ export function programOf(
     const [, name, value] = ASSIGNMENT.exec(assignment) ?? refuse('a variable has no valid name');
     variables.set(name!, value!);
   }
-  const itemPath =
-    item && given.file !== null && given.file.realPath === undefined
-      ? posix.join(directory, item.argument)
-      : '';
+  const itemPath = item && given.file !== null ? posix.join(directory, item.argument) : '';
   for (const path of [directory, ...directories, ...[stdin, stdout, itemPath].filter(Boolean)])
     if (!isSafePath(path)) refuse(`${JSON.stringify(path)} is not a path in the working directory`);
   const env = Object.fromEntries(variables);
@@ -58,7 +55,7 @@ function decodeItem(
 ): ExecItem | undefined {
   if (rowPath !== undefined)
     return { argument: rowPath, number: (value as { readonly number: number }).number };
-  if (file?.realPath !== undefined) return { argument: file.realPath, number: index + 1 };
+  if (file?.realPath !== undefined) refuse('an item on a share must be a row');
   if (file !== null) return itemOfListedPath(file.path);
   if (typeof value !== 'string') return undefined;
   return isNumbered ? itemOfNumberedValue(value) : { argument: value, number: index + 1 };
