@@ -27,8 +27,9 @@ export async function uploadParamFiles(
 
   const named = Object.fromEntries(files);
   return uploading(io, client, async (place) => {
-    const wanted = await findParamFiles(pipeline, named, named, { place, directory: io.cwd });
-    for (const notice of paramNotices(wanted)) line(io.stderr, `warning: ${notice}`);
+    const warn = (notice: string): void => line(io.stderr, `warning: ${notice}`);
+    const wanted = await findParamFiles(pipeline, named, named, { place, directory: io.cwd, warn });
+    for (const notice of paramNotices(wanted)) warn(notice);
     return { ...given, ...(await putFiles(wanted, place)) };
   });
 }

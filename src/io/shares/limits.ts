@@ -16,3 +16,5 @@ export const SHARE_JOBS_MAX = 256;
 export const SHARE_QUERIES_MAX = 5000;
 /** The size of a request, of its answer, and of a file that is read. */
 export const SHARE_BYTES_MAX = 64 * 1024 * 1024;
+/** A reader remembers the checksums of at least this many files, and at most twice as many. */
+export const SHARE_CHECKSUMS_MAX = 100_000;

@@ -1,6 +1,6 @@
 /** The messages between a node and the reader process of one of its shares. */
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import type { ShareProblem, ShareQuery } from '../../pipeline/files/param-files.ts';
+import type { ShareListing, ShareProblem, ShareQuery } from '../../pipeline/files/param-files.ts';
 import type { StampRequest, Stamps } from '../../ports/shares.ts';
 
 export type ReaderRequest =
@@ -13,7 +13,7 @@ export type ReaderRequest =
 export type Listed =
   | FilesRef
   | ShareProblem
-  | { readonly tree: Omit<FilesRef, 'cid'>; readonly list: Uint8Array };
+  | { readonly tree: Omit<ShareListing, 'cid'>; readonly list: Uint8Array };
 
 export interface ReaderResults {
   /** The share's root. */

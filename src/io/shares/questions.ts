@@ -46,6 +46,10 @@ const refSchema = z.object({
       checksum: z.literal(true).optional(),
     })
     .optional(),
+  leftOut: z
+    .object({ hidden: z.string(), system: z.string() })
+    .optional()
+    .describe('Names the hidden files and system files that were skipped.'),
 });
 
 export const resultsSchema = z.array(

@@ -1,12 +1,11 @@
 /** Implements `BlobPlace.shares` for a node and for its clients. */
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
-import type { FilesRef } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import type { ShareAccess, ShareProblem } from '../../pipeline/files/param-files.ts';
+import type { ShareAccess, ShareListing, ShareProblem } from '../../pipeline/files/param-files.ts';
 import { byShare } from './by-share.ts';
 import type { Question } from './questions.ts';
 
-export type ShareResults = readonly (FilesRef | ShareProblem)[];
+export type ShareResults = readonly (ShareListing | ShareProblem)[];
 
 /** @param bytesOf Reads a blob. */
 export function shareAccess(

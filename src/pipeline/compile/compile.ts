@@ -221,14 +221,14 @@ async function compileWith(
     options,
     defaults,
   );
-  const wanted = await findParamFiles(pipeline, resolved, given, options);
+  // A run can succeed with the wrong local files, so even a program without `onDoubt` is warned.
+  const warn = onDoubt ?? (checkout === undefined ? warnProcess : undefined);
+  const wanted = await findParamFiles(pipeline, resolved, given, { ...options, warn });
   // Report every error that can be found locally before uploading any files.
   const source =
     (kept ?? sent) === undefined && !isUnfetched
       ? await foundSource(pipeline, files, checkout?.directory)
       : undefined;
-  // A run can succeed with the wrong local files, so even a program without `onDoubt` is warned.
-  const warn = onDoubt ?? (checkout === undefined ? warnProcess : undefined);
   for (const warning of fileWarnings(wanted, source)) warn?.(warning);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
   const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
@@ -249,7 +249,7 @@ async function compileWith(
   const numbers = writtenNumbers(pipeline.params, given);
   const { pipeline: expanded, ...shared } = await withShareParams(
     trigger === undefined ? withEmptyTrigger(withGit) : withGit,
-    { params, standIns, numbers, isOnlySeen, place: files.place },
+    { params, standIns, numbers, isOnlySeen, warn, place: files.place },
   );
   Object.assign(params, shared.refs);
   wanted.push(...shared.wanted);

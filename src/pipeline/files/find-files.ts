@@ -159,7 +159,7 @@ class Collection {
   }
 }
 
-function systemFilesChoice(): 'send' | 'skip' | '' {
+export function systemFilesChoice(): 'send' | 'skip' | '' {
   const choice = process.env['SKEIN_SYSTEM_FILES'] ?? '';
   if (choice === 'send' || choice === 'skip' || choice === '') return choice;
   throw new FilesProblem(

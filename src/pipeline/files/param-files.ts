@@ -21,13 +21,23 @@ export interface ShareProblem {
   readonly isMissing?: true;
 }
 
+/** What a listing has skipped. Each text is '' if there is nothing. */
+export interface LeftOut {
+  /** A warning that continues a sentence about the pattern. */
+  readonly hidden: string;
+  /** The names of system files. */
+  readonly system: string;
+}
+
+export type ShareListing = FilesRef & { readonly leftOut?: LeftOut };
+
 /** Looks at shares through any node that has them. It throws if no such node answers. */
 export interface ShareAccess {
   /**
    * Returns a reference for each query, in order. `BlobPlace.files` can read the list of a tree.
    * A `problem` continues a sentence that starts with the path, such as "does not exist".
    */
-  list(queries: readonly ShareQuery[]): Promise<readonly (FilesRef | ShareProblem)[]>;
+  list(queries: readonly ShareQuery[]): Promise<readonly (ShareListing | ShareProblem)[]>;
   /** Returns the content of a small file, such as a table. */
   read(file: SharePath, bytesMax: number): Promise<Uint8Array>;
 }

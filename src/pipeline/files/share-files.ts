@@ -4,8 +4,8 @@ import path from 'node:path';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import { FilesProblem, hasPattern } from './find-files.ts';
-import type { BlobPlace, ShareQuery } from './param-files.ts';
+import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
+import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 
@@ -19,6 +19,7 @@ export interface Lister {
   readonly place?: BlobPlace | undefined;
   /** Whether a placeholder will do if there is no node to ask. */
   readonly isOnlySeen?: boolean | undefined;
+  readonly warn?: ((warning: string) => void) | undefined;
 }
 
 /** Whether a path is on a share. A local file or directory that has such a name comes first. */
@@ -53,7 +54,7 @@ export async function listGiven(
 export async function listShare(
   text: string,
   { type, checksum }: Wanted,
-  { place, isOnlySeen }: Lister,
+  { place, isOnlySeen, warn }: Lister,
 ): Promise<FilesRef> {
   const refuse = (problem: string): never => {
     throw new FilesProblem(`refers to ${quote(text)}, which ${problem}`);
@@ -70,9 +71,23 @@ export async function listShare(
   const found = (
     await place.shares.list([{ ...share, type: type === 'any' ? 'file' : type, checksum }])
   )[0]!;
-  if (!('problem' in found)) return found;
+  if (!('problem' in found)) {
+    const { leftOut, ...ref } = found;
+    for (const notice of leftOut ? noticesOf(leftOut, refuse) : [])
+      warn?.(`${quote(text)} ${notice}`);
+    return ref;
+  }
   if (type !== 'any') return refuse(found.problem);
-  const tree = await listShare(text, { type: 'files', checksum }, { place });
+  const tree = await listShare(text, { type: 'files', checksum }, { place, warn });
   // A file that has only just become readable must not be given as a directory.
   return tree.share?.patterns && !hasPattern(share.path) ? refuse(found.problem) : tree;
+}
+
+function noticesOf({ hidden, system }: LeftOut, refuse: (problem: string) => never): string[] {
+  const notices = hidden === '' ? [] : [hidden];
+  if (system === '' || systemFilesChoice() === 'skip') return notices;
+  const notice = `has system files that are not listed: ${system}. Name them in a pattern, or set SKEIN_SYSTEM_FILES to \`skip\``;
+  // Reruns and triggers list the share again on a node, which does not have the user's variables.
+  if (systemFilesChoice() === 'send') refuse(`${notice}; \`send\` does not apply to shares`);
+  return [...notices, notice];
 }

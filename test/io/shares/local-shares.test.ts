@@ -39,7 +39,7 @@ function open(t: TestContext, ...args: Parameters<LocalShares['start']>) {
     const result = (await shares.request('lab', { type: 'list', queries }))[0]!;
     if ('problem' in result) throw new Error(result.problem);
     assert.ok('tree' in result);
-    return { share: result.tree.share!, files: decodeTree(result.list) };
+    return { share: result.tree.share!, files: decodeTree(result.list), ...result.tree.leftOut };
   };
   const paths = async (path: string) => (await list(path)).files.map((file) => file.path);
   return { shares, list, paths };
@@ -82,6 +82,21 @@ test('selects the same files as a local parameter [full]', { skip }, async (t) =
   for (const pattern of ['in/s/d', 'in/s/d/{*,.*}', 'in/s/d/{e.mov,.skein-1}'])
     assert.deepEqual(await paths(pattern), ['e.mov']);
   await assert.rejects(list('in/*dot'), /matches no files; it leaves out hidden files/);
+});
+
+test('names what it leaves out, such as the recycle bin of a NAS [full]', { skip }, async (t) => {
+  const names = 'a.db .b.db Thumbs.db desktop.ini #recycle/old.db .snapshot/1/a.db .closed/x';
+  const root = directory(t, names.split(' '));
+  fs.symlinkSync('/', join(root, '.closed/out'));
+  const { list, paths } = open(t, { lab: root });
+  assert.deepEqual(await paths('**/*.db'), ['a.db']);
+  assert.deepEqual(await paths('#recycle/*'), ['old.db']);
+  assert.equal((await list('*.db')).system, '`Thumbs.db`');
+  assert.match((await list('**/*.db')).system!, /#recycle.*Thumbs/);
+  for (const pattern of ['**/*.db', '{*/out/*,*.db}'])
+    assert.match((await list(pattern)).hidden!, /hidden files: ".b.db" \(/);
+  assert.deepEqual(Object.keys(await list('{a*,.b*}')), ['share', 'files']);
+  await assert.rejects(list('*.ini'), /matches no files; it leaves out system files: `desktop/);
 });
 
 test('a stamp follows the file, and not the path of the mount [full]', { skip }, async (t) => {

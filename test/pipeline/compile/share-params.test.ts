@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { cidOfText } from '../../../src/io/shares/reader/text-cid.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { findParamFiles, paramNotices } from '../../../src/pipeline/files/submit-files.ts';
-import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
+import type { BlobPlace, ShareAccess } from '../../../src/pipeline/files/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
 import { write } from '../git/checkout.ts';
@@ -63,4 +64,33 @@ test('a local file that is named like a share is uploaded with a warning', async
   const given = { f: 'share:x' };
   const found = await findParamFiles(pipeline, given, given, { directory, place: {} as BlobPlace });
   assert.match(paramNotices(found).join(), /uploads the local `share:x`/);
+});
+
+test('warns of the hidden files and system files that a listing leaves out', async (t) => {
+  const text = `params: { p: { type: files, default: 'share:a/p/*' } }
+modules: { m: { run: m, inputs: { P: '\${{ params.p }}', Q: 'share:a/q/*' } } }`;
+  const pipeline = await loadPipeline({ text, directory: null });
+  const leftOut = { hidden: 'leaves out hidden files', system: '`Thumbs.db`' };
+  const tree = { kind: 'tree', cid: cidOfText(''), name: '', size: 1, count: 1, leftOut } as const;
+  const list: ShareAccess['list'] = async (queries) =>
+    queries.map(({ name, type }) =>
+      type === 'file'
+        ? { problem: 'does not exist' }
+        : { ...tree, share: { name, path: '', patterns: ['*'] } },
+    );
+  t.after(() => delete process.env['SKEIN_SYSTEM_FILES']);
+  const warnings = async (choice: string): Promise<string[]> => {
+    process.env['SKEIN_SYSTEM_FILES'] = choice;
+    const all: string[] = [];
+    const place = { shares: { list } } as BlobPlace;
+    const spec = await compileRun(pipeline, {}, { place, onDoubt: (one) => void all.push(one) });
+    assert.doesNotMatch(JSON.stringify(spec), /leftOut/);
+    return all;
+  };
+  assert.equal((await warnings('')).filter((one) => one.includes('Thumbs.db')).length, 2);
+  assert.deepEqual(await warnings('skip'), [
+    '`share:a/p/*` leaves out hidden files',
+    '`share:a/q/*` leaves out hidden files',
+  ]);
+  await assert.rejects(warnings('send'), /`send` does not apply to shares/);
 });

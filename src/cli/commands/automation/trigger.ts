@@ -282,8 +282,9 @@ async function withUploadedFiles(
   );
   const values = resolveParams({ name: trigger, params: Object.fromEntries(specs) }, given);
   return uploading(io, client, async (place) => {
-    const found = await findParamFiles(pipeline, values, given, { place, directory: io.cwd });
-    for (const notice of paramNotices(found)) line(io.stderr, `warning: ${notice}`);
+    const warn = (notice: string): void => line(io.stderr, `warning: ${notice}`);
+    const found = await findParamFiles(pipeline, values, given, { place, directory: io.cwd, warn });
+    for (const notice of paramNotices(found)) warn(notice);
     return { ...given, ...(await putFiles(found, place)) };
   });
 }

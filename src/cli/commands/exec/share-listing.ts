@@ -14,8 +14,9 @@ export function listOne(
   text: string,
   type: 'files' | 'any',
   place: BlobPlace,
+  warn?: (warning: string) => void,
 ): Promise<FilesRef> {
-  return listShare(text, { type, checksum: false }, { place }).catch((error: unknown) => {
+  return listShare(text, { type, checksum: false }, { place, warn }).catch((error: unknown) => {
     throw error instanceof FilesProblem ? usageError(`${subject} ${error.message}`) : error;
   });
 }

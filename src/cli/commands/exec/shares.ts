@@ -30,10 +30,11 @@ export async function expandPatterns(
   const isPattern = (text: string): boolean => isOnShare(text, io.cwd) && hasPattern(text);
   if (flags.values === true || !lines.some(isPattern)) return lines;
   const items: string[] = [];
+  const warn = (warning: string): void => say(io, `warning: ${warning}`);
   const expand = async (place: BlobPlace): Promise<void> => {
     for (const text of lines) {
       if (isPattern(text)) {
-        const { cid, share } = await listOne('An item', text, 'files', place);
+        const { cid, share } = await listOne('An item', text, 'files', place, warn);
         for (const file of await place.files(cid))
           items.push(`${sharePathText(share!)}/${file.path}`);
       } else items.push(text);

@@ -40,7 +40,7 @@ async function perform(
 }
 
 async function read(view: ShareView, path: string, bytesMax: number): Promise<Uint8Array> {
-  const file = view.file(path);
+  const file = view.refreshed(view.file(path));
   if (file.size > bytesMax)
     throw new PathProblem(`has ${sizeText(file.size)}, but the limit is ${sizeText(bytesMax)}`);
   const parts: Uint8Array[] = [];

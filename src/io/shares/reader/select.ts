@@ -2,12 +2,14 @@
  * Selects files on a share by the rules of a local `files` parameter. Unlike there, a directory
  * that a pattern cannot read is an error.
  */
-import { lstatSync } from 'node:fs';
+import { lstatSync, type Dirent } from 'node:fs';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSystemFile } from '../../../core/lib/paths/system-files.ts';
 import { hasPattern } from '../../../pipeline/files/find-files.ts';
-import { globOf, GlobSearch } from '../../../pipeline/files/glob.ts';
+import { globMatcher, globOf, GlobSearch } from '../../../pipeline/files/glob.ts';
+import type { LeftOut } from '../../../pipeline/files/param-files.ts';
+import { listOfChanges } from '../../../pipeline/files/source-warnings.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
@@ -24,8 +26,8 @@ export function splitSelection(view: ShareView, where: string): [base: string, p
 export class Selection {
   /** The files by their paths below the base directory. */
   readonly files = new Map<string, Entry>();
-  /** Names the hidden files that a pattern without matches has passed over, or is ''. */
-  hiddenNotice = '';
+  readonly #systemFiles: string[] = [];
+  #findHidden: (() => Promise<string>) | undefined;
   readonly #view: ShareView;
   readonly #base: string;
 
@@ -43,12 +45,23 @@ export class Selection {
     if (!isSkipped(pattern, pattern)) this.#take(pattern, this.#find(pattern));
   }
 
+  async leftOut(): Promise<LeftOut> {
+    const names = this.#systemFiles.filter(
+      (where) => !OWN_FILE.test(where) && where !== 'lost+found',
+    );
+    const system = names.length === 0 ? '' : listOfChanges(names.sort());
+    return { system, hidden: (await this.#findHidden?.()) ?? '' };
+  }
+
   /** @param above The real paths of the enclosing directories, to detect symlink loops. */
   async #walk(directory: string, above: readonly string[]): Promise<void> {
     for (const { name } of this.#at(directory, (full) => this.#view.children(full))) {
-      if (isSkipped(name, '')) continue;
       await this.#view.pause();
       const where = below(directory, name);
+      if (isSkipped(name, '')) {
+        this.#systemFiles.push(where);
+        continue;
+      }
       const entry = this.#find(where);
       if (entry.kind !== 'directory') this.#take(where, entry);
       else if (above.includes(entry.real))
@@ -60,33 +73,45 @@ export class Selection {
   async #match(pattern: string): Promise<void> {
     const view = this.#view;
     const root = this.#find('').real;
-    const look = async <T>(place: string, call: (full: string) => T): Promise<T> => {
+    const glob = globOf(pattern);
+    const matches = globMatcher(glob);
+    // The search for hidden files only warns, so it passes over what it cannot or need not read.
+    let isForHidden = false;
+    const look = async <T>(place: string, call: (full: string, where: string) => T): Promise<T> => {
       await view.pause();
       const where = path.relative(root, place).replaceAll(path.sep, '/');
       try {
-        return call(below(this.#base, where));
+        return call(below(this.#base, where), where);
       } catch (error) {
         const isAbsent = problemOf(error).isMissing && !where.includes('\ufffd');
-        throw isAbsent ? new Error('no match') : entryProblem(where, error);
+        throw isAbsent || isForHidden ? new Error('no match') : entryProblem(where, error);
       }
+    };
+    const children = (full: string, directory: string): Dirent[] => {
+      if (isForHidden && SNAPSHOTS.test(directory)) return [];
+      return view.children(full).filter((entry) => {
+        if (!isSkipped(entry.name, pattern)) return true;
+        const where = below(directory, entry.name);
+        if (entry.isDirectory() ? /\/|\*\*/.test(glob) : matches(where))
+          this.#systemFiles.push(where);
+        return false;
+      });
     };
     const search = new GlobSearch(
       root,
-      (place) =>
-        look(place, (full) => view.children(full).filter(({ name }) => !isSkipped(name, pattern))),
+      (place) => look(place, children),
       undefined,
       (place) => look(place, (full) => lstatSync(place === root ? root : view.placeOf(full))),
     );
-    const glob = globOf(pattern);
     for await (const [where, kind] of search.find(glob)) {
       if (kind.isDirectory() || OWN_FILE.test(where)) continue;
       await view.pause();
       const entry = this.#find(where);
       if (entry.kind !== 'directory') this.#take(where, entry);
     }
-    if (this.files.size > 0) return;
-    const notice = search.hiddenNotice(glob, (_where, kind) => kind.isFile());
-    this.hiddenNotice = await notice.catch(() => '');
+    isForHidden = true;
+    this.#findHidden = () =>
+      search.hiddenNotice(glob, (where, kind) => !kind.isDirectory() && !this.files.has(where));
   }
 
   #take(where: string, entry: Entry): void {
@@ -113,12 +138,15 @@ export class Selection {
 
 /** Matches the temporary files of `publish`, and the marker of a new share. */
 const OWN_FILE = /(?:^|\/)\.skein-/;
+/** The hidden directories in which file servers show earlier copies of everything. */
+const SNAPSHOTS = /(?:^|\/)\.(?:snapshots?|zfs)$/;
+/** Directories of deleted and earlier files at the top of a disk, or of a Synology or QNAP share. */
+const SERVER_DIRECTORY = /^(?:lost\+found|#recycle|#snapshot|@Recycle|@Recently-Snapshot)$/;
 
 /** A pattern selects a system file only by its name or, as with `._*`, by its leading dot. */
 function isSkipped(name: string, pattern: string): boolean {
   if (OWN_FILE.test(name)) return true;
-  // A share is often the top of a file system, where only root can read `lost+found`.
-  if (!isSystemFile(name) && name !== 'lost+found') return false;
+  if (!isSystemFile(name) && !SERVER_DIRECTORY.test(name)) return false;
   if (pattern === '') return true;
   return !name.startsWith('.') && !pattern.toLowerCase().includes(name.toLowerCase());
 }

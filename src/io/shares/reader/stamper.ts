@@ -1,5 +1,4 @@
 /** Lists files on a share with their stamps: CIDs that identify a version of a file on every node. */
-import { createHash } from 'node:crypto';
 import { posix, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShareFiles } from '../../../core/cell/spec/run-types.ts';
@@ -10,27 +9,27 @@ import { isFileName } from '../../../pipeline/params/given-files.ts';
 import type { StampedFile, StampRequest, Stamps } from '../../../ports/shares.ts';
 import { byPath, encodeTree } from '../../../protocol/tree-codec.ts';
 import type { Listed } from '../messages.ts';
+import { checksumOf } from './checksums.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { Selection, splitSelection } from './select.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
 import { equalFiles } from '../publisher/equal-files.ts';
 import { cidOfText } from './text-cid.ts';
 
-/** The longest tick of file times that have fractions of a second, and of those without (FAT). */
-const FINE_TICK_MS = 20;
-const COARSE_TICK_MS = 2000 + FINE_TICK_MS;
-
 export class Stamper {
   readonly #view: ShareView;
-  /** The digests of the content by real path, because many rows of a table may name one file. */
+  /** The digests of the content by identity, because many rows of a table may name one file. */
   readonly #checksums = new Map<string, string>();
   #tickMs = 0;
+  /** A listing decides cache keys, so it never relies on a checksum from an earlier request. */
+  #isListing = false;
 
   constructor(view: ShareView) {
     this.#view = view;
   }
 
   async list(queries: readonly ShareQuery[]): Promise<Listed[]> {
+    this.#isListing = true;
     const results: Listed[] = [];
     for (const query of queries) {
       await this.#view.pause();
@@ -74,14 +73,18 @@ export class Stamper {
       ...(checksum && { checksum }),
     };
     const selection = await this.#select(share);
-    const { hiddenNotice } = selection;
+    const { hidden, system } = await selection.leftOut();
     if (selection.files.size === 0)
-      throw new PathProblem(`matches no files${hiddenNotice && `; it ${hiddenNotice}`}`, true);
+      throw new PathProblem(
+        `matches no files${system && `; it leaves out system files: ${system}`}${hidden && `; it ${hidden}`}`,
+        true,
+      );
     const files = await this.#stampAll(share, selection);
     const size = files.reduce((sum, file) => sum + file.size, 0);
     // Permissions depend on how a node mounts the share, so they are not recorded.
     const list = encodeTree(files.map((file) => ({ ...file, executable: false })));
-    return { tree: { kind: 'tree', name: '', size, count: files.length, share }, list };
+    const rest = hidden + system === '' ? {} : { leftOut: { hidden, system } };
+    return { tree: { kind: 'tree', name: '', size, count: files.length, share, ...rest }, list };
   }
 
   async #select({ path, patterns = [''] }: ShareFiles): Promise<Selection> {
@@ -100,9 +103,9 @@ export class Stamper {
     await this.#view.pause();
     try {
       const where = below(share.path, path);
-      const file = found ?? this.#view.file(where);
-      const { size, modifiedUs, isTimeCoarse } = file;
-      this.#tickMs = Math.max(this.#tickMs, isTimeCoarse ? COARSE_TICK_MS : FINE_TICK_MS);
+      const file = this.#view.refreshed(found ?? this.#view.file(where));
+      const { size, modifiedUs, tickMs } = file;
+      this.#tickMs = Math.max(this.#tickMs, tickMs);
       const stampOf = (state: string): Cid => cidOfText(`share\0${share.name}\0${where}\0${state}`);
       // A symlink may be pointed at another file of the same size and time.
       const target = file.real
@@ -118,12 +121,8 @@ export class Stamper {
   }
 
   async #checksum(file: Entry): Promise<string> {
-    const key = `${file.size} ${file.modifiedUs} ${file.real}`;
-    if (!this.#checksums.has(key)) {
-      const content = createHash('sha256');
-      await this.#view.read(file, (bytes) => content.update(bytes));
-      this.#checksums.set(key, content.digest('hex'));
-    }
-    return this.#checksums.get(key)!;
+    if (!this.#checksums.has(file.identity))
+      this.#checksums.set(file.identity, await checksumOf(this.#view, file, this.#isListing));
+    return this.#checksums.get(file.identity)!;
   }
 }
