@@ -5,7 +5,7 @@
 import { unreachable } from '../../../core/lib/assert.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { PinnedPackages } from '../../../core/cell/images/package-pins.ts';
-import type { PackagesSpec } from '../../../records/packages.ts';
+import type { Packaging } from '../../../pipeline/fields/module/action/packages.ts';
 import type { ExecFlags } from './flags.ts';
 import { readJournal, type Journal, type StoredBatch } from './journal.ts';
 import type { Layout } from './layout.ts';
@@ -80,7 +80,7 @@ export type Entry =
       readonly type: 'run';
       readonly layout: Layout;
       readonly foundMs: number;
-      readonly packages?: PackagesSpec | undefined;
+      readonly packages?: Packaging['packages'];
     }
   | { readonly type: 'pins'; readonly runId: string; readonly pins: readonly PinnedPackages[] }
   /** Precedes the move of a result to `path`, or without `placement` to the other directory. */

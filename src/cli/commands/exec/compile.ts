@@ -41,7 +41,7 @@ import {
   isEnvironmentPath,
   packagesOfFile,
 } from '../../../pipeline/fields/module/action/read-packages.ts';
-import type { PackagesSpec } from '../../../records/packages.ts';
+import type { Packaging } from '../../../pipeline/fields/module/action/packages.ts';
 import { readEnvFile } from '../../../pipeline/files/env-files.ts';
 import { ROW_FILES, storedFile } from '../../../core/cell/spec/lists/rows.ts';
 import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
@@ -69,7 +69,7 @@ export interface Plan {
   readonly local: LocalFiles;
   readonly pipeline: Pipeline;
   /** The packages as the user has listed them. */
-  readonly packages?: PackagesSpec | undefined;
+  readonly packages?: Packaging['packages'];
   readonly batches: readonly Batch[];
   /** The tasks in the order of the items. */
   readonly tasks: readonly Task[];

@@ -1,7 +1,7 @@
 /** Keeps the `--packages` of a resumed batch as they were for its finished items. */
 import { usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
-import { packageNameOf, PACKAGES_MAX } from '../../../records/packages.ts';
+import { withVersions } from '../../../pipeline/fields/module/action/packages.ts';
 import type { Batch } from './batch.ts';
 import type { Plan } from './compile.ts';
 
@@ -32,16 +32,10 @@ export function withEarlierVersions(batch: Batch, plan: Plan): Plan {
       'Restore it to continue. To run all items, omit --resume.',
     );
   const pins = runs.flatMap((runId) => batch.pins.get(runId) ?? []);
-  const used = Map.groupBy(
+  const packages = withVersions(
+    listed,
     pins.flatMap(({ versions }) => versions),
-    ({ name }) => name,
   );
-  const exact = listed.specs.flatMap((spec) => {
-    const found = used.get(packageNameOf(spec) ?? '') ?? [];
-    const versions = new Set(found.map(({ name, version }) => `${name}==${version}`));
-    return versions.size === 1 ? [...versions] : [];
-  });
-  const packages = { ...listed, specs: [...listed.specs, ...exact].slice(0, PACKAGES_MAX) };
   const modules = pipeline.modules.map((module) => ({ ...module, packages }));
   return { ...plan, pipeline: { ...pipeline, modules } };
 }

@@ -1,5 +1,10 @@
 /** Reads `packages`: the conda packages with which a command, steps or a Python function run. */
-import { CHANNELS_MAX, PACKAGES_MAX, type PackagesSpec } from '../../../../records/packages.ts';
+import {
+  CHANNELS_MAX,
+  packageNameOf,
+  PACKAGES_MAX,
+  type PackagesSpec,
+} from '../../../../records/packages.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
 import type { Fields } from '../../../text/map-reader.ts';
@@ -84,4 +89,18 @@ function conflictOf(fields: Fields, action: PipelineAction): [string, string] | 
 
 function withSpecs({ packages }: Packaging, change: (spec: string) => string): Packaging {
   return packages ? { packages: { ...packages, specs: packages.specs.map(change) } } : {};
+}
+
+/** Restricts each listed package to its version in `used`, if it has exactly one there. */
+export function withVersions(
+  listed: PackagesSpec,
+  used: readonly { readonly name: string; readonly version: string }[],
+): PackagesSpec {
+  const byName = Map.groupBy(used, ({ name }) => name);
+  const exact = listed.specs.flatMap((spec) => {
+    const found = byName.get(packageNameOf(spec) ?? '') ?? [];
+    const versions = new Set(found.map(({ name, version }) => `${name}==${version}`));
+    return versions.size === 1 ? [...versions] : [];
+  });
+  return { ...listed, specs: [...listed.specs, ...exact].slice(0, PACKAGES_MAX) };
 }
