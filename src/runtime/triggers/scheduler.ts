@@ -8,7 +8,7 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import { progressOf } from '../../core/cell/occasions/progress.ts';
 import { leavesSchedules, triggerRow, triggerValueOf } from '../../core/cell/occasions/rows.ts';
-import { needsCompiling } from '../../core/cell/triggers/fire.ts';
+import { isPassedOver, needsCompiling } from '../../core/cell/triggers/fire.ts';
 import type { nextTime } from '../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';
@@ -48,6 +48,8 @@ interface Plan {
   readonly next: number;
   /** The command that waits for its run to be compiled. Its `wall` is when the time was found due. */
   readonly pending?: ScheduledFire | undefined;
+  /** The last command that had to wait, even if it has been proposed since. */
+  readonly delayed?: ScheduledFire | undefined;
   /** The time after that of `pending`, which ends its retries. */
   readonly following?: number | undefined;
 }
@@ -150,8 +152,10 @@ export class Scheduler {
       for (const row of rows) {
         const after = openAfter(progressOf(state, row.id), this.#isYielding, wall);
         let plan = this.#plans.get(row.id);
-        if (plan?.version !== row.versions[0].id || plan.after !== after)
+        if (plan?.version !== row.versions[0].id || plan.after !== after) {
+          if (plan?.delayed !== undefined) this.#reportIfPassedOver(state, row, plan.delayed);
           plan = budget-- > 0 ? this.#plan(name, row, after, wall) : undefined;
+        }
         if (plan?.pending !== undefined) plan = this.#propose(row, plan, plan.pending, wall);
         else if (
           plan !== undefined &&
@@ -164,6 +168,15 @@ export class Scheduler {
         this.#earliest = Math.min(this.#earliest, plan?.next ?? 0);
       }
     this.#plans = plans;
+  }
+
+  #reportIfPassedOver(state: CellState, { id, versions }: Row, command: ScheduledFire): void {
+    if (!isPassedOver(state, id, Number(command.occasion))) return;
+    const detail = 'the trigger was edited before the files of this run were ready';
+    this.#init.propose(
+      { ...command, version: versions[0].id, withheld: { reason: 'failed', detail } },
+      () => undefined,
+    );
   }
 
   #plan(name: string, { versions }: Row, after: number | undefined, wall: number): Plan {
@@ -203,7 +216,7 @@ export class Scheduler {
     const compiled = needsCompiling(state, row, { ...command, now: state.now })
       ? compilations.poll(command.name, row, `${command.occasion} ${command.wall}`, mayRetry)
       : {};
-    if (compiled === undefined) return { ...plan, pending: command };
+    if (compiled === undefined) return { ...plan, pending: command, delayed: command };
     this.#proposed.set(row.id, Infinity);
     this.#init.propose({ ...command, ...compiled }, () =>
       this.#proposed.set(row.id, context.now() + RETRY_MS),

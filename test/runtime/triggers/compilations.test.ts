@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { sourceParam } from '../../../src/core/cell/spec/source.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { TriggerSettings } from '../../../src/records/automation/trigger.ts';
+import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
+import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
+import { settingsOf } from '../../io/watch/watch-bench.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 import { cron, HOUR, MINUTE, Schedules } from './schedules.ts';
 
@@ -83,4 +87,39 @@ test('the stored listing never starts a run', () => {
   const clock = due();
   clock.fire('delivery');
   assert.match(clock.view().last!.message, /not compiled with its current files/);
+});
+
+test('a time that a new schedule overtakes is listed and notified once', () => {
+  const clock = due();
+  clock.put(cron('30 * * * *'), listed('stored'));
+  clock.pass(3000, 1000);
+  assert.deepEqual([clock.history(), clock.compiling.size], [['2026-05-01T03:00 failed'], 0]);
+  assert.match(clock.view().last!.message, /edited/);
+  assert.equal(clock.cell.state.tables.outbox.rows.size, 1);
+});
+
+test('a new schedule leaves a time alone that has its run', () => {
+  const clock = due();
+  answer(clock, listed('new'));
+  clock.put(cron('30 * * * *'), listed('stored'));
+  clock.pass(3000, 1000);
+  assert.deepEqual(clock.history(), ['2026-05-01T03:00 fired']);
+  assert.equal(clock.cell.state.tables.outbox.rows.size, 0);
+});
+
+test('an older cluster refuses only the triggers that it would run with stand-ins', () => {
+  const isAccepted = (settings: Partial<TriggerSettings>, more: object = {}): boolean => {
+    const on = { schedule: [], overlap: 'default', catchUpMs: 0, ...settings } as const;
+    const value = encodeDefinition('t', { on, spec: spec([module('a')]), by: '', ...more });
+    const put = { type: 'trigger', action: 'put', name: 't', row: '', value, write: 'w' } as const;
+    return supportedAt(5, put) !== undefined;
+  };
+  const remote = { placeholders: [sourceParam('')] };
+  const hourly = cron('0 * * * *');
+  assert.ok(isAccepted(hourly));
+  assert.ok(isAccepted({}, remote));
+  assert.ok(isAccepted({ files: settingsOf('/in') }));
+  assert.ok(!isAccepted(hourly, remote));
+  assert.ok(!isAccepted({ files: settingsOf('share:lab/in') }));
+  assert.ok(!isAccepted(hourly, { spec: listed('stored') }));
 });

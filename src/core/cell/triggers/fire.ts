@@ -135,7 +135,10 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   if (command.withdraws === true) return withdrawTime(state, row.id, time);
   const { firedUpTo } = progressOf(state, row.id);
   const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
-  if (time <= doneUpTo) return only(ok);
+  if (time <= doneUpTo)
+    return command.withheld?.reason === 'failed' && isPassedOver(state, row.id, time)
+      ? skip(state, command, 'failed', command.withheld)
+      : only(ok);
   // The leader expected a skip. The time stays due, and the leader now compiles its run.
   if (command.spec === '' && command.withheld === undefined && needsCompiling(state, row, command))
     return only(ok);
@@ -152,6 +155,16 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   if (reason !== 'elsewhere') advance(state, row.id, time, wall);
   if (earlier !== undefined && reason !== 'elsewhere') return only(earlier);
   return reason === undefined ? start(state, row, command) : skip(state, command, reason);
+}
+
+/** Whether a time is no longer due and has no entry, as when a new schedule overtakes its listing. */
+export function isPassedOver(state: CellState, id: string, time: number): boolean {
+  const { firedUpTo, history } = progressOf(state, id);
+  return (
+    supports(state.level, 'compiledTriggers') &&
+    time <= firedUpTo &&
+    !history.some((entry) => entry.kind === 'schedule' && entry.since <= time && time <= entry.time)
+  );
 }
 
 export function isCompiledEachRun(state: CellState, row: Row): boolean {
