@@ -1,6 +1,7 @@
 /**
  * Checks triggers:
  * - S60: a scheduled time of one version is one run in all cells, and equal triggers fire it once.
+ *   Only a cell that lacks that run and has listed other files on a share may make a duplicate.
  * - S61: an effectful module of an occasion is not claimed while another cell may run it, nor after
  *   it has succeeded, even in a duplicate run.
  * - S62: no time fires during a pause or from before its schedule, and `overlap` is honoured.
@@ -21,6 +22,9 @@ import { isBackfilled, triggerIdOf } from '../../../src/core/cell/state/trigger-
 import { decodeValue } from '../../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
 import { triggerRow, triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
+import { usesShares } from '../../../src/core/cell/spec/shares/uses-shares.ts';
+import { getOrCreate } from '../../../src/core/lib/collections/get-or-create.ts';
 import type { LogIndex } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
@@ -42,8 +46,8 @@ type Write = Extract<Command, { type: 'trigger' }>;
 export class TriggerChecker implements Checker, LogListener {
   readonly #report: Report;
   readonly #now: () => number;
-  /** The run of each version and scheduled time. */
-  readonly #runs = new Map<string, string>();
+  /** The runs of each version and scheduled time. */
+  readonly #runs = new Map<string, { runId: string; cell: string; spec: string }[]>();
   /** The trigger that fired each time in each cell, by its name, schedule and run. */
   readonly #firedBy = new Map<string, string>();
   readonly #fired: { id: string; kind: string; occasion: string; time: number }[] = [];
@@ -151,11 +155,18 @@ export class TriggerChecker implements Checker, LogListener {
     const schedule = JSON.stringify(on.schedule);
     if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
       this.#report('S62', `${what} is from before its schedule was written`);
-    // Only two cells that have compiled different runs may make duplicates, which S61 covers.
-    for (const scope of [command.spec, state.cellId]) {
-      const runId = remembered(this.#runs, `${id} ${version} ${time} ${scope}`, run.runId);
-      if (runId !== run.runId) this.#report('S60', `${what} is both run ${runId} and ${run.runId}`);
+    const isListed = usesShares(decodeStoredRun(spec)!);
+    if (isListed && command.spec === '') this.#report('S60', `${what} ran its stored listing`);
+    const starts = getOrCreate(this.#runs, `${id} ${version} ${time}`, () => []);
+    for (const earlier of starts) {
+      if (earlier.runId === run.runId) continue;
+      const isKnown =
+        earlier.cell === state.cellId ||
+        [...state.runs.values()].some(({ runId }) => runId === earlier.runId);
+      if (!isListed || isKnown || earlier.spec === command.spec)
+        this.#report('S60', `${what} is both run ${earlier.runId} and ${run.runId}`);
     }
+    starts.push({ runId: run.runId, cell: state.cellId, spec: command.spec });
     const other = remembered(
       this.#firedBy,
       `${state.cellId} ${name} ${time} ${schedule}${spec}`,
