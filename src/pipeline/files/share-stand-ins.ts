@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
+import { isFileName } from '../params/given-files.ts';
 import type { BlobPlace, NamedBlob, ShareAccess, ShareQuery } from './param-files.ts';
 
 /** Returns a place that lists nothing. Its references keep only the path or pattern. */
@@ -31,7 +32,9 @@ function standInsAt(place: BlobPlace): (query: ShareQuery) => Promise<FilesRef> 
   return async ({ name, path, type }) => {
     const { cid } = await (empty ??= place.putBytes(new Uint8Array(0)));
     const common = { size: 0, count: 1, share: { name, path } };
-    if (type === 'file') return { kind: 'file', cid, name: posix.basename(path), ...common };
+    const base = posix.basename(path);
+    // An input is first asked for as a file, even if it is a whole share or a pattern.
+    if (type === 'file' && isFileName(base)) return { kind: 'file', cid, name: base, ...common };
     const list = await place.putTree([{ path: 'unlisted', cid, size: 0, executable: false }]);
     return { kind: 'tree', cid: list.cid, name: '', ...common };
   };
