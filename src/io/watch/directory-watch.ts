@@ -21,7 +21,7 @@ import {
 } from '../../records/automation/files.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { FileAdmission } from '../../runtime/triggers/watch-queries.ts';
-import type { KnownVersions } from './known-versions.ts';
+import type { KnownVersions, ShareVersion } from './known-versions.ts';
 import {
   FORGET_AFTER_MS,
   PATHS_NAMED_MAX,
@@ -33,7 +33,7 @@ import {
   WAIT_FOR_TRIGGER_MS,
 } from './limits.ts';
 import type { ScannerRequest, ScannerResults } from './messages.ts';
-import { Replacements, type WaitingFile } from './replacements.ts';
+import { compareChecksums, Replacements, type WaitingFile } from './replacements.ts';
 import type { OpenDirectory } from './scanner-link.ts';
 import type { Scan, SettledFile } from './scanner.ts';
 
@@ -48,9 +48,12 @@ export interface WatchPorts {
   fire(file: SettledFile, blob: NamedBlob): Promise<boolean>;
   /**
    * Starts the run of a file that stays on its share.
-   * @param confirm Throws if the file has changed since it settled. Call it after compiling the run.
+   * @param confirm Throws if the file needs no run after all. Call it after compiling the run.
    */
-  fireInPlace(file: SettledFile, confirm: () => Promise<void>): Promise<boolean>;
+  fireInPlace(
+    file: SettledFile,
+    confirm: (version: ShareVersion) => Promise<void>,
+  ): Promise<boolean>;
   /** Returns the digests of the files that were seen in one place. */
   seenIn(place: string): Promise<readonly string[]>;
   forget(place: string, digests: readonly string[]): Promise<void>;
@@ -74,6 +77,7 @@ interface Failure {
 }
 
 class FileChanged extends Error {}
+class NotReplaced extends Error {}
 
 export class DirectoryWatch {
   readonly #settings: FilesTrigger;
@@ -155,6 +159,14 @@ export class DirectoryWatch {
     );
   }
 
+  #warnOfUnknown(paths: readonly string[]): void {
+    this.#warnOf(
+      'watch-change-unknown',
+      paths,
+      'the size and modification time were seen before, only the change time suggests a replacement, and this node has no checksum to compare; touch a file that was replaced, unless another node has started its run',
+    );
+  }
+
   async #rescan(): Promise<void> {
     if (this.#directory?.isOpen !== true) {
       // A new scanner reports every complete file again.
@@ -205,11 +217,7 @@ export class DirectoryWatch {
         if (found === 'unknown') doubtful.push(file.path);
         else if (found !== 'unchanged') this.#waiting.set(file.path, found);
       }
-      this.#warnOf(
-        'watch-change-unknown',
-        doubtful,
-        'the size and modification time were seen before, only the change time suggests a replacement, and this node has no checksum to compare; touch a file that was replaced, unless another node has started its run',
-      );
+      this.#warnOfUnknown(doubtful);
     }
   }
 
@@ -238,11 +246,8 @@ export class DirectoryWatch {
     try {
       if (!isFileName(posix.basename(file.path)))
         throw new Error(`its name has a backslash or more than ${NAME_LENGTH_MAX} characters`);
-      if (file.replaces !== undefined && (await this.#checksum(file)) === file.replaces.checksum) {
-        this.#replacements.remember(file, file.replaces.checksum);
-        return 'done';
-      }
       if (isSharePath(this.#settings.path)) return await this.#startInPlace(file);
+      if (file.replaces !== undefined) this.#confirmReplaced(file, await this.#checksum(file));
       const hash = createHash('sha256');
       const blob = await this.#ports.upload(this.#content(file, hash));
       this.#stopped.signal.throwIfAborted();
@@ -250,8 +255,8 @@ export class DirectoryWatch {
       this.#replacements.remember(file, hash.digest('base64'));
       return 'done';
     } catch (error) {
-      // The scanner reports the file again when it has settled.
-      if (error instanceof FileChanged) return 'done';
+      // The scanner reports a changed file again when it has settled.
+      if (error instanceof FileChanged || error instanceof NotReplaced) return 'done';
       if (isOutage(error) || this.#directory?.isOpen !== true) throw error;
       const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${errorMessage(error)}`;
       this.#waiting.delete(file.path);
@@ -264,15 +269,30 @@ export class DirectoryWatch {
 
   async #startInPlace(file: WaitingFile): Promise<'done' | 'blocked'> {
     // Reading the last byte makes the scanner compare the file with the one that settled.
-    const confirm = async (): Promise<void> => {
+    const confirmSettled = async (): Promise<void> => {
       const bytes = await this.#request({ type: 'read', file, offset: file.size - 1 });
       if (bytes === undefined) throw new FileChanged();
       this.#stopped.signal.throwIfAborted();
     };
-    await confirm();
+    await confirmSettled();
+    let checksum = '';
+    const confirm = async (version: ShareVersion): Promise<void> => {
+      await confirmSettled();
+      this.#confirmReplaced(file, version);
+      checksum = version;
+    };
     if (!(await this.#ports.fireInPlace(file, confirm))) return 'blocked';
-    this.#replacements.remember(file);
+    this.#replacements.remember(file, checksum);
     return 'done';
+  }
+
+  /** @throws NotReplaced if the file was seen before, and `checksum` does not show a change */
+  #confirmReplaced(file: WaitingFile, checksum: string): void {
+    const found = file.replaces ? compareChecksums(file.replaces.checksum, checksum) : 'changed';
+    if (found === 'changed') return;
+    if (found === 'unknown') this.#warnOfUnknown([file.path]);
+    this.#replacements.remember(file, checksum);
+    throw new NotReplaced();
   }
 
   async #checksum(file: SettledFile): Promise<string> {

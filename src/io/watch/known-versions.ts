@@ -8,14 +8,17 @@ import { dirname, join } from 'node:path';
 import { Hasher } from '../../core/lib/hash.ts';
 import { SEEN_FILES_MAX } from '../../records/automation/files.ts';
 
+/** The CID that a listing gave a file on a share, after what it was derived from. */
+export type ShareVersion = `${'content' | 'time'}:${string}`;
+
 interface Version {
   readonly stamp: string;
-  /** The SHA-256 of the content in base64, or '' if this node has not read the file. */
+  /** The SHA-256 of the content in base64, a `ShareVersion`, or '' if this node has not read the file. */
   readonly checksum: string;
 }
 
 /** It does not match a line that a crash has cut short. */
-const LINE = /^([0-9a-f]{16}),([\d -]+),([\w+/]{43}=|);$/gm;
+const LINE = /^([0-9a-f]{16}),([\d -]+),([\w+/]{43}=|\w+:\w+|);$/gm;
 
 export class KnownVersions {
   readonly #file: string;

@@ -40,3 +40,11 @@ export class Replacements {
     return { ...file, digest, replaces: { digest: file.digest, checksum: known.checksum } };
   }
 }
+
+/** Compares two checksums of a file. Equal times prove nothing, nor do checksums of two kinds. */
+export function compareChecksums(before: string, now: string): 'changed' | 'unchanged' | 'unknown' {
+  const kindOf = (checksum: string): string => checksum.slice(0, checksum.indexOf(':') + 1);
+  if (kindOf(before) !== kindOf(now)) return 'unknown';
+  if (before !== now) return 'changed';
+  return kindOf(now) === 'time:' ? 'unknown' : 'unchanged';
+}

@@ -3,6 +3,7 @@
  * leader's keepalive replies say when the file triggers have changed.
  */
 import { posix } from 'node:path';
+import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { selects } from '../../core/cell/triggers/watchers.ts';
@@ -18,13 +19,17 @@ import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { LocalShares } from '../shares/local-shares.ts';
 import { DirectoryWatch } from './directory-watch.ts';
-import { KnownVersions, pruneVersions } from './known-versions.ts';
+import { KnownVersions, pruneVersions, type ShareVersion } from './known-versions.ts';
 import { ScannerLink, type OpenDirectory } from './scanner-link.ts';
 import type { SettledFile } from './scanner.ts';
 import { ShareDirectory } from './share-directory.ts';
 
 /** Starts the run of a file, with `value` as its parameter. */
-type Fire = (file: SettledFile, value: Json, confirm?: () => Promise<void>) => Promise<boolean>;
+type Fire = (
+  file: SettledFile,
+  value: Json,
+  confirm?: (version: ShareVersion) => Promise<void>,
+) => Promise<boolean>;
 
 interface Entry {
   /** The trigger as the cluster last described it. */
@@ -152,7 +157,8 @@ export class Watches {
       // The trigger was edited, and a new watch will decide whether the file still matches.
       if (view.version !== version) return false;
       const spec = await recompile(view, { params: { [files.param]: value } }, this.#blobs);
-      await confirm?.();
+      const listed = filesOfParam(spec.params, files.param)!;
+      await confirm?.(`${listed.share?.checksum ? 'content' : 'time'}:${listed.cid}`);
       const answer = await this.#triggers.fire({
         trigger: view,
         version,

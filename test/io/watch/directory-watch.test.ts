@@ -397,3 +397,25 @@ test('a file on a share that changes while its run is compiled has to settle aga
   await bench.settle();
   assert.deepEqual(bench.runs, ['a']);
 });
+
+test('a replaced file on a share starts a run if its listing differs', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  const steps = [
+    { version: 'time:a', runs: 1, warnings: 0 },
+    { version: 'time:b', runs: 2, warnings: 0 },
+    { version: 'time:b', runs: 2, warnings: 1 },
+    { version: 'content:c', runs: 2, warnings: 2 },
+    { version: 'content:c', runs: 2, warnings: 2 },
+    { version: 'content:d', runs: 3, warnings: 2 },
+  ] as const;
+  for (const { version, runs, warnings } of steps) {
+    bench.restart('n1', { path: 'share:lab/in' });
+    bench.shareVersion = version;
+    overwrite(bench.at('a'), 'x');
+    await bench.settle();
+    assert.deepEqual([bench.runs.length, bench.warnings.length], [runs, warnings], version);
+    // Replacements within one second have one digest, and the test does not wait for the next.
+    for (const digest of [...bench.seen.keys()].slice(1)) bench.seen.delete(digest);
+  }
+});

@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import { isSharePath } from '../../../src/core/cell/spec/shares/share-path.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DirectoryWatch } from '../../../src/io/watch/directory-watch.ts';
-import { KnownVersions } from '../../../src/io/watch/known-versions.ts';
+import { KnownVersions, type ShareVersion } from '../../../src/io/watch/known-versions.ts';
 import type { ScannerRequest } from '../../../src/io/watch/messages.ts';
 import type { OpenDirectory } from '../../../src/io/watch/scanner-link.ts';
 import { Scanner } from '../../../src/io/watch/scanner.ts';
@@ -37,6 +37,8 @@ export class WatchBench {
   readonly dataDir: string;
   problem = '';
   capacity = Infinity;
+  /** What a listing says about any file on a share. */
+  shareVersion: ShareVersion = 'time:a';
   /** The number of requests to the scanner, plus the number of digests sent to the cluster. */
   work = 0;
   beforeRead: (path: string, offset: number) => void = () => undefined;
@@ -101,7 +103,7 @@ export class WatchBench {
       },
       fireInPlace: async ({ path, digest, place }, confirm) => {
         this.beforeFire(path);
-        await confirm();
+        await confirm(this.shareVersion);
         seen.set(digest, place);
         this.runs.push(path);
         return true;
