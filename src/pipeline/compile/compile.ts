@@ -58,7 +58,7 @@ import { checkSecretUses, secretsLister } from './secrets.ts';
 import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
-import { withPublishers } from './publishers.ts';
+import { checkDestinations, withPublishers } from './publishers.ts';
 import { withShareParams } from './share-params.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
@@ -347,10 +347,10 @@ async function compileWith(
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
-  return withNumberTypes(
-    withPublishers(spec, expanded.modules, context),
-    typedParams(pipeline.params, texts),
-  );
+  const complete = withPublishers(spec, expanded.modules, context);
+  // A triggered run or a rerun can do its work while a share is unavailable.
+  if (beside === undefined) await checkDestinations(complete, files.place?.shares);
+  return withNumberTypes(complete, typedParams(pipeline.params, texts));
 }
 
 function fileWarnings(wanted: readonly ParamFiles[], source: FoundSource | undefined): string[] {

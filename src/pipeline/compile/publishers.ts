@@ -25,12 +25,12 @@ import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { belowPattern } from '../../core/lib/paths/output-pattern.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
 import { FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
-import { evaluateEnv } from '../expressions/expressions.ts';
-import { literal, namesOf } from '../expressions/renaming.ts';
+import { literal } from '../expressions/renaming.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import type { PipelineModule } from '../model.ts';
-import { withWrittenNumbers } from '../params/number-params.ts';
+import type { ShareAccess } from '../files/param-files.ts';
 import { quote } from '../text/problems.ts';
+import { evaluateSharePath } from './share-params.ts';
 
 interface Published {
   readonly module: number;
@@ -72,6 +72,15 @@ export function withPublishers(
     }
   }
   return { ...spec, modules };
+}
+
+/**
+ * Looks up the shares of the destinations, so that a misspelt one is reported before any work.
+ * @throws SkeinError SHARE_UNAVAILABLE
+ */
+export async function checkDestinations({ modules }: RunSpec, shares?: ShareAccess): Promise<void> {
+  for (const name of new Set(modules.flatMap(({ publishes }) => publishes?.name ?? [])))
+    await shares?.list([{ name, path: '', type: 'file', checksum: false }]);
 }
 
 /** Returns a function that adds outputs, and returns the earlier ones whose files could collide. */
@@ -130,20 +139,15 @@ function publisherOf(
 function destinationOf(
   module: string,
   template: string,
-  { params, numbers, standIns }: CompileContext,
+  context: CompileContext,
 ): SharePath | undefined {
-  const names = namesOf(template);
-  // A parameter of a reusable pipeline may stand for any expression.
-  const late = names.find(({ context }) => context !== 'params');
-  if (late) refuse(module, `${quote(late.context)} is not known when the run is submitted`);
-  if (names.some(({ path: [param = ''] }) => Object.hasOwn(standIns, param))) return undefined;
-  let text: string;
+  let text: string | undefined;
   try {
-    const values = { params, needs: {}, run: { id: '', name: '' } };
-    text = evaluateEnv(withWrittenNumbers({ text: template }, numbers), values)['text']!;
+    text = evaluateSharePath(template, context);
   } catch (error) {
-    refuse(module, errorMessage(error).replace(/^env text: /, ''));
+    refuse(module, errorMessage(error).replace(/^env path: /, ''));
   }
+  if (text === undefined) return undefined;
   const read = readSharePath(text);
   return 'problem' in read ? refuse(module, `${quote(text)} ${read.problem}`) : read;
 }

@@ -42,7 +42,7 @@ export async function withShareParams(
   ): Promise<string> => {
     const { checksum } = share;
     try {
-      const text = pathOf(share, context);
+      const text = evaluateSharePath(share.path, context);
       const param = sourceParam(
         `/share/${hash('sha256', `${type} ${checksum} ${text ?? share.path}`).slice(0, 32)}`,
       );
@@ -80,9 +80,9 @@ export async function withShareParams(
 }
 
 /** Returns undefined if the path needs a parameter that a preview does not have. */
-function pathOf(
-  { path }: ShareLiteral,
-  { params, standIns, numbers }: Context,
+export function evaluateSharePath(
+  path: string,
+  { params, standIns, numbers }: Pick<Context, 'params' | 'standIns' | 'numbers'>,
 ): string | undefined {
   const names = namesOf(path);
   // The `with` of a reusable pipeline can put any expression here.

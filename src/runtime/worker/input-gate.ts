@@ -36,7 +36,7 @@ import { sentence } from '../../core/cell/spec/sentences.ts';
 import { locateShareFiles, type ShareUse } from './share-files.ts';
 import { ShareGuard } from './share-guard.ts';
 import { isPackagePin, withoutLock } from '../../core/cell/images/package-pins.ts';
-import { withPublication } from './publication.ts';
+import { publicationRemarks, withPublication } from './publication.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -366,7 +366,11 @@ export class InputGate {
     const done = (outcome: Outcome): void => {
       gathering.release?.();
       told.done({
-        ...withRemarks(outcome, warnings, [...taken.statusLines(), ...(pinned?.remarks ?? [])]),
+        ...withRemarks(outcome, warnings, [
+          ...taken.statusLines(),
+          ...(pinned?.remarks ?? []),
+          ...publicationRemarks(complete, gathering.given),
+        ]),
         ...(pinned && outcome.ok && { images: pinned.images.map(withoutLock) }),
       });
     };

@@ -10,6 +10,8 @@ import {
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import type { BlobFile, FileTree, ModuleError } from '../../core/cell/spec/types.ts';
 import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
+import { grouped, groupedCount } from '../../core/text/count.ts';
 import { PUBLISHED_VARIABLE, type Execution } from '../../ports/executor.ts';
 import type { Stamps } from '../../ports/shares.ts';
 import type { NodeContext } from '../context.ts';
@@ -64,6 +66,20 @@ export function* withPublication(
       intact: intact.size,
     },
   };
+}
+
+/** Returns the note of a publisher that succeeds, and nothing for any other module. */
+export function publicationRemarks(
+  { publication, spec, needEnds }: Execution,
+  { run }: ClaimFiles,
+): string[] {
+  if (publication === undefined) return [];
+  const { destination, files, intact } = publication;
+  const summary = `${groupedCount(files.length, 'file')} written to ${sharePathText(destination)}, ${grouped(intact)} up to date`;
+  const { name } = run!.modules[spec.needs[0]!]!;
+  if ((needEnds?.[name]?.outcome ?? 'success') === 'success') return [summary];
+  const warning = `some items of ${name} did not succeed, so their files are missing or from an earlier run`;
+  return [sentence('warning', { warning }), summary];
 }
 
 /** Gives the files the paths that `--out` would, but returns an error where that renames one. */

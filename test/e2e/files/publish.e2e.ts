@@ -44,6 +44,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
   const at = (path: string): string => join(cwd, 'nas', path);
   write(cwd, {
     'p.yaml': pipeline(ledger),
+    'typo.yaml': pipeline(ledger).replace('share:lab', 'share:lba'),
     'c.yaml': collisions,
     'nas/.skein-share': '',
     'ran.c': '',
@@ -59,8 +60,14 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
   };
   const content = (path: string): string => readFileSync(at(path), 'utf8');
 
+  await step('a misspelt share and an empty directory name are refused', async () => {
+    assert.match(skein(3, 'run', 'typo.yaml'), /no node has the share lba.*are: lab/);
+    assert.match(skein(2, 'run', 'p.yaml', '-p', 'to='), /a name is empty/);
+  });
   await step('the items that succeed are published', async () => {
-    skein(1, 'run', 'p.yaml');
+    const output = skein(1, 'run', 'p.yaml');
+    assert.match(output, /10 files written to share:lab\/results, 0 up to date/);
+    assert.match(output, /warning: .*some items of make did not succeed/);
     assert.deepEqual(readdirSync(at('results')), ['a', 'b']);
     assert.equal(readdirSync(at('results/a')).join(' '), 'empty large lib lib64 link name');
     assert.deepEqual(readdirSync(at('results/a/lib64')), ['f']);
