@@ -40,7 +40,7 @@ import type { Invocation } from './invocation.ts';
 import { namedBlob, uploading } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 import { followAllNodes } from './all-nodes.ts';
-import { checkStamps, expandPatterns, hintAtShares } from './shares.ts';
+import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -65,7 +65,8 @@ export async function execute(
   if (typed.length === 0) {
     const { stored, ...latest } = latestCommand(io, { ...flags, ...withValues(io, flags) });
     say(io, `resuming ${shown(latest)}`);
-    return resume(io, latest, { stored, lines: undefined, outputFile });
+    const shares = new DeclaredShares(io, latest.flags);
+    return resume(io, latest, { stored, lines: undefined, outputFile, shares });
   }
   checkWords(typed, flags);
   const foreign = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
@@ -87,8 +88,9 @@ export async function execute(
     throw usageError('--resume continues a list of items, but the command has no {}');
   const hasList = hasItems && (flags.resume !== true || isPiped(io));
   if (hasList || !hasItems) checkStdin(io, flags, hasItems);
+  const shares = new DeclaredShares(io, flags);
   const lines = hasList
-    ? await expandPatterns(io, flags, await readItems(io.stdin, flags.null === true))
+    ? await expandPatterns(io, flags, await readItems(io.stdin, flags.null === true), shares)
     : undefined;
   if (lines?.length === 0) {
     const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
@@ -98,17 +100,20 @@ export async function execute(
   for (const text of listWarnings(io.cwd, lines ?? [], flags)) say(io, `warning: ${text}`);
   const stored = flags.resume === true ? findBatch(io, command, lines) : undefined;
   return stored === undefined
-    ? start(io, command, lines)
-    : resume(io, command, { stored, lines, outputFile });
+    ? start(io, command, lines, shares)
+    : resume(io, command, { stored, lines, outputFile, shares });
 }
 
 async function start(
   io: CliIo,
   command: Command,
   lines: readonly string[] | undefined,
+  shares: DeclaredShares,
 ): Promise<number> {
+  const onShares = await shares.pathsAmong(lines);
   const foundMs = Date.now();
-  const local = await findLocalFiles(io.cwd, command.words, command.flags, lines);
+  const local = await findLocalFiles(io.cwd, command.words, command.flags, lines, onShares);
+  hintAtIn(io, command.words, local);
   const job = await jobOf(io, command, local, foundMs);
   return withClient(io, command.flags, (client) => {
     const batch = new Batch();
@@ -129,6 +134,7 @@ async function start(
 }
 
 interface Resumed {
+  readonly shares: DeclaredShares;
   readonly stored: StoredBatch;
   /** The items, or undefined for those of the earlier commands. */
   readonly lines: readonly string[] | undefined;
@@ -139,7 +145,7 @@ interface Resumed {
 function resume(
   io: CliIo,
   command: Command,
-  { stored, lines, outputFile }: Resumed,
+  { stored, lines, outputFile, shares }: Resumed,
 ): Promise<number> {
   const { words, flags } = command;
   return withClient(io, flags, (client) => {
@@ -149,7 +155,13 @@ function resume(
     const session = new Session(io, client, batch, numbers);
     const localFiles = async (own: readonly number[]): Promise<LocalFiles> => {
       const texts = own.map((number) => batch.lines[number - 1]!);
-      const local = await findLocalFiles(io.cwd, words, flags, texts);
+      const local = await findLocalFiles(
+        io.cwd,
+        words,
+        flags,
+        texts,
+        await shares.pathsAmong(texts),
+      );
       const items = local.items!.map((item, at) => ({ ...item, number: own[at]! }));
       return withoutResults(io, batch, { ...local, items });
     };

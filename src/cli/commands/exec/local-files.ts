@@ -45,11 +45,12 @@ export async function findLocalFiles(
   words: readonly string[],
   flags: ExecFlags,
   lines: readonly string[] | undefined,
+  onShares: ReadonlySet<string>,
 ): Promise<LocalFiles> {
   const { shared, sent = [] } = Object.groupBy(flags.in ?? [], (given) =>
     isOnShare(given, cwd) ? 'shared' : 'sent',
   );
-  if ((flags.out || []).some((given) => isOnShare(given, cwd)))
+  if ((flags.out || []).some((given) => onShares.has(given)))
     throw usageError(
       '--out takes a local path',
       'To put results on a share, use `publish` in a pipeline.',
@@ -74,7 +75,12 @@ export async function findLocalFiles(
   }
   const items: Item[] = [];
   await inParallel([...(lines ?? []).entries()], async ([at, text]) => {
-    const item = flags.values === true ? { argument: text } : await itemOf(cwd, text, inputs);
+    const item =
+      flags.values === true
+        ? { argument: text }
+        : onShares.has(text)
+          ? { argument: text, isOnShare: true as const }
+          : await itemOf(cwd, text, inputs);
     items[at] = { ...item, number: at + 1 };
   });
   const directories = new Set<string>();
@@ -127,7 +133,6 @@ async function itemOf(
   text: string,
   inputs: readonly string[],
 ): Promise<Omit<Item, 'number'>> {
-  if (isOnShare(text, cwd)) return { argument: text, isOnShare: true };
   // `path.resolve` would drop `link/..` without following the symlink.
   const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
   const there = text === '' ? undefined : await stat(typed).catch(unlessDenied);

@@ -1,6 +1,6 @@
 /** The items and `--in` paths of `skein exec` that stay on a share. */
 import path from 'node:path';
-import { sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
+import { shareOfTool, sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { usageError } from '../../../errors.ts';
 import { hasPattern } from '../../../pipeline/files/find-files.ts';
@@ -21,13 +21,71 @@ import { listOne, queryOf } from './share-listing.ts';
 /** A smaller upload is not worth a request for the node's shares. */
 const HINTED_BYTES_MIN = 1024 * 1024;
 
+/** Tells which items and `--out` paths are on a share. It asks the cluster at most once. */
+export class DeclaredShares {
+  readonly #io: CliIo;
+  readonly #flags: ExecFlags;
+  #names: ReadonlySet<string> | undefined;
+  #hasWarned = false;
+
+  constructor(io: CliIo, flags: ExecFlags) {
+    this.#io = io;
+    this.#flags = flags;
+  }
+
+  /** Text that starts with `share:` stays text unless a node declares that share. */
+  async pathsAmong(items: readonly string[] = []): Promise<Set<string>> {
+    const { values, out } = this.#flags;
+    const texts = [...(values === true ? [] : items), ...(out || [])];
+    const paths = new Set<string>();
+    for (const text of texts.filter((one) => isOnShare(one, this.#io.cwd))) {
+      this.#names ??= await withClient(this.#io, this.#flags, shareNames);
+      if (this.#names.has(shareOfTool(text.split('/')[0]!)!)) paths.add(text);
+      else this.#warn(text, [...this.#names].sort().join(', '));
+    }
+    return paths;
+  }
+
+  #warn(text: string, names: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    say(
+      this.#io,
+      `warning: ${text} is taken as plain text, because no node has such a share${names && ` (the shares are: ${names})`}`,
+    );
+  }
+}
+
+async function shareNames(client: Client): Promise<Set<string>> {
+  const { nodes } = await client.call('GET /api/v1/nodes', {});
+  return new Set(nodes.flatMap(({ capabilities }) => Object.keys(capabilities.shares ?? {})));
+}
+
+/** Says so if an argument looks like a path on a share, but the command gets it as text. */
+export function hintAtIn(
+  io: CliIo,
+  words: readonly string[],
+  { shareInputs = [] }: LocalFiles,
+): void {
+  const text = words.find(
+    (word) =>
+      word.includes('/') &&
+      isOnShare(word, io.cwd) &&
+      !shareInputs.some((input) => `${word}/`.startsWith(`${input}/`)),
+  );
+  if (text !== undefined)
+    say(io, `hint: the command gets ${text} as text; for a path on a share, also name it in --in`);
+}
+
 /** Replaces each pattern on a share with its files, which no local shell can list. */
 export async function expandPatterns(
   io: CliIo,
   flags: ExecFlags,
   lines: string[],
+  shares: DeclaredShares,
 ): Promise<string[]> {
-  const isPattern = (text: string): boolean => isOnShare(text, io.cwd) && hasPattern(text);
+  const paths = await shares.pathsAmong(lines);
+  const isPattern = (text: string): boolean => paths.has(text) && hasPattern(text);
   if (flags.values === true || !lines.some(isPattern)) return lines;
   const items: string[] = [];
   const warn = (warning: string): void => say(io, `warning: ${warning}`);
