@@ -12,6 +12,7 @@ import {
   reducedTo,
   unknownAt,
 } from '../../core/cell/spec/versioned-fields.ts';
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads } from '../../io/blobs/uploads.ts';
@@ -268,7 +269,8 @@ async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
 
 export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
-    const accepted = await client.call('POST /api/v1/runs', { body: { spec: known }, requestKey });
+    const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
+    const accepted = await client.call('POST /api/v1/runs', { body, requestKey });
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
     const warning =
       'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';

@@ -117,7 +117,11 @@ export const runOperations = [
       const submission = { ...write, by: callerOf(request).actor };
       const outdated = params
         ? undefined
-        : await outdatedRun(services.api, services.blobs.shares, run);
+        : await outdatedRun(run, {
+            api: services.api,
+            shares: services.blobs.shares,
+            requestKey: write.requestKey,
+          });
       if (params === undefined && outdated === undefined)
         return accepted(reply, await services.api.rerun(run, { ...options, ...submission }));
       const isPartial = options.failedOnly === true || (options.modules ?? []).length > 0;

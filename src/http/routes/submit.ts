@@ -6,6 +6,9 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { submitWithFallback } from '../../io/submissions/fallback.ts';
 import { readSubmission } from '../../io/submissions/read.ts';
+import { refuseOldListing } from '../../io/submissions/share-listings.ts';
+import { inSlices } from '../../io/in-slices.ts';
+import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { pipelineCheckSchema } from '../views/pipelines.ts';
 import { compiledTriggerSchema, type CompiledTriggerJson } from '../automation/triggers.ts';
 import { callerOf } from '../auth/guard.ts';
@@ -32,13 +35,20 @@ export const submitOperations = [
     handle: async (services, { request, write, reply }) => {
       const options = { ...write, by: callerOf(request).actor };
       const warnings: string[] = [];
-      const submitted = await services.submissions.read(request, async (bytes) =>
-        submitWithFallback(
-          await readSubmission(bytes, services),
+      const submitted = await services.submissions.read(request, async (bytes) => {
+        const run = await readSubmission(bytes, services);
+        if ('bytes' in run && run.hasOldListing)
+          await refuseOldListing(await inSlices((slice) => decodeSpecInSlices(run.bytes, slice)), {
+            api: services.api,
+            shares: services.blobs.shares,
+            requestKey: write.requestKey,
+          });
+        return submitWithFallback(
+          run,
           (spec) => services.api.submit(spec, options),
           (warning) => void warnings.push(warning),
-        ),
-      );
+        );
+      });
       return { ...accepted(reply, submitted), ...(warnings.length > 0 && { warnings }) };
     },
   }),

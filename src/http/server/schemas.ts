@@ -266,7 +266,13 @@ export const compileTriggerBodySchema = checkBodySchema
 
 export const submitBodySchema = z
   .union([
-    z.strictObject({ spec: runSpecSchema }),
+    z.strictObject({
+      spec: runSpecSchema,
+      justListed: z.boolean().optional().meta({
+        description:
+          'Whether `spec` was compiled for this request. Otherwise its files on shares are listed again, and it is refused if they have changed',
+      }),
+    }),
     pipelineBodySchema.extend({ local: localFilesSchema.optional() }),
   ])
   .meta({ examples: [textExample] });

@@ -2,6 +2,7 @@
  * Parses a submission from JSON into a validated run specification. This code runs on any thread.
  */
 import { parse } from 'secure-json-parse';
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { withWrittenParams } from '../../core/lib/spelled-numbers.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
@@ -9,9 +10,14 @@ import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { checked } from '../../http/server/problem.ts';
 import { submitBodySchema } from '../../http/server/schemas.ts';
-import type { EncodedSpec } from '../../protocol/spec-codec.ts';
+import { encodedSpec, type EncodedSpec } from '../../protocol/spec-codec.ts';
 import { PIPELINE_INLINE_LENGTH_MAX, SUBMISSION_INLINE_BYTES_MAX } from './limits.ts';
 import type { CompileText } from './compile-text.ts';
+
+export interface EncodedSubmission extends EncodedSpec {
+  /** Set if the sender has listed files on a share at an unknown time. */
+  readonly hasOldListing?: true;
+}
 
 export interface SubmissionParsers {
   readonly compile: CompileText;
@@ -33,18 +39,31 @@ const mayExpand = /matrix|foreach|json|format|join|[*\\]/i;
 export async function readSubmission(
   bytes: Uint8Array<ArrayBuffer>,
   { compile, readElsewhere }: SubmissionParsers,
-): Promise<RunSpec | EncodedSpec> {
+): Promise<RunSpec | EncodedSubmission> {
   if (readElsewhere !== undefined && bytes.byteLength > SUBMISSION_INLINE_BYTES_MAX)
     return readElsewhere(bytes);
   const body = parseSubmission(bytes);
   const { pipeline, local } = (body ?? {}) as Readonly<Record<string, unknown>>;
-  return readElsewhere !== undefined &&
+  if (
+    readElsewhere !== undefined &&
     typeof pipeline === 'string' &&
     (pipeline.length > PIPELINE_INLINE_LENGTH_MAX ||
       local !== undefined ||
       mayExpand.test(pipeline))
-    ? readElsewhere(bytes)
-    : specOfSubmission(body, compile);
+  )
+    return readElsewhere(bytes);
+  const spec = await specOfSubmission(body, compile);
+  return hasOldListing(body, spec) ? encodedSubmission(body, spec) : spec;
+}
+
+/** Encodes the result of `specOfSubmission`. */
+export function encodedSubmission(body: unknown, spec: RunSpec): EncodedSubmission {
+  return { ...encodedSpec(spec), ...(hasOldListing(body, spec) && { hasOldListing: true }) };
+}
+
+function hasOldListing(body: unknown, spec: RunSpec): boolean {
+  const { pipeline, justListed } = body as Readonly<Record<string, unknown>>;
+  return pipeline === undefined && justListed !== true && usesShares(spec);
 }
 
 /** @throws SkeinError REQUEST_INVALID */

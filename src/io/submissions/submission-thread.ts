@@ -4,7 +4,6 @@
  */
 import { parentPort } from 'node:worker_threads';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
-import { encodedSpec } from '../../protocol/spec-codec.ts';
 import { checkPipelineText } from './check.ts';
 import { compileTextWith, type SubmissionStore } from './compile-text.ts';
 import { compileTriggerText } from './compile-trigger.ts';
@@ -16,7 +15,7 @@ import {
   type Result,
   type ToThread,
 } from './messages.ts';
-import { parseSubmission, specOfSubmission } from './read.ts';
+import { encodedSubmission, parseSubmission, specOfSubmission } from './read.ts';
 
 const port = parentPort!;
 const asked = new Map<number, (result: Result<unknown>) => void>();
@@ -46,7 +45,8 @@ const place: SubmissionStore = {
 };
 
 async function read(body: Uint8Array): Promise<void> {
-  const value = encodedSpec(await specOfSubmission(parseSubmission(body), compileTextWith(place)));
+  const parsed = parseSubmission(body);
+  const value = encodedSubmission(parsed, await specOfSubmission(parsed, compileTextWith(place)));
   tell({ type: 'done', result: { ok: true, value } }, [value.bytes.buffer as ArrayBuffer]);
 }
 

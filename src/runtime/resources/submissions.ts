@@ -6,7 +6,7 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { SubmitOptions } from '../api.ts';
 import type { UploadReport } from '../blobs/run-uploads.ts';
-import type { ClusterClient, Resource } from '../client/cluster-client.ts';
+import { STRONG, type ClusterClient, type Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
@@ -21,6 +21,11 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
         runtime.submit(spec, requestKey, done, options.by, abandonment(options)),
       );
       return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
+    },
+
+    /** Whether a request with this key has started a run. */
+    hasRequestKey(key: string): Promise<boolean> {
+      return client.read('hasRequestKey', { key }, runtime.hasQuorum ? STRONG : {});
     },
 
     /** Returns undefined if the cluster cannot hold modules back until their files arrive. */

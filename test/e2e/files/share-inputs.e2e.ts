@@ -3,6 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { spawnSync } from 'node:child_process';
+import { Client } from '../../../src/cli/client/client.ts';
+import { remoteShares } from '../../../src/cli/client/remote-shares.ts';
+import { SUBMISSION_INLINE_BYTES_MAX } from '../../../src/io/submissions/limits.ts';
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';
@@ -78,5 +81,27 @@ scenario('modules read files on a share', {}, async (cluster, step) => {
     assert.equal(content('a.out'), 'newR');
     write(cwd, { 'nas/ref': 'new' });
     assert.match(skein(['exec', '--resume']).stderr, /share:lab\/ref of --in has changed/);
+  });
+  await step('exec takes text that names no share of the cluster as it is', async () => {
+    const command = ['exec', '--', 'echo', '{}', 'share:lab/ref'];
+    const { stdout, stderr } = skein(command, 'share:price/*\nshare: 5%\n');
+    assert.equal(stdout, 'share:price/* share:lab/ref\nshare: 5% share:lab/ref\n', stderr);
+    assert.match(stderr, /plain text.*the shares are: lab.*name it in --in/s);
+  });
+  await step('a compiled run is refused after a change, unless its request is resent', async () => {
+    const client = new Client({ endpoints: () => [{ shown: 'n0', socketPath: node.socketPath }] });
+    const query = { name: 'lab', path: 'one', type: 'file', checksum: false } as const;
+    const [f] = await remoteShares(client).list([query]);
+    const { spec } = await client.call('POST /api/v1/triggers:compile', {
+      body: { pipeline: 'modules: { m: { run: "true" } }' },
+    });
+    const body = JSON.stringify({ spec: { ...spec, params: { f } } });
+    const submit = (key: string, text = body) =>
+      node.ask('POST', '/api/v1/runs', text, { 'idempotency-key': key });
+    assert.equal((await submit('first')).status, 202);
+    write(cwd, { 'nas/one': 'changed' });
+    assert.match(JSON.stringify(await submit('first')), /"duplicate":true/);
+    for (const text of [body, body + ' '.repeat(SUBMISSION_INLINE_BYTES_MAX)])
+      assert.match(JSON.stringify(await submit('second', text)), /share:lab\/one has changed/);
   });
 });

@@ -92,6 +92,7 @@ export const runQueries = {
     (state) => ({ ...clusterRetention(state), overrides: recentOverrides(state) }),
     { since: 'retention' },
   ),
+  hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
   module: moduleQuery((state, module, { context, packs }) => {

@@ -1,0 +1,58 @@
+/** Keeps a new run from using the listing of files that have since changed on their share. */
+import { filesOfParam } from '../../core/cell/spec/files.ts';
+import { filesOfRow, submittedRows } from '../../core/cell/spec/lists/rows.ts';
+import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import type { ShareAccess, ShareQuery } from '../../pipeline/files/param-files.ts';
+import type { NodeApi } from '../../runtime/api.ts';
+
+export interface ListingCheck {
+  readonly api: NodeApi & { hasRequestKey?(key: string): Promise<boolean> };
+  readonly shares: ShareAccess | undefined;
+  readonly requestKey: string | undefined;
+}
+
+/**
+ * Lists a run's files again, and describes the first change, such as "share:lab/a has changed".
+ * A resent request is not checked, because it only returns the run that it has started.
+ * @throws SkeinError SHARE_UNAVAILABLE
+ */
+export async function changeOfListing(
+  spec: RunSpec,
+  { api, shares, requestKey }: ListingCheck,
+): Promise<string | undefined> {
+  const refs = [
+    ...Object.keys(spec.params).map((name) => filesOfParam(spec.params, name)),
+    ...spec.modules
+      .flatMap(submittedRows)
+      .flatMap(filesOfRow)
+      .map(({ ref }) => ref),
+  ].flatMap((ref) => (ref?.share ? { ...ref, share: ref.share } : []));
+  if (refs.length === 0 || shares === undefined) return undefined;
+  if (requestKey !== undefined && (await api.hasRequestKey?.(requestKey))) return undefined;
+  const now = await shares.list(
+    refs.map(({ kind, share: { name, path, patterns = [], checksum = false } }): ShareQuery => ({
+      name,
+      path: [path, ...patterns].filter(Boolean).join('/'),
+      type: kind === 'tree' ? 'files' : 'file',
+      checksum,
+    })),
+  );
+  for (const [at, { cid, share }] of refs.entries()) {
+    const found = now[at]!;
+    if ('cid' in found && found.cid === cid) continue;
+    const isGone = 'problem' in found && found.isMissing === true;
+    return `${shareFilesText(share)} has ${isGone ? 'disappeared' : 'changed'}`;
+  }
+  return undefined;
+}
+
+/** @throws SkeinError PARAM_INVALID, SHARE_UNAVAILABLE */
+export async function refuseOldListing(spec: RunSpec, check: ListingCheck): Promise<void> {
+  const change = await changeOfListing(spec, check);
+  if (change !== undefined)
+    throw new SkeinError('PARAM_INVALID', `${change} since this run was compiled`, {
+      hint: 'Compile the pipeline again for each submission, so that it lists the current files.',
+    });
+}
