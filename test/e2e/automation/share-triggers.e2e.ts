@@ -2,13 +2,19 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
 import { skip } from '../../pipeline/git/checkout.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
-import { script } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
 
 scenario('triggers with shares', { skip: skip || undefined }, async (cluster, step) => {
@@ -44,8 +50,18 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
   const lines = (): string[] =>
     readFileSync(cluster.ledger, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
   const on = { schedule: '0 12 15 6 *' };
+  /** Starts one run without the cost of the CLI, and waits for its success. */
+  const start = async (name: string, action: string, body: object): Promise<void> => {
+    const successes = async (): Promise<number> =>
+      (await view(name)).history.filter(({ result }) => result === 'succeeded').length;
+    const before = await successes();
+    const answer = await node.ask('POST', `/api/v1/triggers/${name}${action}`, body);
+    assert.ok(answer.status < 300, JSON.stringify(answer));
+    await until(`${name} has succeeded`, async () => (await successes()) === before + 1);
+  };
+  const run = (name: string) => start(name, ':run', {});
   const backfill = (name: string) =>
-    trigger('backfill', name, '--from', '2024-01-01', '--to', '2024-12-31');
+    start(name, '/backfills', { from: '2024-01-01T00:00:00Z', to: '2024-12-31T00:00:00Z' });
 
   await step('a directory that was empty at first is listed for each run', async () => {
     const pipeline = {
@@ -57,7 +73,7 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
     };
     assert.match(await add('nightly', pipeline), /until it has files/);
     writeFileSync(at('nas/in/a.txt'), 'a');
-    await trigger('run', 'nightly');
+    await run('nightly');
     writeFileSync(at('nas/in/b.txt'), 'b');
     await backfill('nightly');
     assert.deepEqual(lines(), ['a.txt', 'a.txt b.txt']);
@@ -66,7 +82,7 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
 
   await step('a table is read again, even if its rows need several log entries', async () => {
     const write = (prefix: string): void => {
-      const rows = Array.from({ length: 40 }, (_, row) => `${prefix}${row},${'x'.repeat(8000)}\n`);
+      const rows = Array.from({ length: 6 }, (_, row) => `${prefix}${row},${'x'.repeat(50_000)}\n`);
       writeFileSync(at('nas/sheet.csv'), `id,note\n${rows.join('')}`);
     };
     write('old');
@@ -77,8 +93,8 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
     });
     write('new');
     await backfill('sheet');
-    await trigger('run', 'sheet');
-    assert.equal(lines().filter((line) => line.startsWith('new')).length, 80);
+    await run('sheet');
+    assert.equal(lines().filter((line) => line.startsWith('new')).length, 12);
   });
 
   await step('a scheduled run fetches its remote source', async () => {
@@ -97,12 +113,14 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
   await step('each watched file runs once in place, although the share goes away', async () => {
     await add('drop', {
       on: { files: { path: 'share:lab/drop/', settled: '1s', poll: '200ms' } },
-      params: { text: { type: 'file' } },
+      params: { text: { type: 'file', checksum: true } },
       modules: { m: { inputs: { IN: '${{ params.text }}' }, run: 'realpath "$IN" >> "$LEDGER"' } },
     });
-    const drop = async (name: string): Promise<void> => {
-      writeFileSync(at(`nas/drop/${name}`), name);
-      await until(`${name} has run`, () => lines().at(-1)!.endsWith(`/nas/drop/${name}`));
+    const drop = async (name: string, content = 'old'): Promise<void> => {
+      const { length } = lines();
+      writeFileSync(at(`nas/drop/${name}`), content);
+      utimesSync(at(`nas/drop/${name}`), 1000, 1000);
+      await until(`${name} has run`, () => lines()[length]?.endsWith(`/nas/drop/${name}`));
       await until('its run has ended', async () => (await view('drop')).liveRuns.length === 0);
     };
     const watchers = async (): Promise<string> => (await view('drop')).watch!.watchers.join();
@@ -115,14 +133,13 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
     renameSync(at('away'), at('nas'));
     await drop('b.txt');
     assert.equal((await view('drop')).history.length, 2);
+    await drop('b.txt', 'new');
+    assert.equal((await view('drop')).history.length, 3);
   });
 
   await step('a delivery waits for the share, and lists it', async () => {
     const secret = 'a-secret-that-only-the-sender-knows';
-    execFileSync(process.execPath, [script, 'secret', 'set', 'HOOK', '--data-dir', node.dataDir], {
-      input: secret,
-      env: cluster.environmentOf('cli'),
-    });
+    await node.ask('PUT', '/api/v1/secrets/HOOK', { value: secret });
     await add('hook', {
       on: { webhook: { provider: 'github', secret: 'HOOK' } },
       modules: {
