@@ -28,6 +28,7 @@ import { SpecCache } from './spec-cache.ts';
 import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
 import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
 import { SHARE_LOST } from './share-guard.ts';
 
 /**
@@ -535,7 +536,10 @@ export class Executions {
       item: { fence },
     } = running;
     const isShareLost = outcome.error?.code === SHARE_LOST;
-    if (isShareLost) outcome = { ...outcome, error: { ...outcome.error!, code: 'NODE_EXHAUSTED' } };
+    if (isShareLost) {
+      const message = sentence('shareLost', { why: outcome.error!.message });
+      outcome = { ...outcome, error: { code: 'NODE_EXHAUSTED', message } };
+    }
     if (this.#foreign.get(fence) === running) return this.#finishedOnTheWay(running, outcome);
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);
@@ -555,6 +559,7 @@ export class Executions {
       this.#takeRest('exhausted', outcome.error?.message ?? '', running.needsEngine);
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&
+      !isShareLost &&
       outcome.tail === '' &&
       outcome.log === undefined
     ) {

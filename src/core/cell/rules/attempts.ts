@@ -116,10 +116,17 @@ function readyAgain(
 /**
  * Requeues a module that its node had no capacity for. A short delay keeps an idle leader and a
  * busy worker from passing it back and forth.
+ * @param reported The node's error message, which becomes the note if it is about a share.
  */
-export function declineClaim(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+export function declineClaim(
+  state: CellState,
+  module: ModuleRecord,
+  events: CellEvent[],
+  reported = '',
+): void {
   if (!wasQueued(state, module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
-  requeueClaim(state, module, sentence('declined'), events);
+  const isShareLost = reported.startsWith(sentence('shareLost', { why: '' }));
+  requeueClaim(state, module, isShareLost ? reported : sentence('declined'), events);
 }
 
 /**

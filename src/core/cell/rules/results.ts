@@ -238,7 +238,8 @@ function failed(
     if (code !== 'MODULE_FENCED') undoLoss(state, module);
     keepExecutionLog(state, module, item.fence, kept.outcome);
     editModule(state, module).countedFence = item.fence;
-    if (code === 'NODE_EXHAUSTED') return declineClaim(state, module, events);
+    if (code === 'NODE_EXHAUSTED')
+      return declineClaim(state, module, events, kept.outcome.error?.message);
     return requeueClaim(
       state,
       module,

@@ -15,6 +15,10 @@ export const notes = {
     stored: 'the node had no room for it',
     shown: 'requeued because the node could not run it',
   },
+  shareLost: {
+    stored: 'its node lost a share: {why}',
+    shown: 'requeued because its node lost a share: {why}',
+  },
   released: { stored: 'the node handed it back', shown: 'requeued by its node' },
   contactLost: { stored: 'lost contact with its node' },
   fenced: {

@@ -347,6 +347,16 @@ test("a module's input hash depends only on the output values of its dependencie
   assert.equal(inputsHashOf(new TestCell().state, 1, 0), '');
 });
 
+test('a module that is requeued for a lost share has a note that names the share', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const run = cell.submit([module('x')]);
+  const error = { code: 'NODE_EXHAUSTED', message: 'its node lost a share: share lab is gone' };
+  cell.result(run, 0, cell.claim(run, 0, session), { ...failed(error.code), error });
+  const { phase, note } = cell.module(run, 0);
+  assert.deepEqual([phase, note], ['ready', error.message]);
+});
+
 test('releasing a claim requires the current fence, and delays reassignment only if the node declined the module', () => {
   const cell = new TestCell();
   const session = cell.open('a');
