@@ -44,6 +44,7 @@ const refSchema = z.object({
       path: z.string(),
       patterns: z.array(z.string()).optional(),
       checksum: z.literal(true).optional(),
+      sidecars: z.string().optional(),
     })
     .optional(),
   leftOut: z

@@ -64,6 +64,13 @@ scenario('modules read files on a share', {}, async (cluster, step) => {
     write(cwd, { 'nas/ref': 'R', 'nas/one': 'O', 'nas/in/0.txt': '1' });
     assert.equal(executed('run', 'p.yaml', '--resume', run), '1OR');
   });
+  await step('a module is repeated when the index beside its file changes', async () => {
+    const again = (): string => executed('run', 'p.yaml', '-p', 'one=share:lab/one');
+    write(cwd, { 'nas/one.fai': '1' });
+    assert.equal(again(), 'OR');
+    write(cwd, { 'nas/one.txt': 'unrelated' });
+    assert.equal(again(), 'R');
+  });
   await step('exec expands a pattern, and resumes with the changed items', async () => {
     const command = [
       'exec',

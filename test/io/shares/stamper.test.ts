@@ -80,3 +80,13 @@ test('a listing does not trust the times that an NFS client caches [full]', { sk
   fs.appendFileSync(file, 'more');
   assert.notDeepEqual(await list(false), before);
 });
+
+test('the stamp of a file covers the indexes beside it [full]', { skip }, async (t) => {
+  const { file, list } = lab(t, FUSE, 1);
+  const listings = new Set([JSON.stringify(await list())]);
+  for (const suffix of ['.fai', '.fai', '.dict', '.gz', 'b.fai']) {
+    fs.appendFileSync(file + suffix, 'x');
+    listings.add(JSON.stringify(await list()));
+  }
+  assert.equal(listings.size, 4);
+});

@@ -77,6 +77,11 @@ export type ShareFiles = {
   readonly patterns?: readonly string[];
   /** Set if the stamps cover the content instead of the modification time. */
   readonly checksum?: true;
+  /**
+   * A digest of the indexes beside a single file when it was listed, which is part of its stamp.
+   * They are not checked again, because a module may write them.
+   */
+  readonly sidecars?: string;
 };
 
 /** The file system metadata of a file or directory. */

@@ -13,11 +13,13 @@ import { checksumOf } from './checksums.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { Selection, splitSelection } from './select.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
+import { Sidecars } from './sidecars.ts';
 import { equalFiles } from '../publisher/equal-files.ts';
 import { cidOfText } from './text-cid.ts';
 
 export class Stamper {
   readonly #view: ShareView;
+  readonly #sidecars: Sidecars;
   /** The digests of the content by identity, because many rows of a table may name one file. */
   readonly #checksums = new Map<string, string>();
   #tickMs = 0;
@@ -26,6 +28,7 @@ export class Stamper {
 
   constructor(view: ShareView) {
     this.#view = view;
+    this.#sidecars = new Sidecars(view);
   }
 
   async list(queries: readonly ShareQuery[]): Promise<Listed[]> {
@@ -56,8 +59,13 @@ export class Stamper {
   }
 
   async #file({ name, path, checksum }: ShareQuery): Promise<Listed> {
-    const share: ShareFiles = { name, path, ...(checksum && { checksum }) };
-    const { cid, size } = await this.#stampOne(share, '');
+    const file = this.#view.file(path);
+    const alone: ShareFiles = { name, path, ...(checksum && { checksum }) };
+    let stamps = '';
+    for (const sidecar of this.#sidecars.of(path))
+      stamps += (await this.#stampOne({ ...alone, path: '' }, sidecar)).cid;
+    const share = stamps === '' ? alone : { ...alone, sidecars: cidOfText(stamps) };
+    const { cid, size } = await this.#stampOne(share, '', file);
     const fileName = posix.basename(path);
     if (!isFileName(fileName))
       throw new PathProblem('has a name that is too long or not valid on every platform');
@@ -106,7 +114,8 @@ export class Stamper {
       const file = this.#view.refreshed(found ?? this.#view.file(where));
       const { size, modifiedUs, tickMs } = file;
       this.#tickMs = Math.max(this.#tickMs, tickMs);
-      const stampOf = (state: string): Cid => cidOfText(`share\0${share.name}\0${where}\0${state}`);
+      const stampOf = (state: string): Cid =>
+        cidOfText(`share\0${share.name}\0${where}\0${state}${share.sidecars ?? ''}`);
       // A symlink may be pointed at another file of the same size and time.
       const target = file.real
         .slice(this.#view.root.length)

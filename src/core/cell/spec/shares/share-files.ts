@@ -6,11 +6,12 @@ import { readSharePath, sharePathText } from './share-path.ts';
 /** Whether an untrusted value is a valid `ShareFiles`, with a path that cannot leave the share. */
 export function isSoundShare(share: unknown, kind: FilesRef['kind']): share is ShareFiles {
   if (!isRecord(share)) return false;
-  const { name, path, patterns, checksum } = share;
+  const { name, path, patterns, checksum, sidecars = '' } = share;
   if (typeof name !== 'string' || typeof path !== 'string') return false;
   const read = readSharePath(sharePathText({ name, path }));
   if ('problem' in read || read.name !== name || read.path !== path) return false;
   if (checksum !== undefined && checksum !== true) return false;
+  if (typeof sidecars !== 'string') return false;
   if (patterns === undefined) return kind === 'tree' || path !== '';
   return (
     kind === 'tree' &&
