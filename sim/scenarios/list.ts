@@ -51,6 +51,7 @@ import { joinAsWorker } from './membership/join-as-worker.ts';
 import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/publish-apart.ts';
+import { rowsApart } from './merged-runs/rows-apart.ts';
 import { sharesApart } from './merged-runs/shares-apart.ts';
 import { replacedApart } from './merged-runs/replaced-apart.ts';
 import { resumeAfterFailure } from './scheduling/resume-after-failure.ts';
@@ -220,6 +221,7 @@ export const scenarios: readonly Scenario[] = [
   resumeAfterFailure,
   replacedApart,
   sharesApart,
+  rowsApart,
   publishApart,
   rowsWithoutRuns,
   triggerInLastLog,

@@ -18,6 +18,8 @@ export interface ConditionContext {
       }
     >
   >;
+  /** Returns `needs` as one row sees it. It is set if a dependency has the module's own table. */
+  readonly needsOfRow?: (item: number) => ConditionContext['needs'];
   readonly run: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
 }

@@ -24,6 +24,7 @@ const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
 };
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
 const SLOW: ReadonlySet<string> = new Set([
+  'rows-apart',
   'added-while-down',
   'applied-once',
   'audit-apart',

@@ -33,6 +33,7 @@ import { cidsOf, listedCid } from '../../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
+import { cellsOf } from '../../../src/core/cell/spec/lists/rows.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
@@ -489,7 +490,9 @@ export class ClaimChecker implements Checker {
     const needs = Object.fromEntries(
       (spec.env[ITEM_ONLY_VARIABLE] === undefined ? spec.needs : []).map((need) => [
         run.spec.modules[need]?.name ?? '',
-        spec.after?.includes(need) === true ? {} : this.#seen(applied.cell, run, need, spec),
+        spec.after?.includes(need) === true
+          ? {}
+          : this.#seen(applied.cell, run, need, spec, module.item),
       ]),
     );
     const item = module.item === -1 ? undefined : this.#item(applied.cell, run, spec, module.item);
@@ -598,8 +601,17 @@ export class ClaimChecker implements Checker {
    * Returns the values that a module receives from a dependency. A `foreach` dependency yields the
    * list of its items' outputs. The list that the module itself iterates over is omitted.
    */
-  #seen(cell: CellId, run: RunRecord, need: number, reader: ModuleSpec): Followed['values'] {
-    const { foreach } = reader;
+  #seen(
+    cell: CellId,
+    run: RunRecord,
+    need: number,
+    reader: ModuleSpec,
+    row: number,
+  ): Followed['values'] {
+    const { foreach, rows } = reader;
+    const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
+    if (rows !== undefined && rows.param === modules[need]!.rows?.param)
+      return this.#values(cell, run, run.expansions.get(need)!.first + row);
     const withFailed = this.#getsFailed(cell, run, need, reader);
     const givers = this.#givers(cell, run, need, withFailed);
     if (!run.expansions.has(need))
@@ -624,7 +636,7 @@ export class ClaimChecker implements Checker {
     if (source === undefined) return null;
     if (source.type === 'param')
       return listedCid(filesOfParam(run.spec.params, source.param)?.cid, item) ?? null;
-    if (source.type === 'list') return source.values[item] ?? null;
+    if (source.type === 'list') return cellsOf(source.values[item] ?? null);
     if (source.type === 'nodes') {
       const template = run.spec.modules.findIndex(({ name }) => name === reader.name);
       return run.expansions.get(template)?.nodes?.[item]?.name ?? null;

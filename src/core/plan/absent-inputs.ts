@@ -5,10 +5,11 @@
 import { specOf } from '../cell/state/accessors.ts';
 import { isNeverRebuilt, presentHolders } from '../cell/state/copies.ts';
 import { filesOf } from '../cell/spec/files.ts';
-import { listedFile, producersOf } from '../cell/state/foreach.ts';
+import { listedFile } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
+import { producersFor } from '../cell/state/lists/same-row.ts';
 
 /**
  * Yields the producers of a module's unavailable inputs. Files submitted with the run and results
@@ -16,10 +17,10 @@ import { LOST_INPUTS_WAIT_MS } from './limits.ts';
  * have them.
  */
 export function* absentSources(state: CellState, module: ModuleRecord): Generator<ModuleRecord> {
-  const { run } = module;
   for (const input of filesOf(specOf(module)).inputs) {
     if ('param' in input) continue;
-    for (const source of producersOf(run, input.module)) if (isAbsent(state, source)) yield source;
+    for (const source of producersFor(module, input.module))
+      if (isAbsent(state, source)) yield source;
   }
   const producer = module.item === -1 ? undefined : listedFile(module)?.producer;
   if (producer !== undefined && isAbsent(state, producer)) yield producer;

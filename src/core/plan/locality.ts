@@ -1,13 +1,14 @@
 /** Data locality: computes how much of a module's input data a node would have to fetch. */
 import { specOf } from '../cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../cell/spec/files.ts';
-import { listedFile, producersOf } from '../cell/state/foreach.ts';
+import { listedFile } from '../cell/state/foreach.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';
 import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { own } from '../lib/own.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';
+import { producersFor } from '../cell/state/lists/same-row.ts';
 
 /**
  * The total size of a module's inputs, and how many of those bytes each node has. Nodes missing
@@ -49,7 +50,7 @@ function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Genera
       if (files !== undefined && files.share === undefined) yield { files, holders: [] };
       continue;
     }
-    for (const source of producersOf(run, input.module)) {
+    for (const source of producersFor(module, input.module)) {
       const { outcome, holders = [] } = arriving?.get(source) ?? source;
       const files = own(outcome?.files, input.output);
       if (files !== undefined) yield { files, holders };

@@ -17,6 +17,8 @@ import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.
 import { itemBase } from '../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { driverTypeOf } from '../../records/actions.ts';
+import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
+import { SkeinError } from '../../errors.ts';
 
 /** Where an execution runs. */
 export interface ExecutionSite {
@@ -176,6 +178,18 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
   return Object.values(needEnds).flatMap(({ failures }) =>
     failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
   );
+}
+
+/** @throws SkeinError MODULE_INPUT if a publisher, or a row that is no cleanup, lacks lost files. */
+export function refuseLostFiles(execution: Execution): void {
+  const { spec, publication } = execution;
+  if (publication === undefined && (spec.rows === undefined || isCleanup(spec))) return;
+  const [lost] = lostFilesOf(execution);
+  if (lost !== undefined)
+    throw new SkeinError(
+      'MODULE_INPUT',
+      `${lost}; rerun the run to ${publication ? 'publish' : 'rebuild'} them`,
+    );
 }
 
 type CommonHead = Pick<

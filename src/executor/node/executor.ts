@@ -6,7 +6,7 @@
  * counts like the loss of the node. The next execution starts a new supervisor. A module that had
  * already exited keeps its outcome, because the node has its files.
  */
-import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
+import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
@@ -35,6 +35,7 @@ import {
   needsOf,
   outputsOf,
   variablesOf,
+  refuseLostFiles,
 } from './execution-message.ts';
 import { traceparentOf } from '../../io/tracing/ids.ts';
 import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
@@ -171,9 +172,7 @@ class NodeExecutor implements ProcessExecutor {
         throw new Error(
           `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
         );
-      const [lost] = execution.publication === undefined ? [] : lostFilesOf(execution);
-      if (lost !== undefined)
-        throw new SkeinError('MODULE_INPUT', `${lost}; rerun the run to publish them`);
+      refuseLostFiles(execution);
       if (this.#supervised.park(active, isSupervised(active))) return;
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };

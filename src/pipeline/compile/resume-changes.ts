@@ -14,6 +14,7 @@ import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
+import { hasSameTable } from '../../core/cell/spec/lists/rows.ts';
 
 export interface ModuleChanges {
   /** Why an earlier success does not stand for the module any more, or ''. */
@@ -125,7 +126,13 @@ function wiringOf(spec: RunSpec, module: ModuleSpec): string {
       : [source.type, source.type === 'param' ? source.param : '']);
   return jsonText([
     module.needs
-      .map((need) => jsonText([nameOf(need), module.after?.includes(need) === true]))
+      .map((need) =>
+        jsonText([
+          nameOf(need),
+          module.after?.includes(need) === true,
+          hasSameTable(module, spec.modules[need]!),
+        ]),
+      )
       .sort(),
     filesOf(module).inputs.map(named),
     list ?? null,

@@ -14,6 +14,7 @@ import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax
 import { dependentsOf, reachable } from './dependents.ts';
 import { itemTitles, withItems } from './only-items.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
+import { compileCondition } from '../expressions/condition.ts';
 
 export interface ListedNode {
   /** It is '' for an offline node of which only the platform and the slots are remembered. */
@@ -50,7 +51,11 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
     }
     for (const [at, title] of titles.entries())
       if (unmet[at] !== '') unplaceable.push({ name: clipped(title), lacks: unmet[at]! });
-    return withBuiltinTools(withItems(module, list!, kept));
+    // Later modules must skip the same rows, which only a run with conditions can do.
+    const conditional = module.rows && {
+      condition: condition ?? compileCondition('success()', {}),
+    };
+    return withBuiltinTools(withItems({ ...module, ...conditional }, list!, kept));
   });
   const held = heldBack(placeable, causes);
   const modules = placeable.map((module, at) => {

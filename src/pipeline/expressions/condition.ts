@@ -63,13 +63,16 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
       slice.spent(evaluation.steps - before + STEPS_PER_ITEM);
     }
   };
-  if (!referencesOf(expression, text).some(({ context: name }) => name === 'item'))
+  const read = new Set(referencesOf(expression, text).map(({ context: name }) => name));
+  const needsOfRow = read.has('needs') ? context.needsOfRow : undefined;
+  if (!read.has('item') && needsOfRow === undefined)
     return { under: under(), items: new Uint8Array(0) };
   const list = items();
   slice.spent(list.length);
   const ofItems = new Uint8Array(list.length);
   for (const [index, item] of list.entries()) {
     if (slice.over) yield undefined;
+    if (needsOfRow !== undefined) evaluation.setNeeds(needsOfRow(index));
     ofItems[index] = under(item.type === 'file' ? undefined : { value: null, ...item, index });
     if (evaluation.steps > CONDITION_STEPS_MAX)
       throw new Error(

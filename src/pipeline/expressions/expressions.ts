@@ -400,6 +400,10 @@ export class ConditionEvaluation {
     return this.#meter.steps;
   }
 
+  setNeeds(needs: ExpressionContext['needs']): void {
+    this.#scope.set('needs', needsData(this.#meter, needs));
+  }
+
   /**
    * Evaluates the condition for each upstream status in `standings` (SUCCESS, FAILURE and so on),
    * and returns a bit mask of the statuses for which it is true. See

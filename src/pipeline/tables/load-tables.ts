@@ -82,7 +82,10 @@ export async function loadTable(
   } catch (error) {
     if (!(error instanceof TableProblem || error instanceof FilesProblem)) throw error;
     const message = `${subject} ${error.message}`;
-    throw new SkeinError('PARAM_INVALID', message, { problems: [{ param, message, hint: '' }] });
+    throw new SkeinError('PARAM_INVALID', message, {
+      hint: 'Correct the table, or its declaration under `params`.',
+      problems: [{ param, message, hint: '' }],
+    });
   }
 }
 

@@ -65,8 +65,9 @@ export async function withRowFiles(
   return { values, ...(await upload(others, site)) };
 }
 
-function refuse({ row, column }: FileCell, problem: string): never {
-  throw new TableProblem(`in row ${row}, column ${quote(column)}, ${problem}`);
+function refuse({ row, column, text }: FileCell, problem: string): never {
+  const hint = text.includes('\\') ? '; separate directories with `/`' : '';
+  throw new TableProblem(`in row ${row}, column ${quote(column)}, ${problem}${hint}`);
 }
 
 async function listOnShares(
@@ -95,7 +96,10 @@ async function listOnShares(
   if (isOnlySeen && place.shares === undefined) return;
   const refs = (await place.shares?.list(queries)) ?? refuseGroup(0, 'only a node can look up');
   for (const [at, ref] of refs.entries()) {
-    const stored = 'problem' in ref ? refuseGroup(at, ref.problem) : storedFile(ref);
+    const looked = isSharePath(groups[at]![0]!.text)
+      ? ''
+      : ` (${quote(sharePathText(queries[at]!))})`;
+    const stored = 'problem' in ref ? refuseGroup(at, ref.problem + looked) : storedFile(ref);
     for (const { files, column } of groups[at]!) files[column] = stored;
   }
 }

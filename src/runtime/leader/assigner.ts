@@ -7,13 +7,7 @@ import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
 import { isNeverRebuilt, presentHolders } from '../../core/cell/state/copies.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
-import {
-  filesOfNeed,
-  itemSource,
-  listedFile,
-  producersOf,
-  valuesFor,
-} from '../../core/cell/state/foreach.ts';
+import { filesOfNeed, itemSource, listedFile, valuesFor } from '../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
 import {
@@ -45,6 +39,7 @@ import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
 import { SentNeeds } from './sent-needs.ts';
 import { valuesForItem } from './item-values.ts';
 import { isQueued } from '../../core/cell/state/ahead/queued.ts';
+import { isRowNeed, producersFor, rowEnd } from '../../core/cell/state/lists/same-row.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -288,8 +283,9 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
   const { run } = module;
   return filesOf(specOf(module)).inputs.map((input) => {
     if ('param' in input) return [filesOfParam(run.spec.params, input.param) ?? []].flat();
-    if (lost.size === 0) return filesOfNeed(run, input.module, input.output);
-    return producersOf(run, input.module)
+    if (lost.size === 0 && !isRowNeed(module, input.module))
+      return filesOfNeed(run, input.module, input.output);
+    return producersFor(module, input.module)
       .filter((source) => source.phase === 'succeeded' && !lost.has(source))
       .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
   });
@@ -316,21 +312,24 @@ function needEndsOf(
   lost: ReadonlySet<ModuleRecord>,
 ): readonly NeedEnd[] {
   const { run, template } = module;
-  const find = (): NeedEnd[] => specOf(module).needs.map((need) => endWithout(run, need, lost));
+  const find = (): NeedEnd[] => specOf(module).needs.map((need) => endWithout(module, need, lost));
   if (module.item === -1 || lost.size > 0) return find();
   const record = run.modules[template]!;
   const stamp = `${inputsHashOf(state, run.number, template)} ${run.remade}`;
   if (sharedEnds.get(record)?.stamp !== stamp) sharedEnds.set(record, { stamp, ends: find() });
-  return sharedEnds.get(record)!.ends;
+  const { ends } = sharedEnds.get(record)!;
+  return specOf(module).needs.map((need, at) =>
+    isRowNeed(module, need) ? rowEnd(module, need) : ends[at]!,
+  );
 }
 
 /**
  * Returns the result of a dependency. Lost files are added to its failures, even if the dependency
  * succeeded.
  */
-function endWithout(run: RunRecord, need: number, lost: ReadonlySet<ModuleRecord>): NeedEnd {
-  const end = needEnd(run, need);
-  const texts = producersOf(run, need)
+function endWithout(module: ModuleRecord, need: number, lost: ReadonlySet<ModuleRecord>): NeedEnd {
+  const end = isRowNeed(module, need) ? rowEnd(module, need) : needEnd(module.run, need);
+  const texts = producersFor(module, need)
     .filter((source) => lost.has(source))
     .map((source) => LOST_FILES_TEXT.prefix + moduleTitle(source) + LOST_FILES_TEXT.suffix);
   if (texts.length === 0) return end;
@@ -344,7 +343,7 @@ function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[
     const all =
       'param' in source
         ? []
-        : producersOf(module.run, source.module).flatMap((producer) =>
+        : producersFor(module, source.module).flatMap((producer) =>
             presentHolders(state, producer),
           );
     return [...new Set(all)].slice(0, HOLDERS_MAX);

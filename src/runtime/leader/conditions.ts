@@ -33,6 +33,8 @@ import type { ConditionContext, ConditionItem, EvaluateCondition } from '../../p
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 import { withoutTypes } from '../../core/lib/value-types.ts';
+import { rowEnd, rowValues } from '../../core/cell/state/lists/same-row.ts';
+import { rowNeeds } from '../../core/cell/spec/lists/rows.ts';
 
 /** The maximum number of decisions per log entry. */
 const DECISIONS_PER_ENTRY = 16;
@@ -221,7 +223,22 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
     ]);
     if (slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0))) yield undefined;
   }
+  const ofRows = rowNeeds(run.spec, index);
+  const needsOfRow = (item: number): ConditionContext['needs'] => {
+    const row = { run, template: index, item };
+    const all = Object.fromEntries(needs);
+    for (const need of ofRows) {
+      const { name } = run.spec.modules[need]!;
+      all[name] = {
+        ...all[name],
+        outputs: withoutTypes(rowValues(row, need)),
+        ...rowEnd(row, need),
+      };
+    }
+    return all;
+  };
   return {
+    ...(ofRows.length > 0 && { needsOfRow }),
     params: declaredParams(seenParams(run.spec, index)),
     needs: Object.fromEntries(needs),
     run: { id: run.runId, name: run.spec.name },

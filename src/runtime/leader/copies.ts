@@ -16,7 +16,6 @@ import {
   consumedFiles,
 } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
-import { producersOf } from '../../core/cell/state/foreach.ts';
 import { learnedDurationMs } from '../../core/cell/state/history/duration-history.ts';
 import { UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import { invalidateProblem } from '../../core/cell/rules/invalidate.ts';
@@ -49,6 +48,7 @@ import {
 } from '../blobs/limits.ts';
 import { UntrackedCopies } from './untracked-copies.ts';
 import { rankedNodes, temporaryLast } from '../blobs/ranked-nodes.ts';
+import { producersFor } from '../../core/cell/state/lists/same-row.ts';
 
 /** A module whose artifacts are under-replicated. */
 interface Short {
@@ -546,7 +546,7 @@ const nobody: ReadonlyMap<NodeId, number> = new Map();
 
 function sourcesOf(taker: ModuleRecord): Set<ModuleRecord> {
   return new Set(
-    consumedFiles(specOf(taker)).flatMap((input) => producersOf(taker.run, input.module)),
+    consumedFiles(specOf(taker)).flatMap((input) => producersFor(taker, input.module)),
   );
 }
 

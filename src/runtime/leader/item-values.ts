@@ -6,6 +6,7 @@ import type { ModuleSpec, Outcome, RunSpec } from '../../core/cell/spec/types.ts
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { isOnlyList, valuesFor } from '../../core/cell/state/foreach.ts';
 import type { ModuleRecord } from '../../core/cell/state/state.ts';
+import { isRowNeed, rowValues } from '../../core/cell/state/lists/same-row.ts';
 
 type Values = Outcome['values'];
 
@@ -26,6 +27,7 @@ const selections = new WeakMap<Values, WeakMap<ModuleSpec, Map<number, Values>>>
  * `foreach` iterates over is omitted.
  */
 export function valuesForItem(item: ModuleRecord, position: number): Values {
+  if (isRowNeed(item, position)) return rowValues(item, position);
   const { run } = item;
   const spec = specOf(item);
   const values = valuesFor(run, spec, position);

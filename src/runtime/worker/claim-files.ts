@@ -28,8 +28,8 @@ export interface ClaimFiles {
   readonly inputHolders: ReadonlyArray<readonly NodeId[]>;
   readonly item: AssignItem['item'];
   /**
-   * The indexes of the dependencies that are `foreach` modules. An input from such a module
-   * contains the outputs of all its items.
+   * The indexes of the dependencies that are `foreach` modules, except over the claim's own table.
+   * An input from such a module contains the outputs of all its items.
    */
   readonly gathered: ReadonlySet<number>;
   /** The outputs for which a digest of each file must be reported. */

@@ -36,6 +36,7 @@ import {
   filesOfRow,
   submittedRows,
   type RowFile,
+  rowNeeds,
 } from '../../core/cell/spec/lists/rows.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 
@@ -164,7 +165,10 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
   const { modules } = run;
   const { inputs, inputHolders, item, checkpoint } = claim;
   const template = templateOf(claim);
-  const gathered = modules[template]!.needs.filter((need) => modules[need]!.foreach !== undefined);
+  const ofRow = rowNeeds(run, template);
+  const gathered = modules[template]!.needs.filter(
+    (need) => modules[need]!.foreach !== undefined && !ofRow.includes(need),
+  );
   return {
     inputs: [...inputs, ...rowFilesOf(modules[template]!, claim).map(({ ref }) => [ref!])],
     inputHolders,

@@ -91,32 +91,74 @@ scenario(
       );
     });
 
-    await step(
-      'a resumed row runs again if it is given the other rows of a dependency',
-      async () => {
-        const reader = (name: string, given: object): object => ({
-          foreach,
-          needs: 'first',
-          run: `echo ${name} \${{ item.id }} >> ${ledger}`,
-          ...given,
-        });
-        const pipeline = {
-          params: { samples: { type: 'table', default: 'ids.csv' } },
-          modules: {
-            first: { foreach, run: 'echo n=1 | tee f >> "$SKEIN_OUTPUT"', outputs: { f: 'f' } },
-            files: reader('files', { inputs: { ALL: '${{ needs.first.outputs.f }}' } }),
-            values: reader('values', { env: { ALL: '${{ needs.first.outputs.n }}' } }),
-          },
-        };
-        write('ids.csv', 'id\na\n');
-        await run(pipeline);
-        write('ids.csv', 'id\na\nb\n');
-        assert.equal(
-          await run(pipeline, ['--resume', 'latest']),
-          'files a, files b, values a, values b',
-        );
+    const lab = (cache: boolean, trim: object = {}, count: object = {}) => ({
+      params: {
+        samples: { type: 'table', default: 'ids.csv' },
+        other: { type: 'table', default: 'ids.csv' },
       },
-    );
+      modules: {
+        trim: {
+          foreach,
+          cache,
+          if: "item.id != 'skip'",
+          'continue-on-error': true,
+          run: 'test ${{ item.id }} != bad; echo n=${{ item.id }} | tee f >> "$SKEIN_OUTPUT"',
+          outputs: { f: 'f' },
+          ...trim,
+        },
+        align: {
+          foreach,
+          cache,
+          needs: 'trim',
+          inputs: { IN: '${{ needs.trim.outputs.f }}' },
+          run: `echo \${{ item.id }} $(cat "$IN") \${{ needs.trim.outputs.n }} | tee f >> ${ledger}`,
+          outputs: { f: 'f' },
+        },
+        count: {
+          foreach,
+          cache,
+          needs: ['trim', 'align'],
+          if: "needs.trim.outputs.n != 'a'",
+          run: `echo count \${{ item.id }} \${{ needs.align.result }} >> ${ledger}`,
+          ...count,
+        },
+      },
+    });
+    const ids = (...all: string[]): void => write('ids.csv', `id\n${all.join('\n')}\n`);
+    const resume = ['--resume', 'latest'];
+
+    await step('a row gets only the same row of a dependency, and only new rows run', async () => {
+      for (const cache of [true, false]) {
+        const flags = cache ? [] : resume;
+        ids('skip', 'a', 'bad', 'b');
+        assert.equal(await run(lab(cache)), 'a n=a a, b n=b b, count b success');
+        ids('c', 'b', 'skip', 'a');
+        assert.equal(await run(lab(cache), flags), 'c n=c c, count c success');
+        const changed = { run: 'echo n=${{ item.id }} | tee -a "$SKEIN_OUTPUT" | tr a A > f' };
+        assert.equal(await run(lab(cache, changed), flags), 'a n=A a');
+      }
+      assert.equal(
+        await skein(['runs', 'rerun', 'latest', '--module', 'align[3]']),
+        'a n=A a, count b success, count c success',
+      );
+      ids('skip', 'd', 'b');
+      assert.equal(await run(lab(true), ['--only', 'align (d)', '--only', 'align (b)']), 'd n=d d');
+      assert.equal(
+        await run(lab(true, {}, { if: 'always()' })),
+        'count d success, count skip skipped',
+      );
+    });
+
+    await step('a resumed row runs again if another row now has its input', async () => {
+      const numbered = { run: 'echo n=$SKEIN_ITEM_INDEX | tee f >> "$SKEIN_OUTPUT"' };
+      const only = ['--only', 'align'];
+      ids('a', 'b');
+      await run(lab(false, numbered), only);
+      ids('b', 'a');
+      assert.equal(await run(lab(false, numbered), [...only, ...resume]), 'a n=1 1, b n=0 0');
+      const gathered = lab(false, { ...numbered, foreach: '${{ params.other }}' });
+      assert.match(await run(gathered, [...only, ...resume]), /^a \[.*, b \[/);
+    });
 
     await step('a table that a module wrote is checked, and only its new rows run', async () => {
       const written = (text: string, cache = true): object => ({
@@ -129,19 +171,26 @@ scenario(
             needs: 'list',
             foreach: '${{ needs.list.outputs.sheet }}',
             cache,
-            run: `echo \${{ item.path }} \${{ item.name }} >> ${ledger}`,
+            run: `echo \${{ item.path }} \${{ item.name }} >> ${ledger}; echo \${{ item.path }} > f`,
+            outputs: { f: 'f' },
+          },
+          next: {
+            needs: ['list', 'each'],
+            foreach: '${{ needs.list.outputs.sheet }}',
+            cache,
+            run: `echo \${{ item.path }} >> ${ledger}`,
           },
         },
       });
-      assert.equal(await run(written('path,name\n007,a\n')), '007 a');
-      assert.equal(await run(written('path,name\n008,b\n007,a\n')), '008 b');
+      assert.equal(await run(written('path,name\n007,a\n')), '007, 007 a');
+      assert.equal(await run(written('path,name\n008,b\n007,a\n')), '008, 008 b');
       assert.match(output, /each \(008\)/);
       await skein(['runs', 'results', 'latest', '-o', 'csv']);
       assert.match(output, /path,name[^]*008,b/);
       await run(written('path,name\n007,a\n', false));
       assert.equal(
         await run(written('path,name\n009,c\n007,a\n', false), ['--resume', 'latest']),
-        '009 c',
+        '009, 009 c',
       );
       assert.equal(await run(written('path,nme\n007,a\n'), [], 1), '');
       assert.match(output, /table in output `sheet` has no column `name`/);

@@ -34,7 +34,7 @@ async function compile(
     list: (queries) =>
       Promise.resolve(
         queries.map(({ name, path }) =>
-          path === 'gone'
+          path.endsWith('gone')
             ? { problem: 'does not exist' }
             : {
                 kind: 'file',
@@ -105,6 +105,7 @@ test('resolves the paths of a table on a share within that share', async () => {
     compile(`id,reads\na,${cell}\n`, undefined, { t: 'share:lab/sheets/t.csv' });
   const [row] = submittedRows((await onShare('../raw/a.fq')).modules[0]!);
   assert.deepEqual(filesOfRow(row!)[0]!.ref!.share, { name: 'lab', path: 'raw/a.fq' });
+  await assert.rejects(onShare('raw\\gone'), /share:lab\/sheets\/raw.*directories with `\/`/);
   await assert.rejects(onShare('../../a.fq'), /could leave the share/);
   await assert.rejects(onShare(join(directory, 't.csv')), /differs between nodes/);
 });

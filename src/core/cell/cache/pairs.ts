@@ -10,6 +10,7 @@ import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { producingItem } from '../state/foreach.ts';
 import type { ModuleRecord } from '../state/state.ts';
+import { sameRow } from '../state/lists/same-row.ts';
 
 const listTexts = new WeakMap<ModuleSpec, string>();
 
@@ -19,6 +20,7 @@ function listText(module: ModuleSpec): string {
     const { source } = module.foreach!;
     // Two lists of nodes are decided separately, so they may differ.
     if (source.type === 'nodes') return `nodes of ${module.name}`;
+    if (module.rows?.param) return `table ${module.rows.param}`;
     const list =
       source.type === 'param'
         ? source.param
@@ -51,6 +53,7 @@ export function pairedItem(item: ModuleRecord, need: number): ModuleRecord | und
   let at: ModuleRecord | undefined = item;
   while (at !== undefined && !hasSameList(specOf(at), spec.modules[need]!))
     at = openNeeds(at) === 0 ? producingItem(at) : undefined;
+  if (at !== undefined && specOf(at).rows?.param) return sameRow(at, need);
   const expansion = expansions.get(need);
   return at && expansion && at.item < expansion.count
     ? modules[expansion.first + at.item]

@@ -33,6 +33,9 @@ import { cacheScope, visibleTrigger } from './scope.ts';
 import { imagesUsedBy } from '../images/pins.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { typedNumbersText, typedJson } from '../../lib/value-types.ts';
+import { isRowNeed, rowEnd, rowValues, sameRow } from '../state/lists/same-row.ts';
+import { rowNeeds } from '../spec/lists/rows.ts';
+import { own } from '../../lib/own.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -71,6 +74,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
     ...selectedNameParts(module),
     ...resources,
+    ...rowParts(module),
     ...pairedParts(state, module),
     ...workParts(state, module),
   ];
@@ -107,7 +111,7 @@ export function hashParts(parts: readonly CachePart[], hasher = new Hasher()): s
 function artifactParts(record: ModuleRecord): CachePart[] {
   const { run } = record;
   return filesOf(specOf(record)).inputs.flatMap((input) => {
-    if ('param' in input) return [];
+    if ('param' in input || isRowNeed(record, input.module)) return [];
     const refs = filesOfNeed(run, input.module, input.output);
     // The files of a `foreach` module are laid out differently, even if it has only one item.
     const isGathered = run.spec.modules[input.module]!.foreach !== undefined;
@@ -124,6 +128,7 @@ function artifactParts(record: ModuleRecord): CachePart[] {
  * given, unless they grow with the list of the module's items.
  */
 function dependencyParts(state: CellState, reader: ModuleRecord, need: number): CachePart[] {
+  if (isRowNeed(reader, need)) return [];
   const { run, template } = reader;
   const module = specOf(reader);
   const record = run.modules[need]!;
@@ -161,6 +166,27 @@ function orderingParts(record: ModuleRecord): CachePart[] {
   return (specOf(record).after ?? []).map((need) =>
     newPart('dependency', run.spec.modules[need]!.name, jsonText(needEnd(run, need)), unless),
   );
+}
+
+/** Describes what a row is given by the same row of its dependencies. */
+function rowParts(row: ModuleRecord): CachePart[] {
+  const { spec } = row.run;
+  const needs = rowNeeds(spec, row.template);
+  if (needs.length === 0) return [];
+  const inputs = filesOf(specOf(row)).inputs.flatMap((input, at) => {
+    if ('param' in input || !needs.includes(input.module)) return [];
+    const files = own(sameRow(row, input.module)?.outcome?.files, input.output);
+    const text = jsonText([at, input.output, files ? filesText(files) : null]);
+    return { ...newPart('input', input.variable, text), ...(files && { files }) };
+  });
+  const results = needs.map((need) =>
+    newPart(
+      'dependency',
+      spec.modules[need]!.name,
+      jsonText([rowEnd(row, need), rowValues(row, need)]),
+    ),
+  );
+  return [...inputs, ...results];
 }
 
 const pairedNeeds = new WeakMap<ModuleRecord, readonly number[]>();

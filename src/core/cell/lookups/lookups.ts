@@ -31,9 +31,9 @@ import type { Fence } from '../../lib/ids.ts';
 import { REUSABLE_PACKAGES_MAX } from '../spec/limits.ts';
 import { filesOf } from '../spec/files.ts';
 import { isNeverRebuilt, presentHolders } from '../state/copies.ts';
-import { producersOf } from '../state/foreach.ts';
 import { keyToStore, mustExecute } from './replacing.ts';
 import { resumedResult } from './resumed.ts';
+import { producersFor } from '../state/lists/same-row.ts';
 
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
 const LOOKUPS_PER_ENTRY_MAX = 2048;
@@ -148,7 +148,7 @@ function mayLackInputs(state: CellState, module: ModuleRecord): boolean {
   return (
     run.flow !== null &&
     filesOf(specOf(module)).inputs.some(
-      (input) => 'module' in input && producersOf(run, input.module).some(isLost),
+      (input) => 'module' in input && producersFor(module, input.module).some(isLost),
     )
   );
 }

@@ -8,16 +8,16 @@ import { ALL_CONTEXT_BITS, isIndexUnread, CONTEXT_BITS } from '../cache/context-
 import type { CachePart } from '../cache/parts.ts';
 import { receivedParts } from '../cache/run-parts.ts';
 import { mayUseIndex, cacheScope } from '../cache/scope.ts';
-import { earlierResult, entryOf, type EarlierResult, hasKeptResult } from '../rules/resume.ts';
+import { earlierResult, entryOf, type EarlierResult } from '../rules/resume.ts';
 import { supports } from '../spec/level.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { namesOfModule } from '../state/names/legacy-names.ts';
 import type { CellState, Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
-import { hasSameList, pairedItem } from '../cache/pairs.ts';
 import { filesOf } from '../spec/files.ts';
 import { scriptOf } from '../../../records/actions.ts';
+import { hasSameTable } from '../spec/lists/rows.ts';
 
 /** Returns the result that a module could take from the run that its run resumes. */
 export function resumedResult(
@@ -34,7 +34,7 @@ export function resumedResult(
     module,
     images,
     ({ outcome }) => mayUseIndex(run.spec, template, isIndexUnread(outcome)),
-    (earlier, need) => hasSameRow(state, module, earlier, need),
+    (earlier, need) => ignoresOtherRows(module, earlier, need),
   );
   if (typeof source !== 'object' || entry.forced || specOf(module).wait !== undefined)
     return source;
@@ -45,26 +45,19 @@ export function resumedResult(
 }
 
 /**
- * Whether a row of a table depends only on the same row of a dependency, as in a cache key, and that
- * row has kept its result.
+ * Whether a row has the same table as a dependency, and reads nothing of that one's other rows.
  * @param source The earlier result of `row`.
  */
-function hasSameRow(
-  state: CellState,
-  row: ModuleRecord,
-  source: ModuleRecord,
-  need: number,
-): boolean {
+function ignoresOtherRows(row: ModuleRecord, source: ModuleRecord, need: number): boolean {
   const { run, template } = row;
   const [spec, needed] = [specOf(row), run.spec.modules[need]!];
-  if (!spec.rows || !needed.rows || !hasSameList(spec, needed)) return false;
+  if (!hasSameTable(spec, needed)) return false;
   const seesOthers =
     cacheScope(run.spec, template).namesNeeds ||
     filesOf(spec).inputs.some((input) => 'module' in input && input.module === need) ||
     (scriptOf(spec.action) === undefined &&
       ((source.outcome?.unread ?? 0) & CONTEXT_BITS.needs) === 0);
-  const other = seesOthers ? undefined : pairedItem(row, need);
-  return other !== undefined && hasKeptResult(state, other, source.run);
+  return !seesOthers;
 }
 
 /** Memoises the comparison of a module, which all its items share. */

@@ -8,7 +8,14 @@ import { mutant } from '../../lib/mutants.ts';
 import { typesName } from '../../lib/value-types.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
 import { giveKey } from '../rules/cache.ts';
-import { endModule, expandAs, failList, failRun, moduleEvent } from '../rules/finish.ts';
+import {
+  endModule,
+  expandAs,
+  failList,
+  failRun,
+  moduleEvent,
+  resumeItems,
+} from '../rules/finish.ts';
 import { addEndedItems, isOutdated, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { supersedeClaims } from '../rules/reopen.ts';
 import { valuesBytes } from '../rules/summary.ts';
@@ -36,6 +43,8 @@ import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.t
 import { usedResults, warnOfUsedResult } from './used-results.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 import { isSkippedOffline, isUnreached, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
+import { wasBlocked } from '../state/lists/same-row.ts';
+import { rowNeeds } from '../spec/lists/rows.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */
 export function takeResults(
@@ -133,8 +142,14 @@ function takeItems(
     const skipped = theirs.nodes.map(() => false);
     if (ours === undefined) expandAs(state, template, skipped, events, theirs.nodes);
   } else if (ours === undefined) {
-    const skipped = itemsOf(other, theirs).map(({ phase }) => phase === 'skipped');
-    if (skipped.includes(false)) expandAs(state, template, skipped, events);
+    // Which rows lack the same row of a dependency follows from the results in this cell.
+    const hasRowNeeds = rowNeeds(template.run.spec, template.index).length > 0;
+    const skipped = itemsOf(other, theirs).map(
+      (item) => item.phase === 'skipped' && !(hasRowNeeds && wasBlocked(item)),
+    );
+    if (!skipped.includes(false)) return;
+    expandAs(state, template, skipped, events);
+    if (hasRowNeeds) resumeItems(state, template, events);
   } else if (theirs.count > 0 && specOf(template).effectful) {
     const lengths = { count: ours.count, other: theirs.count };
     if (ours.count !== theirs.count)

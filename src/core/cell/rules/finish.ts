@@ -64,6 +64,8 @@ import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
+import { blockingNeed, sameRow } from '../state/lists/same-row.ts';
+import { rowNeeds } from '../spec/lists/rows.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -360,9 +362,14 @@ function expand(
   const { first } = addItems(state, template, count, events, nodes);
   if (itemsUnder !== undefined && nodes === undefined)
     skipItems(state, template, itemsUnder, events);
+  const blocked = blockedRows(template);
+  for (const [row, note] of blocked) {
+    closeModule(state, row, 'skipped', note, events);
+    expansionOf(row).open--;
+  }
   if (count > 0 && expansionOf(run.modules[first]!).open > 0) return false;
   setOutcome(state, template, gathered(state, template), 0);
-  const note = sentence(count === 0 ? 'listEmpty' : 'conditionFalseForAll');
+  const note = blocked[0]?.[1] ?? sentence(count === 0 ? 'listEmpty' : 'conditionFalseForAll');
   closeModule(state, template, 'succeeded', note, events);
   return true;
 }
@@ -419,6 +426,21 @@ export function expandAs(
       events.push(moduleEvent(state, item));
     }
   }
+}
+
+/** Returns the unfinished rows that lack the same row of a dependency, each with its note. */
+function blockedRows({ run, index }: ModuleRecord): (readonly [ModuleRecord, string])[] {
+  if (rowNeeds(run.spec, index).length === 0) return [];
+  return itemsOf(run, run.expansions.get(index)!).flatMap((row) => {
+    const need = isFinal(row.phase) ? undefined : blockingNeed(row);
+    if (need === undefined) return [];
+    const other = sameRow(row, need);
+    const module = run.spec.modules[need]!.name;
+    const note = other
+      ? dependencyNote(other)
+      : sentence('dependencyEnded', { module, phase: 'skipped' });
+    return [[row, note] as const];
+  });
 }
 
 /** Skips the items whose condition is false. */
@@ -534,6 +556,10 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
         ? sentence('listChanged', { before, count })
         : sentence('listBroken', { before, error: count.problem });
     return giveUpList(state, template, message, events);
+  }
+  for (const [row, note] of blockedRows(template)) {
+    stopClaims(state, row, events);
+    endModule(state, row, 'skipped', note, events);
   }
   for (const item of itemsOf(run, expansion)) {
     if (item.phase !== 'waiting') continue;

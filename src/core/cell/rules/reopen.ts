@@ -30,6 +30,8 @@ import { needsFiles } from './reuse.ts';
 import { valuesBytes } from './summary.ts';
 import { unlistFinished } from './retention.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
+import { wasBlocked } from '../state/lists/same-row.ts';
+import { rowNeeds } from '../spec/lists/rows.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -81,6 +83,7 @@ export function reopenRun(
       if (module.phase === 'cancelled') return !failedLists.has(at);
       // A module that ran on no node has no failed item to take back.
       if (module.phase === 'skipped' && isUnreached(template)) return overruled.has(at);
+      if (isBehind && rowNeeds(spec, at).length > 0 && wasBlocked(module)) return true;
       if (module.phase === 'skipped')
         return (
           template.phase === 'skipped' &&

@@ -42,6 +42,7 @@ import { withOccasion } from '../occasions/results.ts';
 import { withTrustOfRerun } from '../secrets/trust.ts';
 import { isSkippedOffline } from '../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../waits/status.ts';
+import { lackingNeed } from '../state/lists/same-row.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -324,9 +325,10 @@ function takeItems(
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;
-    const isLeftOut = isAnswered && hasNoteCode(source, 'conditionFalse');
+    const module = run.modules[expansion.first + item]!;
+    const isLeftOut =
+      (isAnswered && hasNoteCode(source, 'conditionFalse')) || lackingNeed(module) !== undefined;
     if (source.phase === 'skipped' && (isLeftOut || hasNoteCode(source, 'nodeUnmatched'))) {
-      const module = run.modules[expansion.first + item]!;
       initPhase(module, 'skipped');
       Object.assign(module, {
         finishedAt: run.submittedAt,

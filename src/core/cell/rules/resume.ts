@@ -15,7 +15,7 @@ import { contentText } from '../spec/files.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
-import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.ts';
+import { isOnlyList, itemKey, itemKeysOf, producersOf, expansionOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { seesItsPlace } from '../cache/legacy-key.ts';
@@ -23,6 +23,7 @@ import { isUnreusable } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
+import { isRowNeed, sameRow } from '../state/lists/same-row.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -52,14 +53,14 @@ export function isResumed(module: ModuleRecord): boolean {
  * @param module A ready module or item, or a claimed one that has not started.
  * @param images The module's images, once they are known.
  * @param usesIndex Whether an earlier item's position counts. The default is the rule of level 5.
- * @param isUnaffected Whether an earlier result stands although a dependency has changed.
+ * @param ignoresOtherRows Whether an earlier result depends on only one row of a gathered dependency.
  */
 export function earlierResult(
   state: CellState,
   module: ModuleRecord,
   images?: readonly ImagePin[],
   usesIndex?: (source: ModuleRecord) => boolean,
-  isUnaffected?: (source: ModuleRecord, need: number) => boolean,
+  ignoresOtherRows?: (source: ModuleRecord, need: number) => boolean,
 ): EarlierResult {
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
@@ -96,7 +97,11 @@ export function earlierResult(
   const readsIndex = (spec: ModuleSpec): boolean =>
     usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
-    comparison.changedNeeds.every((need) => isUnaffected?.(source, need) === true) &&
+    comparison.changedNeeds.every(
+      (need) =>
+        (isRowNeed(module, need) || ignoresOtherRows?.(source, need) === true) &&
+        hasSameRow(state, module, source, need),
+    ) &&
     !isUnreusable(source) &&
     !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
@@ -125,18 +130,42 @@ function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {
     .every(({ phase, reusedFrom }) => phase === 'skipped' || origins.has(reusedFrom));
 }
 
-/** Whether an item has succeeded with the very result that it had in the resumed run. */
-export function hasKeptResult(state: CellState, item: ModuleRecord, before: RunRecord): boolean {
-  const entry = entryOf(item);
-  const expansion = entry && before.expansions.get(entry.earlier);
-  if (!entry || !expansion || item.phase !== 'succeeded') return false;
-  const at = earlierItem(
-    item,
-    entry,
-    compare(state, item.run.modules[item.template]!, before, entry),
+/** Whether the same row of a dependency gives `row` what it gave the earlier result `source`. */
+function hasSameRow(
+  state: CellState,
+  row: ModuleRecord,
+  source: ModuleRecord,
+  need: number,
+): boolean {
+  const now = sameRow(row, need);
+  const old = now && earlierRow(state, now, source);
+  if (!now || old?.phase !== now.phase) return false;
+  if (now.phase === 'skipped') return true;
+  const outputs = outputsText(now, () => true);
+  // A row that ran again and has no outputs can only matter through its side effects.
+  return (
+    outputs === outputsText(old, () => true) &&
+    (outputs !== '' || now.reusedFrom === (old.reusedFrom || source.run.number))
   );
-  const old = at >= 0 && at < expansion.count ? before.modules[expansion.first + at] : undefined;
-  return old?.phase === 'succeeded' && item.reusedFrom === (old.reusedFrom || before.number);
+}
+
+/** Returns the earlier version of a dependency's row, from which `source` was made. */
+function earlierRow(
+  state: CellState,
+  row: ModuleRecord,
+  source: ModuleRecord,
+): ModuleRecord | undefined {
+  const before = source.run;
+  const names = namesOfModule(specOf(row));
+  const earlier = specOf(source).needs.find((at) => names.includes(before.spec.modules[at]!.name));
+  const { first = 0, count = 0 } = before.expansions.get(earlier ?? -1) ?? {};
+  if (count === expansionOf(source).count && before.spec.unplaceable === undefined)
+    return before.modules[first + source.item];
+  // One of the two modules had only selected rows, and a finished run does not record which.
+  const entry = entryOf(row);
+  if (entry === undefined) return undefined;
+  const at = earlierItem(row, entry, compare(state, row.run.modules[row.template]!, before, entry));
+  return at >= 0 && at < count ? before.modules[first + at] : undefined;
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */
@@ -152,7 +181,7 @@ function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Compar
 interface Comparison {
   /** Identifies the state of the two runs from which the other fields are derived. */
   readonly stamp: string;
-  /** The dependencies that give the module something else than in the earlier run. */
+  /** The dependencies that give the module something else, or that are compared row by row. */
   readonly changedNeeds: readonly number[];
   /** For a list that a dependency produces, the earlier indexes of each item by its key. */
   readonly items: ReadonlyMap<string, ReadonlySet<number>>;
@@ -185,6 +214,7 @@ function compare(
     namesOfModule(run.spec.modules[need]!).flatMap((name) => earlierNeeds.get(name) ?? [])[0];
   const changedNeeds = spec.needs.filter((need) => {
     const earlier = earlierOf(need);
+    if (isRowNeed(template, need)) return true;
     return earlier === undefined || !isSameDependency(state, spec, run, need, before, earlier);
   });
   const nodes = nodesOf(before, entry.earlier)?.map(({ nodeId }) => nodeId);

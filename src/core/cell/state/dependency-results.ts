@@ -8,6 +8,7 @@ import { producersOf } from './foreach.ts';
 import { NEED_FAILURES_MAX } from '../spec/limits.ts';
 import { shownError } from '../spec/sentences.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
+import { rowNeeds } from '../spec/lists/rows.ts';
 
 export const results = ['success', 'failure', 'skipped', 'cancelled'] as const;
 
@@ -69,6 +70,8 @@ export function neverStarted(run: RunRecord, position: number): boolean {
 export function mayLackNeeds(module: ModuleRecord): boolean {
   return (
     module.run.flow !== null &&
-    specOf(module).needs.some((need) => module.run.modules[need]!.phase !== 'succeeded')
+    // A module over a table succeeds even if some of its rows are skipped.
+    (rowNeeds(module.run.spec, module.template).length > 0 ||
+      specOf(module).needs.some((need) => module.run.modules[need]!.phase !== 'succeeded'))
   );
 }

@@ -175,9 +175,17 @@ export function valuesOfNeed(
 /** Memoises `withoutTypes`, because later steps recognise values by identity. */
 const untyped = new WeakMap<Outcome['values'], Outcome['values']>();
 
-/** Returns the output values that `reader` gets from its dependency at `position`. */
-export function valuesFor(run: RunRecord, reader: ModuleSpec, position: number): Outcome['values'] {
-  const values = valuesOfNeed(run, position, omitsFailedValues(run.spec, reader, position));
+/**
+ * Returns the output values that `reader` gets from its dependency at `position`.
+ * @param from The position of one of its items, to get only that item's values.
+ */
+export function valuesFor(
+  run: RunRecord,
+  reader: ModuleSpec,
+  position: number,
+  from = position,
+): Outcome['values'] {
+  const values = valuesOfNeed(run, from, omitsFailedValues(run.spec, reader, position));
   if (getsTypes(run.spec, reader)) return values;
   const plain = untyped.get(values) ?? withoutTypes(values);
   if (plain !== values) untyped.set(values, plain);

@@ -5,7 +5,7 @@
  */
 import { liveFences, specOf } from '../../cell/state/accessors.ts';
 import { mustRebuildIfLost, presentHolders, consumedFiles } from '../../cell/state/copies.ts';
-import { listedFile, producersOf } from '../../cell/state/foreach.ts';
+import { listedFile } from '../../cell/state/foreach.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
 import {
@@ -21,6 +21,7 @@ import type { Slice } from '../../lib/slice.ts';
 import { moduleLabel } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { producersFor, isRowNeed } from '../../cell/state/lists/same-row.ts';
 
 /** A set of modules: their count, and labels such as `ab3d/encode` for the first few. */
 export interface Affected {
@@ -165,11 +166,12 @@ function* remade(
     if (slice.spent(FILE_STEPS)) yield undefined;
     const listed = module.item === -1 ? undefined : listedFile(module)?.producer;
     const sources = listed === undefined ? [] : [listed];
-    if (!looked.has(module.template)) {
-      looked.add(module.template);
-      for (const input of consumedFiles(specOf(module)))
-        if (module.item === -1 || specOf(module).foreach?.source !== input)
-          for (const source of producersOf(run, input.module)) sources.push(source);
+    const isFirst = !looked.has(module.template);
+    looked.add(module.template);
+    for (const input of consumedFiles(specOf(module))) {
+      if (!isFirst && !isRowNeed(module, input.module)) continue;
+      if (module.item === -1 || specOf(module).foreach?.source !== input)
+        for (const source of producersFor(module, input.module)) sources.push(source);
     }
     for (const source of sources) {
       if (!isLost.has(source) || again.has(source)) continue;

@@ -70,6 +70,34 @@ export function tableParams(spec: RunSpec): readonly string[] {
   ]);
 }
 
+/** Identifies the table of a module within its run. It is '' if there is none. */
+function tableOf({ rows, foreach }: ModuleSpec): string {
+  if (rows === undefined) return '';
+  const source = foreach?.source;
+  return source?.type === 'value' ? `${source.module} ${source.output}` : rows.param;
+}
+
+export function hasSameTable(one: ModuleSpec, other: ModuleSpec): boolean {
+  return tableOf(one) !== '' && tableOf(one) === tableOf(other);
+}
+
+const NO_NEEDS: readonly number[] = [];
+
+/**
+ * Returns the dependencies over a module's own table parameter, of which each row gets only the same
+ * row. A table that a module wrote has none, because a rebuild may put other rows at its positions.
+ */
+export function rowNeeds(
+  { modules }: Pick<RunSpec, 'modules'>,
+  template: number,
+): readonly number[] {
+  const module = modules[template]!;
+  if (!module.rows?.param) return NO_NEEDS;
+  return module.needs.filter(
+    (need) => hasSameTable(module, modules[need]!) && module.after?.includes(need) !== true,
+  );
+}
+
 export function usesTables({ rows, files }: ModuleSpec): boolean {
   return rows !== undefined || files?.outputs.some(({ table }) => table !== undefined) === true;
 }

@@ -11,6 +11,7 @@ import { isCleanup, omitsFailedValues } from './rule.ts';
 import { clip } from '../mutate.ts';
 import { withWarning } from '../note-warnings.ts';
 import { hasNoteCode, type CodedNote } from '../note-codes.ts';
+import { isRowNeed } from '../lists/same-row.ts';
 
 /** This leaves room for the whole warning in a note. */
 const DIFFERENCES_LENGTH_MAX = 120;
@@ -48,6 +49,8 @@ function hasFailed({ phase }: ModuleRecord): boolean {
 function differenceOf(reader: ModuleRecord, need: number): string | undefined {
   const { run } = reader;
   const spec = specOf(reader);
+  // The rows that take an artifact of a failed row are skipped.
+  if (isRowNeed(reader, need) && omitsFailedValues(run.spec, spec, need)) return undefined;
   const producers = producersOf(run, need);
   const count = producers.filter((each) => hasFailed(each) && hasValues(each)).length;
   const hasItems = run.expansions.has(need);

@@ -1,0 +1,86 @@
+/** Tests rows whose dependency has no result for the same row. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Files, left, makes, takes } from '../support/files-cells.ts';
+import { failed, module, succeeded } from '../support/cells.ts';
+import { list, over, phases } from '../support/foreach-cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
+import { refuseLostFiles } from '../../../../src/executor/node/execution-message.ts';
+import { executionOf } from '../../../../src/runtime/worker/execution.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+
+const rows = { rows: { param: 't' }, ...over(list({ id: 'a' }, { id: 'b' })) };
+const trim = module('trim', [], {
+  ...rows,
+  ...makes([], 'o'),
+  continueOnError: true,
+  retry: { attempts: 1 },
+});
+const align = module('align', [0], { ...rows, ...makes([takes(0)]) });
+const [TRIM_A, TRIM_B, ALIGN_A, ALIGN_B] = [2, 3, 4, 5];
+
+function cellOf(nodes: string): Files {
+  const cell = new Files(nodes);
+  cell.apply({ type: 'level', level: LEVEL });
+  return cell;
+}
+
+test('skips a row, even a running one, if the rebuild of its input fails', () => {
+  for (const isRunning of [false, true]) {
+    const cell = cellOf('ab');
+    const run = cell.submit([trim, align]);
+    cell.done(run, TRIM_A, 'a', left('o'));
+    cell.done(run, TRIM_B, 'b', left('o'));
+    if (isRunning) cell.claim(run, ALIGN_A, cell.sessions['b']!);
+    cell.gone('a');
+    cell.lose(run, TRIM_A);
+    cell.done(run, TRIM_A, 'b', failed());
+    assert.equal(cell.restored().module(run, ALIGN_A).note, 'needs trim[0], which failed');
+    cell.done(run, ALIGN_B, 'b', succeeded());
+    assert.equal(cell.phase(run), 'succeeded');
+  }
+});
+
+test('fails only the row whose input is lost and will not be rebuilt', () => {
+  const cell = cellOf('ab');
+  const three = over(list({ id: 'a' }, { id: 'b' }, { id: 'c' }));
+  const run = cell.submit([trim, align].map((one) => ({ ...one, foreach: three.foreach! })));
+  cell.done(run, 2, 'a', left('o'));
+  cell.done(run, 3, 'b', left('o'));
+  cell.done(run, 4, 'b', failed());
+  cell.gone('a');
+  const start = (index: number): void => {
+    const row = cell.module(run, index);
+    refuseLostFiles(
+      executionOf(assignItemOf(cell.state, row, row.fence), row.run.runId, row.run.spec),
+    );
+  };
+  assert.throws(() => start(5), /files of trim \(a\) are lost/);
+  start(6);
+});
+
+test('skips a row that was left out of the list of its dependency', () => {
+  const cell = cellOf('a');
+  const selected = over({ type: 'list', values: [{ id: 'b' }], indexes: [1] });
+  const run = cell.submit([{ ...trim, foreach: selected.foreach! }, align]);
+  cell.done(run, 2, 'a', left('o'));
+  assert.deepEqual(phases(cell, run).slice(3), ['align[0] skipped', 'align[1] ready']);
+});
+
+test('runs a skipped row if its input was made on the other side of a partition', () => {
+  const cell = cellOf('ab');
+  const run = cell.submit([trim, align]);
+  cell.done(run, TRIM_B, 'a', left('o'));
+  const other = Object.assign(new Files(''), copyOf(cell));
+  goOn(other, ['a']);
+  other.sessions['c'] = other.open('c');
+  other.done(run, TRIM_A, 'c', left('o'));
+  cell.done(run, TRIM_A, 'a', failed());
+  assert.equal(cell.module(run, ALIGN_A).phase, 'skipped');
+  // An execution in progress makes the merge keep this side's record.
+  cell.claim(run, ALIGN_B, cell.sessions['a']!);
+  handOver(other.state, cell);
+  isWhole(cell);
+  assert.equal(cell.module(run, ALIGN_A).phase, 'ready');
+});
