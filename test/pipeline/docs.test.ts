@@ -41,7 +41,9 @@ function givenTo({ params }: Pipeline): Record<string, string> {
   const wanted = Object.entries(params).filter(
     ([, { type, required }]) => required && (type === 'file' || type === 'files'),
   );
-  return Object.fromEntries(wanted.map(([name]) => [name, 'steps.ts']));
+  return Object.fromEntries(
+    wanted.map(([name, { table }]) => [name, table === undefined ? 'steps.ts' : 'sheet.csv']),
+  );
 }
 
 interface Ended {
@@ -70,11 +72,12 @@ test('every example file in the manual has a unique name', () => {
 test('every pipeline in the manual compiles unless it is intentionally invalid [full]', async (t) => {
   const folder = await folderWith(
     t,
-    // The examples also refer to two files that the pages do not show.
+    // The examples also refer to files that the pages do not show.
     {
       ...Object.fromEntries(files.map(({ name, text }) => [name, text])),
       'web/package.json': '{}',
       'sizes.env': 'UNIT=kB',
+      'sheet.csv': 'sample,reads,depth\n007,steps.ts,30',
     },
   );
   for (const { name } of files.filter(

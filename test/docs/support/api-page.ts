@@ -52,6 +52,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|links|activity|cluster))/],
   ['HTTP workers', /^\/api\/v1\/(?:workers|claims|nodes\/\{worker\})/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
+  ['Shares', /^\/api\/v1\/shares/],
   ['Triggers', /^\/api\/v1\/triggers/],
   ['Secrets', /^\/api\/v1\/secrets/],
   ['Notifications', /^\/api\/v1\/receivers/],
