@@ -14,6 +14,7 @@ import {
   itemOf,
   presentHolders,
   consumedFiles,
+  isAwaitedLeftOver,
 } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { learnedDurationMs } from '../../core/cell/state/history/duration-history.ts';
@@ -363,6 +364,7 @@ export class Copies {
     if (
       !isWanted &&
       !(isUnconfirmed(module) && mustRebuildIfLost(module)) &&
+      !isAwaitedLeftOver(this.#init.state(), module) &&
       !this.#isHandedOver(module)
     )
       return false;
@@ -442,12 +444,7 @@ export class Copies {
    */
   #isLost({ module, lostAt, missedAt, asking }: Short, now: number): boolean {
     const state = this.#init.state();
-    if (
-      lostAt === undefined ||
-      !mustRebuildIfLost(module) ||
-      invalidateProblem(state, module) !== ''
-    )
-      return false;
+    if (lostAt === undefined || invalidateProblem(state, module) !== '') return false;
     const isGone = module.holders.length === 0;
     if (!isGone && now - lostAt < graceMs(state, module)) return false;
     if (isUnconfirmed(module) && asking.size === 0 && now - lostAt >= COPY_WAIT_MS) return true;

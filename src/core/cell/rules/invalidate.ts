@@ -11,7 +11,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts';
 import { forgetResult } from './cache.ts';
 import { judge } from '../state/conditions.ts';
-import { mustRebuildIfLost, presentHolders } from '../state/copies.ts';
+import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/copies.ts';
 import { failRun, moduleEvent } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';
@@ -21,6 +21,7 @@ import { ok, type Applied, rejected } from '../spec/reply.ts';
 import {
   isFinal,
   moduleAt,
+  openModules,
   type CellState,
   type ModuleRecord,
   type RunRecord,
@@ -52,7 +53,8 @@ export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>)
  * rule.
  */
 export function invalidateProblem(state: CellState, module: ModuleRecord): string {
-  if (!mustRebuildIfLost(module)) return 'its outputs are no longer needed';
+  const blocksRun = isAwaitedLeftOver(state, module) && openModules(module.run) === 0;
+  if (!mustRebuildIfLost(module) && !blocksRun) return 'its outputs are no longer needed';
   return presentHolders(state, module).length > 0 ? 'a live node still has its outputs' : '';
 }
 
@@ -60,6 +62,8 @@ function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent
   const { run } = module;
   const spec = specOf(module);
   const loss = lostText(state, module);
+  if (isAwaitedLeftOver(state, module))
+    return failRun(state, run, sentence('lostLeftOver', { loss, module: spec.name }), events);
   if (spec.effectful)
     return failRun(
       state,

@@ -210,6 +210,8 @@ export const featureLevels = {
   libcCacheKeys: 6,
   /** A run can bypass the result cache, and records its given parameters. */
   repeats: 6,
+  /** A run fails if it waits only for reused files that are lost and cannot be rebuilt. */
+  lostLeftOvers: 6,
   /** An item keeps `Outcome.unread`, so that `--resume` knows what it read. */
   unreadOfItems: 6,
   /** Outcomes keep their CPU time, and whether their peak memory is exact. */

@@ -234,6 +234,9 @@ export const reasons = {
     stored:
       'IMAGE_CONFLICT: {image} changed during a partition, and the two sides used different images',
   },
+  lostLeftOver: {
+    stored: 'OUTPUT_LOST: {loss}, and {module} has already failed; a rerun will rebuild the files',
+  },
   lostAfterApproval: {
     stored: 'OUTPUT_LOST: {loss}, and rebuilt outputs would bypass the approval {module}',
   },

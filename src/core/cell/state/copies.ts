@@ -7,6 +7,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from './accessors.ts';
 import { filesOf } from '../spec/files.ts';
+import { supports } from '../spec/level.ts';
 import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../spec/limits.ts';
 import { editModule } from './mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from './state.ts';
@@ -143,6 +144,15 @@ function mayBeOfUse(module: ModuleRecord): boolean {
 function isLeftOver({ run, template, item }: ModuleRecord): boolean {
   const { phase } = run.modules[template]!;
   return item !== -1 && isFinal(phase) && phase !== 'succeeded';
+}
+
+/** Whether a run waits for the confirmation of an item's reused files, but cannot rebuild them. */
+export function isAwaitedLeftOver({ level }: CellState, module: ModuleRecord): boolean {
+  return (
+    module.run.unconfirmed.has(module.index) &&
+    isLeftOver(module) &&
+    supports(level, 'lostLeftOvers')
+  );
 }
 
 /**

@@ -5,6 +5,7 @@ import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { failed, module, succeeded } from '../support/cells.ts';
 import { Files, left, makes, takes } from '../support/files-cells.ts';
+import { list, over } from '../support/foreach-cells.ts';
 
 const work = module('a', [], { ...makes([], 'o'), cache: true });
 /** a makes o, b takes it and gives p. */
@@ -195,4 +196,21 @@ test('a rerun waits for reused artifacts to be verified, except those of effectf
     cell.says(reply.run, 0, true);
     assert.equal(cell.phase(reply.run), 'succeeded');
   }
+});
+
+test('a run fails instead of waiting forever for the lost cached artifacts of a failed `foreach`', () => {
+  const cell = new Cached('a');
+  cell.apply({ type: 'level', level: 6 });
+  const each = module('a', [], { ...work, ...over(list('x', 'y')), continueOnError: true });
+  const first = cell.submit([each]);
+  cell.done(first, 1, 'a', left('o'));
+  cell.done(first, 2, 'a', failed());
+  const run = cell.submit([each]);
+  cell.reuse(run, 1);
+  assert.equal(cell.phases(run), 'expanded succeeded ready');
+  cell.done(run, 2, 'a', failed());
+  cell.says(run, 1, false);
+  cell.lose(run, 1);
+  assert.equal(cell.restored().phase(run), 'failed');
+  assert.match(cell.state.runs.get(run)!.reason, /^OUTPUT_LOST: .*a rerun will rebuild/);
 });
