@@ -69,7 +69,7 @@ export const rerun = defineCommand({
     if (isHumanReadable(flags.output))
       line(
         io.stderr,
-        `This rerun uses the original pipeline and files. To use the current ones: skein run FILE --resume RUN`,
+        `This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN`,
       );
     if (flags.failed === true || flags.module !== undefined)
       await (

@@ -127,7 +127,7 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     await skein(0, ['runs', 'download', run, '--final', '--out', join(root, 'download')]);
     await skein(0, ['runs', 'watch', run, '--out', join(root, 'watch')], second);
     const said = await skein(0, ['runs', 'rerun', run, '--out', join(root, 'rerun')]);
-    assert.match(said, /original pipeline and files.*--resume/);
+    assert.match(said, /original pipeline and uploaded files.*--resume/);
     assert.equal(executed().length, 1 + 6 + 5, 'a rerun of a resumed run reuses nothing');
     for (const way of ['download', 'watch', 'rerun'])
       assert.deepEqual(read(join(root, way)), whole, way);
