@@ -10,7 +10,7 @@ import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import type { PathMatcher } from '../../core/patterns/pattern.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { READ_BYTES, WATCHED_ENTRIES_MAX } from './limits.ts';
-import { watchMatcher } from './patterns.ts';
+import { watchMatcher } from '../../pipeline/files/watch-patterns.ts';
 
 export interface ListedFile {
   /** The path relative to the watched directory, with `/` as the separator. */

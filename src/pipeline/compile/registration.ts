@@ -1,11 +1,14 @@
 /** Compiles a pipeline into what `skein trigger add` registers. */
+import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
+import type { FilesTrigger } from '../../records/automation/files.ts';
 import { recompiles, suppliedParams, type PipelineOn } from '../fields/pipeline/on/on.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { putTree } from '../files/submit-files.ts';
+import { watchMatcher } from '../files/watch-patterns.ts';
 import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
@@ -92,6 +95,7 @@ export async function compileRegistration(
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
   if (usesShares(spec) && spec.origin === undefined)
     throw notRecompilable(pipeline, 'list its shares for each run');
+  for (const doubt of on?.files ? loopDoubts(on.files, spec) : []) onDoubt?.(doubt);
   const placeholders = [...standIns.map(([name]) => name), ...(isRemote ? [sourceParam('')] : [])];
   const sourceSecret = pipeline.remote?.secret;
   return {
@@ -101,6 +105,23 @@ export async function compileRegistration(
     ...(sourceSecret && { sourceSecret }),
     given: givenNames(given, options.beside?.defaultFiles),
   };
+}
+
+/** It only warns, because the names of published files are not known before a run. */
+function loopDoubts({ path, glob }: FilesTrigger, { modules }: RunSpec): string[] {
+  const isWatched = (to: string): boolean => {
+    if (!to.startsWith(`${path}/`)) return to === path;
+    const below = to.slice(path.length + 1);
+    // A pattern such as `!done/**` excludes the files, but not their directory.
+    return watchMatcher(glob)(below, true) && watchMatcher(['**', ...glob])(`${below}/*`);
+  };
+  const destinations = modules.flatMap(({ publishes }) => publishes ?? []).map(sharePathText);
+  return [...new Set(destinations)]
+    .filter(isWatched)
+    .map(
+      (to) =>
+        `this pipeline watches ${to} and publishes there, so each published file that \`glob\` matches starts another run; publish to another directory, or make sure that \`glob\` excludes the results`,
+    );
 }
 
 /** Returns a placeholder for a file parameter. It is a real blob, because nodes fetch it. */

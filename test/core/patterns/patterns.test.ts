@@ -18,7 +18,7 @@ import { hashFilesMatcher } from '../../../src/core/patterns/selection.ts';
 import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 import { packCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { NothingFound, OutputFinder } from '../../../src/executor/workdir/find-outputs.ts';
-import { watchMatcher } from '../../../src/io/watch/patterns.ts';
+import { watchMatcher } from '../../../src/pipeline/files/watch-patterns.ts';
 import { findFiles } from '../../../src/pipeline/files/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../src/pipeline/files/glob.ts';
 import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/ignore-rules.ts';

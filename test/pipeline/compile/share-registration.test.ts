@@ -18,7 +18,10 @@ async function register(module: object, top: object = {}, hasText = true) {
   const loaded = await loadPipeline({ text, directory: null });
   const pipeline = hasText ? loaded : { ...loaded, origin: { ...loaded.origin, text: '' } };
   const place = Object.assign(new DryRunUploads(), { shares: emptyShare });
-  return compileRegistration(pipeline, {}, { place, directory: null });
+  const doubts: string[] = [];
+  const onDoubt = (doubt: string): void => void doubts.push(doubt);
+  const { spec } = await compileRegistration(pipeline, {}, { place, directory: null, onDoubt });
+  return { spec, doubts };
 }
 
 const webhook = {
@@ -41,4 +44,17 @@ test('a trigger is refused if a single file on its share is missing', async () =
 
 test('a trigger with a share is refused if nodes cannot compile its pipeline', async () => {
   await assert.rejects(register({ foreach: 'share:a/*' }, {}, false), /cannot list its shares/);
+});
+
+test('a trigger that publishes where it watches gets a warning', async () => {
+  const warns = async (publish: string, ...glob: string[]): Promise<boolean> => {
+    const top = { params: { f: { type: 'file' } }, on: { files: { path: 'share:a/in', glob } } };
+    const { doubts } = await register({ outputs: { o: '*.fq' }, publish }, top);
+    return doubts.join().includes('starts another run');
+  };
+  assert.ok(await warns('share:a/in/', '*.fq'));
+  assert.ok(await warns('share:a/in/done', '**/*.fq'));
+  assert.ok(!(await warns('share:a/in/done', '*.fq')));
+  assert.ok(!(await warns('share:a/in/done', '**/*.fq', '!done/**')));
+  assert.ok(!(await warns('share:a/index', '**')));
 });

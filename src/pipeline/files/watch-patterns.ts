@@ -1,7 +1,7 @@
 /** The patterns of a file trigger. */
 import { expandBraces } from '../../core/patterns/braces.ts';
 import type { PathMatcher } from '../../core/patterns/pattern.ts';
-import { dotGlobMatcher, globOf } from '../../pipeline/files/glob.ts';
+import { dotGlobMatcher, globOf } from './glob.ts';
 
 /**
  * Returns a test for whether the patterns select a file, or could select one in a directory. Its
