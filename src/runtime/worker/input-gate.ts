@@ -245,7 +245,9 @@ export class InputGate {
       const recorded = `the claim lists ${given.inputs.length} inputs, but the module declares ${inputs.length}`;
       return this.#fail(gathering, { error: new SkeinError('MODULE_INPUT', recorded) });
     }
-    const named = code === undefined ? refs : [code, ...refs];
+    // A publisher fetches a single file only once it knows that the share lacks it.
+    const needed = execution.spec.publishes ? refs.filter(({ kind }) => kind === 'tree') : refs;
+    const named = code === undefined ? needed : [code, ...needed];
     const lack = yield* this.#fetch(gathering, named.flatMap(namesOf), named.every(isSmallRef));
     if (lack !== undefined) return this.#fail(gathering, lack);
     if (code !== undefined) this.#recent.codeChecked(code, execution.runId);

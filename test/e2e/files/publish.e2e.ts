@@ -1,8 +1,10 @@
 /** A node publishes outputs to its share, and restores them without repeating the work. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { cidOf } from '../../../src/protocol/cid.ts';
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';
@@ -38,6 +40,11 @@ modules:
     publish: share:lab/results/a
 `;
 
+const expiring = `modules:
+  kept: { run: echo same > f, cache: strict, outputs: { o: f }, publish: share:lab/kept }
+  gone: { run: echo same > g, cache: strict, outputs: { o: g }, publish: share:lab/gone }
+`;
+
 scenario('outputs are published to a share', {}, async (cluster, step) => {
   const cwd = join(cluster.root, 'project');
   const ledger = join(cwd, 'ran');
@@ -45,6 +52,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
   write(cwd, {
     'p.yaml': pipeline(ledger),
     'typo.yaml': pipeline(ledger).replace('share:lab', 'share:lba'),
+    'e.yaml': expiring,
     'c.yaml': collisions,
     'nas/.skein-share': '',
     'ran.c': '',
@@ -99,5 +107,13 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     rmSync(at('y'), { recursive: true });
     skein(1, 'runs', 'rerun', 'latest', '--failed');
     assert.equal(content('y/z/f'), '1\n');
+  });
+  await step('a deleted file is made again if its artifact is gone too', async () => {
+    skein(0, 'run', 'e.yaml');
+    skein(0, 'blob', 'rm', cidOf('raw', hash('sha256', 'same\n', 'buffer')));
+    rmSync(at('gone/g'));
+    // An intact file needs no artifact.
+    assert.doesNotMatch(skein(0, 'run', 'e.yaml'), /publish kept .*could not be fetched/);
+    assert.equal(content('gone/g'), 'same\n');
   });
 });
