@@ -18,7 +18,7 @@ import {
 } from '../../core/cell/state/dependency-results.ts';
 import { idempotencyKeyOf } from '../../core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../core/cell/state/inputs.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
+import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { own } from '../../core/lib/own.ts';
 import { absentSources } from '../../core/plan/absent-inputs.ts';

@@ -101,7 +101,7 @@ function* layOut(
     const maker = `output ${input.output} of ${producer.name}`;
     const other = others[at - (refs.length - others.length)];
     const trees = lists.slice(next, (next += refs[at]!.length));
-    for (const entry of trees.values().flatMap(withLinksFollowed)) {
+    for (const entry of entriesOf(trees)) {
       if (typeof entry === 'string') return `${maker} ${entry}`;
       if (++count % FILES_PER_TURN === 0) yield* wait((done) => void context.after(0, done));
       const isFile = 'cid' in entry;
@@ -126,6 +126,10 @@ function* layOut(
     }
   }
   return layout;
+}
+
+function* entriesOf(trees: readonly FileTree[]): ReturnType<typeof withLinksFollowed> {
+  for (const tree of trees) yield* withLinksFollowed(tree);
 }
 
 function collision(path: string, first: string, second: string): string {
