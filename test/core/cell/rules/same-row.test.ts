@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Files, left, makes, takes } from '../support/files-cells.ts';
-import { failed, module, succeeded } from '../support/cells.ts';
+import { failed, module, succeeded, capabilities, spec } from '../support/cells.ts';
 import { list, over, phases } from '../support/foreach-cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 import { refuseLostFiles } from '../../../../src/executor/node/execution-message.ts';
 import { executionOf } from '../../../../src/runtime/worker/execution.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { skipUnplaceable } from '../../../../src/pipeline/compile/skip-unplaceable.ts';
 
 const rows = { rows: { param: 't' }, ...over(list({ id: 'a' }, { id: 'b' })) };
 const trim = module('trim', [], {
@@ -60,11 +61,17 @@ test('fails only the row whose input is lost and will not be rebuilt', () => {
   start(6);
 });
 
-test('skips a row that was left out of the list of its dependency', () => {
+test('skips a row that --skip-unplaceable has removed from its dependency', () => {
   const cell = cellOf('a');
-  const selected = over({ type: 'list', values: [{ id: 'b' }], indexes: [1] });
-  const run = cell.submit([{ ...trim, foreach: selected.foreach! }, align]);
-  cell.done(run, 2, 'a', left('o'));
+  const requires = [{ ...trim.requires, labels: ['absent'] }, trim.requires];
+  const items = over({ type: 'list', values: [{ id: 'a' }, { id: 'b' }], requires });
+  const first = module('trim', [], { ...rows, ...items, ...makes([], 'o'), excusedItems: [0] });
+  const { modules } = skipUnplaceable(spec([first, align]), [
+    { version: '1', capabilities: capabilities() },
+  ]);
+  const run = cell.submit(modules);
+  cell.sessions['c'] = cell.open('c', { capabilities: { tools: modules[0]!.requires.tools } });
+  cell.done(run, 2, 'c', left('o'));
   assert.deepEqual(phases(cell, run).slice(3), ['align[0] skipped', 'align[1] ready']);
 });
 
