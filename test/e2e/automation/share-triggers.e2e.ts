@@ -46,6 +46,13 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
     );
     return trigger('add', at(`${name}.json`));
   };
+  /** Adds a trigger without the cost of the CLI. */
+  const register = async (name: string, pipeline: object): Promise<void> => {
+    const text = JSON.stringify({ env: { LEDGER: cluster.ledger }, ...pipeline });
+    const { body } = await node.ask('POST', '/api/v1/triggers:compile', { pipeline: text });
+    const answer = await node.ask('POST', '/api/v1/triggers', { ...(body as object), name });
+    assert.ok(answer.status < 300, JSON.stringify([body, answer]));
+  };
   const view = (name: string) => node.get<TriggerJson>(`/api/v1/triggers/${name}`);
   const lines = (): string[] =>
     readFileSync(cluster.ledger, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
@@ -86,7 +93,7 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
       writeFileSync(at('nas/sheet.csv'), `id,note\n${rows.join('')}`);
     };
     write('old');
-    await add('sheet', {
+    await register('sheet', {
       on,
       params: { rows: { type: 'table', default: 'share:lab/sheet.csv' } },
       modules: { m: { foreach: '${{ params.rows }}', run: 'echo "${{ item.id }}" >> "$LEDGER"' } },
@@ -111,7 +118,7 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
   });
 
   await step('each watched file runs once in place, although the share goes away', async () => {
-    await add('drop', {
+    await register('drop', {
       on: { files: { path: 'share:lab/drop/', settled: '1s', poll: '200ms' } },
       params: { text: { type: 'file', checksum: true } },
       modules: { m: { inputs: { IN: '${{ params.text }}' }, run: 'realpath "$IN" >> "$LEDGER"' } },
@@ -140,7 +147,7 @@ scenario('triggers with shares', { skip: skip || undefined }, async (cluster, st
   await step('a delivery waits for the share, and lists it', async () => {
     const secret = 'a-secret-that-only-the-sender-knows';
     await node.ask('PUT', '/api/v1/secrets/HOOK', { value: secret });
-    await add('hook', {
+    await register('hook', {
       on: { webhook: { provider: 'github', secret: 'HOOK' } },
       modules: {
         m: { inputs: { IN: 'share:lab/in/*.txt' }, run: 'echo $(ls "$IN") >> "$LEDGER"' },
