@@ -33,7 +33,14 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
     },
   };
   const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
-  const run = { spec: { name: 'a' }, finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const run = {
+    spec: { name: 'a' },
+    finishedAt: 0,
+    modules: [],
+    images: [],
+    valuesBytes: 0,
+    tailsLength: 0,
+  };
   let number = 0;
   for (let now = 0; now < 15_000; now += TICK_MS) {
     for (let i = 0; i < RUNS_PER_TICK; i++) finished.set(++number, { ...run, number });
@@ -45,7 +52,14 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
 });
 
 test("the leader does not propose a run's removal again while the first proposal is pending", (t) => {
-  const run = { spec: { name: 'a' }, finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const run = {
+    spec: { name: 'a' },
+    finishedAt: 0,
+    modules: [],
+    images: [],
+    valuesBytes: 0,
+    tailsLength: 0,
+  };
   const runs = Array.from({ length: FINISHED_RUNS_MAX + 1 }, (_, number) => ({ ...run, number }));
   const finished = new Map(runs.map((each) => [each.number, each]));
   const propose = t.mock.fn((_command: Command, _done: ProposalDone) => {});
