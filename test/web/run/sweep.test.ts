@@ -50,6 +50,11 @@ test('a parameter sweep plot groups its series by the other parameters that vary
   );
 });
 
+test('rows that the x axis tells apart form one series', () => {
+  const { series } = pivotOf(sweep.keys, [rows[0]!, rows[3]!], sweep.keys[0]!);
+  assert.deepEqual(series, [{ values: [], rows: [rows[0], rows[3]] }]);
+});
+
 test('a plot axis has ticks at round numbers and covers every value', () => {
   assert.equal(scaleOf([0.96, 1.69]).ticks.map(tickText).join(' '), '0.8 1 1.2 1.4 1.6 1.8');
   assert.equal(scaleOf([1e-4, 0.1], true).ticks.map(tickText).join(' '), '1e-4 0.001 0.01 0.1');

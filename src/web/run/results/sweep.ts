@@ -143,7 +143,9 @@ export interface Pivot {
 }
 
 export function pivotOf(keys: readonly Column[], rows: readonly Row[], across: Column): Pivot {
-  const others = keys.filter(
+  const positions = distinct(across, rows);
+  // If the axis identifies each row, as a sample's name does, every series would have one point.
+  const others = (positions.length === rows.length ? [] : keys).filter(
     (key) => key !== across && rows.some((row) => key.cell(row) !== key.cell(rows[0]!)),
   );
   const series = new Map<string, Series>();
@@ -153,5 +155,5 @@ export function pivotOf(keys: readonly Column[], rows: readonly Row[], across: C
     if (!series.has(id)) series.set(id, { values, rows: [] });
     series.get(id)!.rows.push(row);
   }
-  return { across, values: distinct(across, rows), others, series: [...series.values()] };
+  return { across, values: positions, others, series: [...series.values()] };
 }
