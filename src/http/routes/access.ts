@@ -88,12 +88,10 @@ const auditSchema = z
       z.strictObject({
         at: time,
         by: z.string().meta({ description: 'The name of a token, or `USER@NODE`' }),
-        action: z
-          .string()
-          .meta({
-            description:
-              'Ends with `.failed` after an error, or `.started` if the outcome is unknown',
-          }),
+        action: z.string().meta({
+          description:
+            'Ends with `.failed` after an error, or `.started` if the outcome is unknown',
+        }),
         target: z.string(),
         address: z.string().meta({ description: 'The client address, or `local` for the socket' }),
         node: z.string().meta({ description: 'The node that received the request' }),
