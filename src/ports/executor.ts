@@ -148,6 +148,19 @@ export interface Publication {
   readonly files: readonly string[];
   /** The number of other files, which the share already has. */
   readonly intact: number;
+  /** The paths of those files. */
+  readonly intactFiles?: readonly string[];
+  /** Without it, files are replaced whichever run has published them. */
+  readonly run?: PublishingRun;
+}
+
+/** What orders the runs that publish the same file. */
+export interface PublishingRun {
+  readonly id: string;
+  /** The run's number in the current log. */
+  readonly number: number;
+  /** When the run was accepted, in the log's time, which never decreases. */
+  readonly submittedAt: number;
 }
 
 export interface ExecutionItem {

@@ -76,6 +76,8 @@ export interface AssignItem {
    * an earlier claim has carried them.
    */
   readonly needsKey?: string;
+  /** When the run was accepted, in the log's time, for a publisher, from level 6 on. */
+  readonly submittedAt?: number;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -105,10 +107,21 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey, secrets, reusablePackages, submitter, needsKey, item }: AssignItem,
+  {
+    memory,
+    idempotencyKey,
+    secrets,
+    reusablePackages,
+    submitter,
+    needsKey,
+    submittedAt,
+    item,
+  }: AssignItem,
 ): unknown[] {
   const types = item?.source.type === 'value' ? item.source.types : undefined;
-  if ((secrets ?? reusablePackages ?? submitter ?? types ?? needsKey) !== undefined) {
+  if (
+    (secrets ?? reusablePackages ?? submitter ?? types ?? needsKey ?? submittedAt) !== undefined
+  ) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
       written,
@@ -118,8 +131,16 @@ function lastFields(
       secrets?.version ?? '',
       list,
     ];
-    if (needsKey !== undefined)
-      return [...fields, reusablePackages ?? [], submitter ?? '', types ?? null, needsKey];
+    if ((needsKey ?? submittedAt) !== undefined) {
+      const all = [
+        ...fields,
+        reusablePackages ?? [],
+        submitter ?? '',
+        types ?? null,
+        needsKey ?? '',
+      ];
+      return submittedAt === undefined ? all : [...all, submittedAt];
+    }
     if (types !== undefined) return [...fields, reusablePackages ?? [], submitter ?? '', types];
     if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
     return reusablePackages === undefined ? fields : [...fields, reusablePackages];
@@ -167,6 +188,7 @@ export function readAssign(r: Reader): AssignItem {
   const submitter = r.remaining === 0 ? '' : r.string();
   const types = r.remaining === 0 ? null : r.json();
   const needsKey = r.remaining === 0 ? '' : r.string();
+  const submittedAt = r.remaining === 0 ? undefined : r.int();
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -176,6 +198,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(reusablePackages.length > 0 && { reusablePackages }),
     ...(submitter !== '' && { submitter }),
     ...(needsKey !== '' && { needsKey }),
+    ...(submittedAt !== undefined && { submittedAt }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -268,6 +268,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
+    ...(spec.publishes && { submittedAt: Math.floor(run.submittedAt) }),
     ...(packages.length > 0 && { reusablePackages: packages }),
     ...((spec.action.type === 'bundle' || spec.action.type === 'python') && {
       submitter: submitterOf(state, run),

@@ -38,6 +38,8 @@ export interface ClaimFiles {
   readonly checkpoint: FilesRef | null;
   /** Set for a publisher, which needs the patterns of other modules' outputs. */
   readonly run?: RunSpec;
+  /** When a publisher's run was accepted. An older leader does not send it. */
+  readonly submittedAt?: number | undefined;
 }
 
 /**

@@ -176,7 +176,7 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
     checkpoint,
     gathered: new Set(gathered),
     listed: listedOutputs(modules, template),
-    ...(modules[template]!.publishes && { run }),
+    ...(modules[template]!.publishes && { run, submittedAt: claim.submittedAt }),
   };
 }
 

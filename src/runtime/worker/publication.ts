@@ -3,6 +3,7 @@ import { filesOf } from '../../core/cell/spec/files.ts';
 import {
   foldedPath,
   joinPath,
+  LEDGER_NAME,
   parentsOf,
   readConflicts,
   withLinksFollowed,
@@ -64,6 +65,10 @@ export function* withPublication(
       directories: [...layout.directories],
       files: missing.map((file) => file.path),
       intact: intact.size,
+      intactFiles: [...intact],
+      ...(given.submittedAt !== undefined && {
+        run: { id: execution.runId, number: execution.run, submittedAt: given.submittedAt },
+      }),
     },
   };
 }
@@ -107,6 +112,8 @@ function* layOut(
       const isFile = 'cid' in entry;
       const below = (isFile ? belowPattern : folderBelowPattern)(entry.path, pattern);
       const path = joinPath(other ?? destination, below);
+      // An output that is a copy of a published directory must not replace a ledger.
+      if (`/${path}`.endsWith(`/${LEDGER_NAME}`)) continue;
       for (const place of ['', ...parentsOf(path), path]) {
         const cid = isFile && place === path ? entry.cid : '';
         const first = taken.get(foldedPath(place)) ?? { cid, maker };

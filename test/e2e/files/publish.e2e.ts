@@ -45,6 +45,16 @@ const expiring = `modules:
   gone: { run: echo same > g, cache: strict, outputs: { o: g }, publish: share:lab/gone }
 `;
 
+const overtaken = `params:
+  value: { default: old }
+  gate: { default: / }
+modules:
+  make:
+    run: echo \${{ params.value }} > f; until test -e "\${{ params.gate }}"; do sleep 0.1; done
+    outputs: { o: f }
+    publish: share:lab/order
+`;
+
 scenario('outputs are published to a share', {}, async (cluster, step) => {
   const cwd = join(cluster.root, 'project');
   const ledger = join(cwd, 'ran');
@@ -53,11 +63,12 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     'p.yaml': pipeline(ledger),
     'typo.yaml': pipeline(ledger).replace('share:lab', 'share:lba'),
     'e.yaml': expiring,
+    'o.yaml': overtaken,
     'c.yaml': collisions,
     'nas/.skein-share': '',
     'ran.c': '',
   });
-  const node = await cluster.launch('n0', { args: ['--share', `lab=${at('')}`] });
+  const node = await cluster.launch('n0', { args: ['--slots', '2', '--share', `lab=${at('')}`] });
   await cluster.ready();
   const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
   const skein = (code: number, ...args: string[]): string => {
@@ -76,7 +87,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     const output = skein(1, 'run', 'p.yaml');
     assert.match(output, /10 files written to share:lab\/results, 0 up to date/);
     assert.match(output, /warning: .*some items of make did not succeed/);
-    assert.deepEqual(readdirSync(at('results')), ['a', 'b']);
+    assert.deepEqual(readdirSync(at('results')), ['.skein-published', 'a', 'b']);
     assert.equal(readdirSync(at('results/a')).join(' '), 'empty large lib lib64 link name');
     assert.deepEqual(readdirSync(at('results/a/lib64')), ['f']);
   });
@@ -87,7 +98,10 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     skein(0, 'run', 'p.yaml', '--out', 'out');
     const after = statSync(at('results/a/large'));
     assert.deepEqual([after.ino, after.mtimeMs], [ino, mtimeMs]);
-    assert.equal(spawnSync('diff', ['-r', at('results'), join(cwd, 'out')]).status, 0);
+    assert.equal(
+      spawnSync('diff', ['-r', '-x', '.skein-published', at('results'), join(cwd, 'out')]).status,
+      0,
+    );
   });
   await step('a resume and a new destination repeat no work', async () => {
     rmSync(at('results/a/name'));
@@ -107,6 +121,14 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     rmSync(at('y'), { recursive: true });
     skein(1, 'runs', 'rerun', 'latest', '--failed');
     assert.equal(content('y/z/f'), '1\n');
+  });
+  await step('an earlier run that ends last keeps the file of a later run', async () => {
+    const earlier = ['run', 'o.yaml', '-p', `gate=${ledger}.gate`, '--request-key', 'earlier'];
+    skein(0, ...earlier, '--detach');
+    skein(0, 'run', 'o.yaml', '-p', 'value=new');
+    writeFileSync(`${ledger}.gate`, '');
+    assert.match(skein(1, ...earlier), /share:lab\/order\/f was not replaced: the later run/);
+    assert.equal(content('order/f'), 'new\n');
   });
   await step('a deleted file is made again if its artifact is gone too', async () => {
     skein(0, 'run', 'e.yaml');

@@ -49,10 +49,9 @@ scenario(
     };
     const published = () =>
       Object.fromEntries(
-        globSync(['**/*.*', '**/.*'], { cwd: results }).map((name) => [
-          name,
-          readFileSync(join(results, name), 'utf8'),
-        ]),
+        globSync(['**/*.*', '**/.*'], { cwd: results })
+          .filter((name) => !name.endsWith('.skein-published'))
+          .map((name) => [name, readFileSync(join(results, name), 'utf8')]),
       );
     const expected: Record<string, string> = {
       'samples/007.tsv': 'liver\t10\n',

@@ -1,10 +1,11 @@
 /** Writes files to a share so that each appears whole. It needs no chmod, links or file times. */
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { destinationId } from '../../../core/cell/spec/shares/publishing.ts';
+import { destinationId, joinPath, LEDGER_NAME } from '../../../core/cell/spec/shares/publishing.ts';
 import { sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
+import { groupedCount } from '../../../core/text/count.ts';
 import { errorMessage } from '../../../errors.ts';
 import type { Publication } from '../../../ports/executor.ts';
 import { windowsProblem } from '../../../protocol/tree-codec.ts';
@@ -12,6 +13,7 @@ import { inParallel } from '../../in-parallel.ts';
 import { HealthCheck } from '../reader/health.ts';
 import { PathProblem } from '../reader/problem.ts';
 import { ShareView } from '../reader/share-view.ts';
+import { Ledgers } from './ledgers.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
@@ -26,9 +28,10 @@ const reasons: Readonly<Record<string, string>> = {
  * Changes the working directory to the share, and writes only to relative paths. Nothing can then
  * reach the directory under the mount, even if the share is unmounted meanwhile.
  * @param sources The directory that has the files, named by their position.
+ * @throws If a later run has published some of the files, after writing the others.
  */
 export async function writePublication(
-  { destination, root, directories, files }: Publication,
+  { destination, root, directories, files, intactFiles = [], run }: Publication,
   sources: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -58,20 +61,69 @@ export async function writePublication(
       for (const name of readdirSync(place))
         if (name.startsWith(prefix)) rmSync(join(place, name), { force: true });
     });
-  await inParallel([...files.entries()], ([position, path]) =>
+  const readLedgers = async (): Promise<Ledgers> => {
+    const ledgers = new Ledgers(run);
+    // Any directory above a file can be the destination of another run.
+    for (const path of directories)
+      await at(joinPath(path, LEDGER_NAME), (place) => ledgers.read(path, place));
+    return ledgers;
+  };
+  const before = await readLedgers();
+  const kept = new Map<string, string>();
+  for (const path of files)
+    await at(path, (place) => {
+      const why = before.conflictAt(path) ?? before.doubtAt(path, () => existsSync(place));
+      if (why !== undefined) kept.set(path, why);
+    });
+  const written = [...files.entries()].filter(([, path]) => !kept.has(path));
+  const text = before.textWith(destination.path, [
+    ...intactFiles,
+    ...written.map(([, path]) => path),
+  ]);
+  // The ledger is durable first, so that a crash leaves no file unprotected.
+  if (text !== undefined)
+    await at(joinPath(destination.path, LEDGER_NAME), async (place) => {
+      await replace(place, prefix, (to) => writeFile(to, text, { flag: 'wx', flush: true }));
+      await syncDirectory(dirname(place));
+    });
+  await inParallel(written, ([position, path]) =>
     at(path, async (place) => {
-      const temporary = join(dirname(place), prefix + randomUUID());
-      try {
-        await copyDurably(join(sources, String(position)), temporary, signal);
-        await rename(temporary, place);
-        changed.add(dirname(place));
-      } catch (error) {
-        await rm(temporary, { force: true }).catch(() => undefined);
-        throw error;
-      }
+      await replace(place, prefix, (to) =>
+        copyDurably(join(sources, String(position)), to, signal),
+      );
+      changed.add(dirname(place));
     }),
   );
   await inParallel([...changed], syncDirectory);
+  // A destination above or below this one has another mutex.
+  const after = await readLedgers();
+  for (const [, path] of written) {
+    const why = after.conflictAt(path);
+    if (why !== undefined)
+      throw new Error(
+        `${sharePathText({ ...destination, path })} may be outdated: ${why} at the same time; rerun that run`,
+      );
+  }
+  const [first] = kept;
+  if (first !== undefined)
+    throw new Error(
+      `${sharePathText({ ...destination, path: first[0] })} was not replaced: ${first[1]}. ${groupedCount(kept.size, 'file')} kept, ${groupedCount(written.length, 'file')} written; rerun this run only if you want its files instead`,
+    );
+}
+
+async function replace(
+  place: string,
+  prefix: string,
+  write: (temporary: string) => Promise<void>,
+): Promise<void> {
+  const temporary = join(dirname(place), prefix + randomUUID());
+  try {
+    await write(temporary);
+    await rename(temporary, place);
+  } catch (error) {
+    await rm(temporary, { force: true }).catch(() => undefined);
+    throw error;
+  }
 }
 
 /** Returns false if the name exists. */

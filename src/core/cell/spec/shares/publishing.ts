@@ -8,6 +8,9 @@ import type { BlobFile, BlobFolder, FileTree, RunSpec } from '../types.ts';
 import { shareFilesText } from './share-files.ts';
 import { sharePathText, type SharePath } from './share-path.ts';
 
+/** The file in a destination that records which run has published each of the others. */
+export const LEDGER_NAME = '.skein-published';
+
 export function joinPath(directory: string, path: string): string {
   return [directory, path].filter(Boolean).join('/');
 }
