@@ -9,7 +9,13 @@ import {
   withLinksFollowed,
 } from '../../core/cell/spec/shares/publishing.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
-import type { BlobFile, FileTree, ModuleError } from '../../core/cell/spec/types.ts';
+import type {
+  BlobFile,
+  BlobFolder,
+  FileTree,
+  ModuleError,
+  ModuleSpec,
+} from '../../core/cell/spec/types.ts';
 import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { grouped, groupedCount } from '../../core/text/count.ts';
@@ -26,6 +32,15 @@ const FILES_PER_TURN = 2000;
 interface Layout {
   readonly files: ReadonlyMap<string, BlobFile>;
   readonly directories: ReadonlySet<string>;
+}
+
+/** The first output that has a path. */
+interface Owner {
+  /** It is '' for a directory. */
+  readonly cid: string;
+  readonly maker: string;
+  /** The name of the item, or '' if it is unknown. */
+  readonly item: string;
 }
 
 /**
@@ -97,7 +112,7 @@ function* layOut(
   const { name, path: destination, others } = spec.publishes!;
   const layout = { files: new Map<string, BlobFile>(), directories: new Set<string>() };
   const conflictAt = readConflicts(run!);
-  const taken = new Map<string, { readonly cid: string; readonly maker: string }>();
+  const taken = new Map<string, Owner>();
   let [next, count] = [0, 0];
   for (const [at, input] of filesOf(spec).inputs.entries()) {
     if ('param' in input) return 'only outputs can be published';
@@ -106,7 +121,7 @@ function* layOut(
     const maker = `output ${input.output} of ${producer.name}`;
     const other = others[at - (refs.length - others.length)];
     const trees = lists.slice(next, (next += refs[at]!.length));
-    for (const entry of entriesOf(trees)) {
+    for (const [entry, item] of entriesOf(trees, producer)) {
       if (typeof entry === 'string') return `${maker} ${entry}`;
       if (++count % FILES_PER_TURN === 0) yield* wait((done) => void context.after(0, done));
       const isFile = 'cid' in entry;
@@ -116,9 +131,9 @@ function* layOut(
       if (`/${path}`.endsWith(`/${LEDGER_NAME}`)) continue;
       for (const place of ['', ...parentsOf(path), path]) {
         const cid = isFile && place === path ? entry.cid : '';
-        const first = taken.get(foldedPath(place)) ?? { cid, maker };
-        if (first.cid !== cid)
-          return collision(sharePathText({ name, path: place }), first.maker, maker);
+        const owner = { cid, maker, item };
+        const first = taken.get(foldedPath(place)) ?? owner;
+        if (first.cid !== cid) return collision(sharePathText({ name, path: place }), first, owner);
         // The publisher's own inputs come first. Collisions among the others are not its concern.
         if (other !== undefined) continue;
         taken.set(foldedPath(place), first);
@@ -135,12 +150,20 @@ function* layOut(
   return layout;
 }
 
-function* entriesOf(trees: readonly FileTree[]): ReturnType<typeof withLinksFollowed> {
-  for (const tree of trees) yield* withLinksFollowed(tree);
+function* entriesOf(
+  trees: readonly FileTree[],
+  { name, foreach }: ModuleSpec,
+): Generator<[entry: BlobFile | BlobFolder | string, item: string]> {
+  // A claim omits the items without files, so a position names an item only if none is missing.
+  const isComplete =
+    foreach?.source.type === 'list' && foreach.source.values.length === trees.length;
+  for (const [at, tree] of trees.entries())
+    for (const entry of withLinksFollowed(tree)) yield [entry, isComplete ? `${name}[${at}]` : ''];
 }
 
-function collision(path: string, first: string, second: string): string {
-  return first === second
-    ? `${first} has different files for ${path} (ignoring case); give each item its own path in \`outputs\`, such as "out/\${{ item.sample }}.txt"`
-    : `${first} and ${second} have different files for ${path} (ignoring case); rename one, or publish them to separate directories`;
+function collision(path: string, first: Owner, second: Owner): string {
+  const items = first.item === second.item ? '' : ` in ${first.item} and ${second.item}`;
+  return first.maker === second.maker
+    ? `${first.maker} has different files for ${path} (ignoring case)${items}; give each item its own path in \`outputs\`, such as "out/\${{ item.sample }}.txt"`
+    : `${first.maker} and ${second.maker} have different files for ${path} (ignoring case); rename one, or publish them to separate directories`;
 }

@@ -113,6 +113,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
   await step('colliding paths and overwritten inputs fail the run', async () => {
     const output = skein(1, 'run', 'c.yaml');
     assert.match(output, /output o of items has different files for share:lab\/x\/f/);
+    assert.match(output, /in items\[0\] and items\[1\]/);
     assert.match(output, /of two and output o of one have different files for share:lab\/y\/z\/f/);
     assert.match(output, /also reads share:lab\/results\/a\/name.*needs\.reader\.outputs\.o/);
     assert.deepEqual(readdirSync(at('')), ['.skein-share', 'moved', 'results', 'y']);
