@@ -144,3 +144,28 @@ test('tables survive printing and reusable pipelines', async () => {
   const params = { t: { type: 'file' } };
   await assert.rejects(compile('id\na\n', {}, { top: { ...top, params } }), /must be a table/);
 });
+
+test('warns if each row of a written table gets all rows of a dependency', async () => {
+  const warningsOf = async (align: object, list = '${{ needs.list.outputs.o }}') => {
+    const modules = {
+      list: { run: 'x', outputs: { o: { path: 'o.csv', type: 'table' } } },
+      trim: { needs: 'list', foreach: list, run: 'x', outputs: { reads: '*.fq' } },
+      align: { needs: ['list', 'trim'], foreach: list, ...align },
+    };
+    let warnings = '';
+    await compile('id\na\n', {}, { top: { modules }, onDoubt: (text) => void (warnings += text) });
+    return warnings;
+  };
+  write('align.mjs', 'export default ({ needs }) => needs.trim.outputs;');
+  for (const align of [
+    { run: 'x', inputs: { READS: '${{ needs.trim.outputs.reads }}' } },
+    { run: 'echo ${{ needs.trim.outputs.count }}' },
+    { run: 'x', if: "needs.trim.outcome == 'success'" },
+    { run: 'x', env: { ALL: '${{ toJSON(needs) }}' } },
+    { uses: './align.mjs' },
+  ]) {
+    assert.match(await warningsOf(align), /`align`: each row gets .* all rows of `trim`/);
+    assert.doesNotMatch(await warningsOf(align, foreach), /all rows/);
+  }
+  assert.doesNotMatch(await warningsOf({ run: 'echo ${{ needs.list.result }}' }), /all rows/);
+});
