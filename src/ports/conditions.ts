@@ -20,6 +20,8 @@ export interface ConditionContext {
   >;
   /** Returns `needs` as one row sees it. It is set if a dependency has the module's own table. */
   readonly needsOfRow?: (item: number) => ConditionContext['needs'];
+  /** Whether such a dependency makes a row skip, whatever the value of its condition. */
+  readonly isRowBlocked?: (item: number) => boolean;
   readonly run: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
 }

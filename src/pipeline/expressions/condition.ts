@@ -73,7 +73,12 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
   for (const [index, item] of list.entries()) {
     if (slice.over) yield undefined;
     if (needsOfRow !== undefined) evaluation.setNeeds(needsOfRow(index));
-    ofItems[index] = under(item.type === 'file' ? undefined : { value: null, ...item, index });
+    try {
+      ofItems[index] = under(item.type === 'file' ? undefined : { value: null, ...item, index });
+    } catch (error) {
+      // A blocked row lacks the outputs that the condition reads, which must not fail the others.
+      if (context.isRowBlocked?.(index) !== true) throw error;
+    }
     if (evaluation.steps > CONDITION_STEPS_MAX)
       throw new Error(
         `evaluating it for ${list.length} items exceeds the limit of ${grouped(CONDITION_STEPS_MAX)} steps; filter the list in a command instead`,

@@ -33,7 +33,8 @@ import type { ConditionContext, ConditionItem, EvaluateCondition } from '../../p
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 import { withoutTypes } from '../../core/lib/value-types.ts';
-import { rowEnd, rowValues } from '../../core/cell/state/lists/same-row.ts';
+import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
+import { lackingNeed, rowEnd, rowValues } from '../../core/cell/state/lists/same-row.ts';
 import { rowNeeds } from '../../core/cell/spec/lists/rows.ts';
 
 /** The maximum number of decisions per log entry. */
@@ -237,8 +238,10 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
     }
     return all;
   };
+  const isRowBlocked = (item: number): boolean =>
+    !isCleanup(specOf(module)) && lackingNeed({ run, template: index, item }) !== undefined;
   return {
-    ...(ofRows.length > 0 && { needsOfRow }),
+    ...(ofRows.length > 0 && { needsOfRow, isRowBlocked }),
     params: declaredParams(seenParams(run.spec, index)),
     needs: Object.fromEntries(needs),
     run: { id: run.runId, name: run.spec.name },

@@ -10,6 +10,12 @@ import { executionOf } from '../../../../src/runtime/worker/execution.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { skipUnplaceable } from '../../../../src/pipeline/compile/skip-unplaceable.ts';
+import {
+  compileCondition,
+  evaluateCondition,
+} from '../../../../src/pipeline/expressions/condition.ts';
+import { decisionOf } from '../../../../src/runtime/leader/conditions.ts';
+import { Slice } from '../../../../src/core/lib/slice.ts';
 
 const rows = { rows: { param: 't' }, ...over(list({ id: 'a' }, { id: 'b' })) };
 const trim = module('trim', [], {
@@ -90,4 +96,20 @@ test('runs a skipped row if its input was made on the other side of a partition'
   handOver(other.state, cell);
   isWhole(cell);
   assert.equal(cell.module(run, ALIGN_A).phase, 'ready');
+});
+
+test('a condition need not be valid for a row that is skipped anyway', () => {
+  const decide = (text: string) => {
+    const cell = cellOf('a');
+    const run = cell.submit([trim, { ...align, condition: compileCondition(text, {}) }]);
+    cell.done(run, TRIM_A, 'a', failed());
+    cell.done(run, TRIM_B, 'a', { ...left('o'), values: { stats: '{"depth":30}' } });
+    const slice = new Slice(Infinity);
+    return decisionOf(cell.state, cell.module(run, 1), evaluateCondition, slice).next().value!;
+  };
+  const text = 'fromJSON(needs.trim.outputs.stats).depth > 10';
+  const { problem, items } = decide(text);
+  assert.deepEqual([problem, ...items], ['', 0, 1]);
+  assert.match(decide(`always() && ${text}`).problem, /JSON/);
+  assert.match(decide('fromJSON(needs.trim.outputs.other)').problem, /JSON/);
 });

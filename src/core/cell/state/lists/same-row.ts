@@ -66,11 +66,12 @@ export function blockingNeed(row: ModuleRecord): number | undefined {
 }
 
 /** Returns a dependency whose same row was skipped, or failed to make an artifact that `row` takes. */
-export function lackingNeed(row: ModuleRecord): number | undefined {
+export function lackingNeed(row: Row): number | undefined {
+  const { inputs } = filesOf(row.run.spec.modules[row.template]!);
   return rowNeeds(row.run.spec, row.template).find((need) => {
     const phase = sameRow(row, need)?.phase ?? 'skipped';
     return phase === 'failed'
-      ? filesOf(specOf(row)).inputs.some((input) => 'module' in input && input.module === need)
+      ? inputs.some((input) => 'module' in input && input.module === need)
       : isFinal(phase) && phase !== 'succeeded';
   });
 }
