@@ -499,6 +499,9 @@ const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: co
 /** The commit that a node was built from, or '' if it is unknown, and the level that it supports. */
 const build = struct({ commit: name, level: count });
 
+/** Fields of one level keep their order, so a capability that is newer than `build` must follow it. */
+const { shares, ...earlierCapabilities } = nodeCapabilities.fields;
+
 /**
  * The wire form of a beacon. Append new fields to `capabilities`: the first release ignores unknown
  * fields there, but rejects them at the top level of the beacon.
@@ -514,7 +517,7 @@ export const beaconShape = struct({
   votes: flag,
   capabilities: unchecked(
     struct({
-      ...nodeCapabilities.fields,
+      ...earlierCapabilities,
       troubles: added(0, list(reportedCondition, BEACON_CONDITIONS_MAX), []),
       /** Absent if the host's resource usage is unknown. */
       room: added(0, hostResources),
@@ -523,6 +526,7 @@ export const beaconShape = struct({
       /** The positions in `gpuDevices` of the devices in use. Absent if there are none. */
       gpusUsed: added(5, values(count, GPUS_MAX)),
       build: added(6, build),
+      shares,
     }),
   ),
   load: real,

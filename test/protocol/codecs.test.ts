@@ -193,3 +193,11 @@ test('an encoded log command does not keep a larger buffer in memory', () => {
     assert.equal(buffer.byteLength, byteLength, command.type);
   }
 });
+
+test('a beacon from before shares keeps its build and its bytes', () => {
+  const sent =
+    'jmFjYW5hYmFuYTEB9ZgaZWxpbnV4Y3g2NAEBgICAgID29vb29vb29vb29vb29vb2gYJoYTgwODI2MzIGAAAAgPT2';
+  const beacon = decodeBeacon(Buffer.from(sent, 'base64'));
+  assert.deepEqual(beacon.build, { commit: 'a8082632', level: 6 });
+  assert.equal(Buffer.from(encodeBeacon(beacon)).toString('base64'), sent);
+});
