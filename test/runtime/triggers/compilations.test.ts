@@ -13,17 +13,17 @@ import { cron, HOUR, MINUTE, Schedules } from './schedules.ts';
 
 function listed(cid: string): RunSpec {
   const share = { name: 'lab', path: 'a' };
-  const input = { kind: 'file', cid, name: 'a', size: 1, count: 1, share };
+  const input = { kind: 'file', cid, name: 'a', size: 0, count: 1, share };
   const notify = [{ url: 'http://127.0.0.1/hook', on: ['failure'], format: 'json' }] as const;
   return { ...spec([module('a')]), params: { input }, notify };
 }
 
 /** Returns an hourly trigger whose first run is being compiled. */
-function due(on: Partial<TriggerSettings> = {}): Schedules {
+function due(on: Partial<TriggerSettings> = {}, stored = listed('stored')): Schedules {
   const clock = new Schedules('2026-05-01T02:59');
   clock.cell.apply({ type: 'level', level: LEVEL });
   clock.endsRuns = false;
-  assert.deepEqual(clock.put({ ...cron('0 * * * *'), ...on }, listed('stored')), { type: 'ok' });
+  assert.deepEqual(clock.put({ ...cron('0 * * * *'), ...on }, stored), { type: 'ok' });
   clock.pass(MINUTE);
   return clock;
 }
@@ -122,4 +122,23 @@ test('an older cluster refuses only the triggers that it would run with stand-in
   assert.ok(!isAccepted(hourly, remote));
   assert.ok(!isAccepted({ files: settingsOf('share:lab/in') }));
   assert.ok(!isAccepted(hourly, { spec: listed('stored') }));
+});
+
+test('a run that an older node prepared is refused if it has a stand-in or has lost a field', () => {
+  const outcome = (stored: RunSpec, given: RunSpec): string | undefined => {
+    const clock = due({}, stored);
+    answer(clock, given);
+    return clock.history()[0]?.split(' ')[1];
+  };
+  const stored = listed('stored');
+  const uploaded = (cid: string): RunSpec => ({
+    ...stored,
+    params: { input: { kind: 'file', cid, name: 'a', size: 0, count: 1 } },
+  });
+  assert.equal(outcome(stored, uploaded('stored')), 'refused');
+  assert.equal(outcome(stored, stored), 'refused');
+  assert.equal(outcome(stored, uploaded('other')), 'fired');
+  const modules = [{ ...module('a'), packages: { specs: ['jq'], channels: [] } }];
+  assert.equal(outcome({ ...stored, modules }, listed('new')), 'refused');
+  assert.equal(outcome({ ...stored, modules }, { ...listed('new'), modules }), 'fired');
 });

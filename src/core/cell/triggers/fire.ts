@@ -41,6 +41,7 @@ import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts'
 import type { Row } from '../tables/table.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from '../occasions/progress.ts';
+import { dropsFields, keepsStandIn } from '../occasions/older-node.ts';
 import { outlineOf } from './outline.ts';
 import { advance, record } from './progress.ts';
 import {
@@ -282,6 +283,14 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   if (command.spec && registered !== undefined && dropsApprovers(registered, given))
     return skip(state, command, 'refused', {
       detail: 'it names approvers, and the node that prepared the run is too old for them',
+    });
+  if (
+    command.spec &&
+    registered &&
+    (keepsStandIn(registered, given) || dropsFields(registered, given))
+  )
+    return skip(state, command, 'refused', {
+      detail: 'the node that prepared the run is too old for its shares, tables or packages',
     });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
