@@ -1,5 +1,7 @@
 /** Looks at shares through the node that a client is connected to. */
 import { randomUUID } from 'node:crypto';
+import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { Question } from '../../io/shares/questions.ts';
 import { shareAccess, type ShareResults } from '../../io/shares/share-access.ts';
 import type { ShareAccess } from '../../pipeline/files/param-files.ts';
@@ -9,7 +11,9 @@ export function remoteShares(client: Client): ShareAccess {
   const ask = async (question: Question): Promise<ShareResults> => {
     const input = { body: { ...question, id: randomUUID() }, isRepeatable: true };
     for (;;) {
-      const { results } = await client.call('POST /api/v1/shares:list', input);
+      const { results } = await client
+        .call('POST /api/v1/shares:list', input)
+        .catch(explainOlderNode);
       if (results !== undefined) return results as ShareResults;
     }
   };
@@ -17,4 +21,9 @@ export function remoteShares(client: Client): ShareAccess {
     const content = await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`);
     return Buffer.concat((await content.toArray()) as Uint8Array[]);
   });
+}
+
+function explainOlderNode(error: unknown): never {
+  const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
+  throw lacksRoute ? needsNewer('a file on a share') : error;
 }

@@ -14,6 +14,7 @@ import test, { type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
 import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
+import { remoteShares } from '../../../src/cli/client/remote-shares.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestBed } from '../harness.ts';
 
@@ -434,4 +435,12 @@ test('the events of a run are requested without results from a node that refuses
   const client = new Client({ endpoints: () => [node] });
   const events = await Readable.from(client.runEvents('r', t.signal, true)).toArray();
   assert.partialDeepStrictEqual(events, [{ event: 'final' }]);
+});
+
+test('listing a share through an older node asks for an upgrade', async (t) => {
+  const node = await serve(t, problem('REQUEST_INVALID', 404));
+  const shares = remoteShares(new Client({ endpoints: () => [node], retryForMs: 0 }));
+  await assert.rejects(shares.list([{ name: 'lab', path: 'a', type: 'file', checksum: false }]), {
+    code: 'VERSION_MISMATCH',
+  });
 });
