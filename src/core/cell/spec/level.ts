@@ -57,6 +57,11 @@
  *      Streaks have a `commit`, and a push has a `repository`.
  *    - Cache keys tell musl from glibc.
  *    - Modules have `packages`, and their pins have a `lock`.
+ *    - File references may have a `share`, and a tree may list files that are larger than a blob.
+ *      Results report `inputsDiffered`. Nodes answer the message `askShare` and the query
+ *      `hasRequestKey`, and a watched directory may be on a share.
+ *    - Modules have `publishes`, and their assignments have `submittedAt`.
+ *    - Modules have `rows`. An output NAME may be a `table`, whose rows are the output `#rows:NAME`.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Capabilities have `hasCgroups`, `enforcesLimits`, `moduleUser`, `noLocalTrust` and `shares`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
@@ -98,6 +103,7 @@
  *    - The writes of clients carry their `audit` entry.
  *    - Secrets may have `triggers`, with the command `limitSecret` and the query `triggerSecret`.
  *      Triggers have `byAdmin`, their command has `isAdmin`, and an occasion has `trustedVersion`.
+ *      Deleting a secret leaves a tombstone for each of its versions.
  */
 export const LEVEL = 6;
 
