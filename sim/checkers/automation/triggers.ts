@@ -23,8 +23,6 @@ import { decodeValue } from '../../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
 import { triggerRow, triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
-import { usesShares } from '../../../src/core/cell/spec/shares/uses-shares.ts';
-import { getOrCreate } from '../../../src/core/lib/collections/get-or-create.ts';
 import type { LogIndex } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
@@ -155,9 +153,12 @@ export class TriggerChecker implements Checker, LogListener {
     const schedule = JSON.stringify(on.schedule);
     if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
       this.#report('S62', `${what} is from before its schedule was written`);
-    const isListed = usesShares(decodeStoredRun(spec)!);
+    const isListed = Object.values(decodeStoredRun(spec)!.params).some(
+      (value) => typeof value === 'object' && value !== null && 'share' in value,
+    );
     if (isListed && command.spec === '') this.#report('S60', `${what} ran its stored listing`);
-    const starts = getOrCreate(this.#runs, `${id} ${version} ${time}`, () => []);
+    const starts = this.#runs.get(`${id} ${version} ${time}`) ?? [];
+    this.#runs.set(`${id} ${version} ${time}`, starts);
     for (const earlier of starts) {
       if (earlier.runId === run.runId) continue;
       const isKnown =

@@ -33,7 +33,6 @@ import { cidsOf, listedCid } from '../../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
-import { cellsOf } from '../../../src/core/cell/spec/lists/rows.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
@@ -636,7 +635,11 @@ export class ClaimChecker implements Checker {
     if (source === undefined) return null;
     if (source.type === 'param')
       return listedCid(filesOfParam(run.spec.params, source.param)?.cid, item) ?? null;
-    if (source.type === 'list') return cellsOf(source.values[item] ?? null);
+    if (source.type === 'list' && reader.rows !== undefined) {
+      const { '(files)': _files, ...cells } = source.values[item] as Record<string, Json>;
+      return cells;
+    }
+    if (source.type === 'list') return source.values[item] ?? null;
     if (source.type === 'nodes') {
       const template = run.spec.modules.findIndex(({ name }) => name === reader.name);
       return run.expansions.get(template)?.nodes?.[item]?.name ?? null;
