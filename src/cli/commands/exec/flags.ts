@@ -48,7 +48,7 @@ export const execOptions = {
   '--label <k[=v]>': repeatable('Run only on a node with this label (repeatable)'),
   '--container <image>': 'Run the command in a container of this image',
   '--packages <list>': repeatable(
-    'Provide these conda packages, separated by commas, or those of an environment.yml (repeatable)',
+    'Use these conda packages, separated by commas, or those of an environment.yml (repeatable)',
   ),
   '--sandbox': 'Run the command with a temporary home and a read-only system',
   '--timeout <duration>': {
