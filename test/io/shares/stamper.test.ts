@@ -90,3 +90,24 @@ test('the stamp of a file covers the indexes beside it [full]', { skip }, async 
   }
   assert.equal(listings.size, 4);
 });
+
+test('an index that is a broken symlink counts as absent [full]', { skip }, async (t) => {
+  const { file, list } = lab(t, FUSE, 1);
+  const alone = await list();
+  fs.symlinkSync('target', `${file}.bai`);
+  fs.symlinkSync('a.csi', `${file}.csi`);
+  assert.deepEqual(await list(), alone);
+  fs.writeFileSync(join(file, '../target'), 'x');
+  assert.match(JSON.stringify(await list()), /sidecars/);
+});
+
+test('finds indexes in a directory that cannot be listed [full]', { skip }, async (t) => {
+  const { file, list } = lab(t, FUSE, 1);
+  for (const suffix of ['.bai', '.HDR']) fs.writeFileSync(file + suffix, 'x');
+  const listed = await list();
+  // Permissions do not apply to root.
+  t.mock.method(ShareView.prototype, 'children', () => {
+    throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
+  });
+  assert.deepEqual(await list(), listed);
+});
