@@ -1,7 +1,6 @@
 /** Keeps a new run from using the listing of files that have since changed on their share. */
-import { filesOfParam } from '../../core/cell/spec/files.ts';
-import { filesOfRow, submittedRows } from '../../core/cell/spec/lists/rows.ts';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
+import { filesOnShares } from '../../core/cell/spec/shares/share-inputs.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { ShareAccess, ShareQuery } from '../../pipeline/files/param-files.ts';
@@ -22,13 +21,7 @@ export async function changeOfListing(
   spec: RunSpec,
   { api, shares, requestKey }: ListingCheck,
 ): Promise<string | undefined> {
-  const refs = [
-    ...Object.keys(spec.params).map((name) => filesOfParam(spec.params, name)),
-    ...spec.modules
-      .flatMap(submittedRows)
-      .flatMap(filesOfRow)
-      .map(({ ref }) => ref),
-  ].flatMap((ref) => (ref?.share ? { ...ref, share: ref.share } : []));
+  const refs = filesOnShares(spec);
   if (refs.length === 0 || shares === undefined) return undefined;
   if (requestKey !== undefined && (await api.hasRequestKey?.(requestKey))) return undefined;
   const now = await shares.list(

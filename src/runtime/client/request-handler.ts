@@ -4,8 +4,9 @@
  */
 import { needsCompiledTriggers } from '../../core/cell/triggers/outline.ts';
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
-import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
+import { LEVEL, featureLevels, supports } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
+import { filesOnShares } from '../../core/cell/spec/shares/share-inputs.ts';
 import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import { TRIGGER_SPEC_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
@@ -23,7 +24,7 @@ import { LargeRequests } from './large-requests.ts';
 import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
-import { specBytesAt } from './spec-bytes.ts';
+import { hasShareFiles, specBytesAt } from './spec-bytes.ts';
 import { storedRunAt } from '../../core/cell/occasions/stored-run.ts';
 import { triggerValue } from '../../records/automation/trigger.ts';
 import { atLevel } from '../../records/level.ts';
@@ -114,6 +115,15 @@ export class RequestHandler {
     from = this.#context.self,
   ): void {
     const leader = this.#hooks.leader();
+    if (leader !== undefined && request.type === 'rerun' && this.#ignoresShares(from, leader)) {
+      const run = leader.run(request.run);
+      const proceed = (hasShares: boolean): void =>
+        hasShares ? done(sharesUnchecked) : this.#command(request, bytes, done);
+      const source = run?.source;
+      if (source) return inTurns(this.#context, (slice) => hasShareFiles(source, slice), proceed);
+      // A live run may finish before the rerun is applied.
+      return proceed(run?.summary === false && filesOnShares(run.spec).length > 0);
+    }
     if (leader === undefined || request.type !== 'submit')
       return this.#command(request, bytes, done);
     leader.acceptedBy(request.requestKey, from);
@@ -126,6 +136,16 @@ export class RequestHandler {
         if (known instanceof SkeinError) done(unreadable(known));
         else this.#command(request, known, done);
       },
+    );
+  }
+
+  /** Whether runs may have files on shares, which `node` is too old to check for changes. */
+  #ignoresShares(node: NodeId, { level }: Leader): boolean {
+    const { self, ports } = this.#context;
+    return (
+      node !== self &&
+      supports(level, 'shareReruns') &&
+      !supports(ports.transport.levelOf(node), 'shareReruns')
     );
   }
 
@@ -287,6 +307,13 @@ function levelOf(request: ClientRequest): number {
   const { since } = requestRow(request);
   return 'table' in request ? Math.max(since, tableLevel(request.table)) : since;
 }
+
+const sharesUnchecked: Reply = {
+  type: 'error',
+  code: 'VERSION_MISMATCH',
+  message:
+    'the run has files on a share, and this node is too old to check them for changes; upgrade it, or send the rerun to an upgraded node',
+};
 
 export const tooOld: Reply = {
   type: 'error',

@@ -7,6 +7,7 @@ import {
   unknownAt,
 } from '../../core/cell/spec/versioned-fields.ts';
 import { numberTypesText } from '../../core/cell/spec/python/number-types.ts';
+import { filesOnShares } from '../../core/cell/spec/shares/share-inputs.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
@@ -33,6 +34,16 @@ export function* specBytesAt(
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return error;
+  }
+}
+
+/** Whether a specification has files on a share. Returns false if it cannot be decoded. */
+export function* hasShareFiles(bytes: Uint8Array, slice: Slice): Generator<undefined, boolean> {
+  try {
+    return filesOnShares(yield* decodeSpecInSlices(bytes, slice)).length > 0;
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    return false;
   }
 }
 

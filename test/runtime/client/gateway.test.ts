@@ -20,6 +20,7 @@ import { answerQuery } from '../../../src/runtime/client/queries.ts';
 import { ReadFloor } from '../../../src/runtime/client/read-floor.ts';
 import { SLICE_BYTES } from '../../../src/runtime/paced-sender.ts';
 import { cellName, module, spec, TestCell } from '../../core/cell/support/cells.ts';
+import { ref } from '../../core/cell/support/files-cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const [one, two] = [nodeId('one'), nodeId('two')];
@@ -618,4 +619,34 @@ test('queries return JSON and reject malformed peer input', () => {
   );
   assert.equal(code(ask('runs', null)), 'REQUEST_INVALID');
   assert.equal(code(ask('other', null)), 'REQUEST_INVALID');
+});
+
+test('refuses a rerun with files on a share from a node that cannot list them again', () => {
+  const rerun = (level: number, reads: Json): string | undefined => {
+    const fixture = new Fixture();
+    fixture.fake.levels.set(one, level);
+    fixture.leader = {
+      stamp: () => 1,
+      level: LEVEL,
+      run: () => ({ source: encodeSpec({ ...spec([module('one')]), params: { reads } }) }),
+      command: (_list: unknown, done: (reply: Reply) => void) => done(answerOk),
+    } as unknown as Leader;
+    fixture.gateway.desk.forwarded(one, {
+      type: 'forward',
+      id: 1,
+      cell: cellName,
+      request: { type: 'rerun', requestKey: 'k', run: 4, failedOnly: false, modules: [] },
+      part: 0,
+      parts: 1,
+      bytes: new Uint8Array(0),
+    });
+    const { reply } = fixture.take('forwardReply')[0]!.message;
+    return reply?.type === 'error' ? reply.code : reply?.type;
+  };
+  const uploaded = { kind: 'file', cid: ref.cid, name: 'a', size: 1, count: 1 };
+  const shared = { ...uploaded, share: { name: 'lab', path: 'a' } };
+  assert.deepEqual(
+    [rerun(5, shared), rerun(6, shared), rerun(5, uploaded)],
+    ['VERSION_MISMATCH', 'run', 'run'],
+  );
 });

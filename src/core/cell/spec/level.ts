@@ -252,6 +252,8 @@ export const featureLevels = {
   triggerPaths: 6,
   /** A schedule can be compiled for each run, and a watched directory can be on a share. */
   compiledTriggers: 6,
+  /** A node lists a run's files on shares again before it requests a rerun. */
+  shareReruns: 6,
   /** Backfills, and the table `triggerTimes`. */
   backfills: 6,
   /** A write and its audit entry are one log entry. */

@@ -1,12 +1,24 @@
 /** Checks that a module can be given the files on shares that it takes. */
 import { filesOf, filesOfParam } from '../files.ts';
 import { requiresOf, requiresOfItems } from '../foreach-spec.ts';
+import type { FilesRef, ShareFiles } from '../run-types.ts';
 import { SOURCE_VARIABLE } from '../source.ts';
 import type { ModuleSpec, Requires, RunSpec } from '../types.ts';
 import { isSoundShare, shareFilesText } from './share-files.ts';
 import { shareTool } from './share-path.ts';
-import { sharesOfRow, submittedRows } from '../lists/rows.ts';
+import { filesOfRow, sharesOfRow, submittedRows } from '../lists/rows.ts';
 import { isExclusive } from '../policy.ts';
+
+/** Returns the files on shares that were listed for a run's parameters and rows. */
+export function filesOnShares(spec: RunSpec): (FilesRef & { readonly share: ShareFiles })[] {
+  return [
+    ...Object.keys(spec.params).map((name) => filesOfParam(spec.params, name)),
+    ...spec.modules
+      .flatMap(submittedRows)
+      .flatMap(filesOfRow)
+      .map(({ ref }) => ref),
+  ].flatMap((ref) => (ref?.share ? { ...ref, share: ref.share } : []));
+}
 
 /** @returns The error message, or ''. */
 export function shareInputsProblem(
