@@ -39,7 +39,12 @@ import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
 import { SentNeeds } from './sent-needs.ts';
 import { valuesForItem } from './item-values.ts';
 import { isQueued } from '../../core/cell/state/ahead/queued.ts';
-import { isRowNeed, producersFor, rowEnd } from '../../core/cell/state/lists/same-row.ts';
+import {
+  isRowNeed,
+  producersFor,
+  rowEnd,
+  skipsFailedRow,
+} from '../../core/cell/state/lists/same-row.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -264,7 +269,9 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
       module.item === -1
         ? null
         : { template: module.template, number: module.item, source: itemSource(module) },
-    ...(lost.size > 0 || mayLackNeeds(module) ? { needEnds: needEndsOf(state, module, lost) } : {}),
+    ...(lost.size > 0 || mayLackNeeds(module) || lacksRowsToPublish(module)
+      ? { needEnds: needEndsOf(state, module, lost) }
+      : {}),
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
@@ -304,6 +311,12 @@ function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<Module
     : new Set([...absentSources(state, module)].filter(isNeverRebuilt));
 }
 
+/** Whether a publisher must warn about failed rows, even if its producer has succeeded. */
+function lacksRowsToPublish(module: ModuleRecord): boolean {
+  const { publishes, needs } = specOf(module);
+  return publishes !== undefined && skipsFailedRow(module.run, needs[0]!);
+}
+
 /** Memoises the results of a `foreach` module's dependencies, which may have many items themselves. */
 const sharedEnds = new WeakMap<ModuleRecord, { stamp: string; ends: readonly NeedEnd[] }>();
 
@@ -314,6 +327,10 @@ function needEndsOf(
 ): readonly NeedEnd[] {
   const { run, template } = module;
   const find = (): NeedEnd[] => specOf(module).needs.map((need) => endWithout(module, need, lost));
+  if (lacksRowsToPublish(module)) {
+    const [producer, ...others] = find();
+    return [{ ...producer!, outcome: 'failure' }, ...others];
+  }
   if (module.item === -1 || lost.size > 0) return find();
   const record = run.modules[template]!;
   const stamp = `${inputsHashOf(state, run.number, template)} ${run.remade}`;

@@ -11,7 +11,7 @@ import { specOf } from '../accessors.ts';
 import { SKIPPED, statusOfNeeds, SUCCESS } from '../conditions.ts';
 import { needEnd, type NeedEnd } from '../dependency-results.ts';
 import { producersOf, valuesFor } from '../foreach.ts';
-import { isFinal, type ModuleRecord } from '../state.ts';
+import { isFinal, type ModuleRecord, type RunRecord } from '../state.ts';
 import { hasNoteCode } from '../note-codes.ts';
 
 /** An item, which need not have been created yet. */
@@ -74,6 +74,19 @@ export function lackingNeed(row: Row): number | undefined {
       ? inputs.some((input) => 'module' in input && input.module === need)
       : isFinal(phase) && phase !== 'succeeded';
   });
+}
+
+/** Whether a module has skipped a row that failed in an earlier stage. */
+export function skipsFailedRow(run: RunRecord, template: number): boolean {
+  if (rowNeeds(run.spec, template).length === 0 || !run.expansions.has(template)) return false;
+  const skipped = new Set(producersOf(run, template).filter(({ phase }) => phase === 'skipped'));
+  for (const row of skipped)
+    for (const need of rowNeeds(run.spec, row.template)) {
+      const other = sameRow(row, need);
+      if (other?.phase === 'failed') return true;
+      if (other?.phase === 'skipped') skipped.add(other);
+    }
+  return false;
 }
 
 /** Whether a row was skipped because of a dependency, and not because of its own condition. */
