@@ -95,7 +95,8 @@ export class Conditions {
       this.#add(module);
     }
     for (const event of events) {
-      if (event.type !== 'module' || event.phase !== 'waiting') continue;
+      if (event.type !== 'module' || (event.phase !== 'waiting' && event.phase !== 'expanded'))
+        continue;
       const module = moduleAt(this.#init.state(), event.run, event.module);
       if (module !== undefined && awaitsCondition(module)) this.#add(module);
     }

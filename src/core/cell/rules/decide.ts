@@ -4,7 +4,15 @@
  * depends on the node's Unicode tables. All members therefore take the result from the log.
  */
 import type { CommandOf } from '../spec/commands.ts';
-import { begin, dropKeptEvent, endModule, maybeEndRun, releaseBehind } from './finish.ts';
+import {
+  begin,
+  decideRows,
+  dropKeptEvent,
+  endModule,
+  failList,
+  maybeEndRun,
+  releaseBehind,
+} from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { foreachItemsMax } from '../spec/lists/long-lists.ts';
@@ -46,12 +54,14 @@ export function applyDecision(
   const isSound = Number.isInteger(under) && under >= 0 && under <= ALL_STATUSES_MASK;
   if (problem !== '' || !isSound || items.length > foreachItemsMax(state.level)) {
     const message = problem === '' ? sentence('conditionInvalid') : problem;
+    if (module.phase === 'expanded') return failList(state, module, message, events);
     dropKeptEvent(state, module);
     setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);
     return endModule(state, module, 'failed', message, events);
   }
   editRun(state, run);
   run.flow!.answers.set(index, under);
+  if (module.phase === 'expanded') return decideRows(state, module, { under, items }, events);
   if (begin(state, module, events, items.length > 0 ? items : undefined))
     releaseBehind(state, module, events);
 }

@@ -52,9 +52,9 @@ import {
 } from '../state/state.ts';
 import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
-import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
+import type { CellEvent, Decision, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { nextWave, restPhase } from '../state/waves.ts';
+import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { recordResult } from '../occasions/results.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
@@ -65,7 +65,7 @@ import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
 import { blockingNeed, sameRow } from '../state/lists/same-row.ts';
-import { rowNeeds } from '../spec/lists/rows.ts';
+import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -317,6 +317,8 @@ export function begin(
 export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (let index = 0; index < run.spec.modules.length; index++) {
     const module = run.modules[index]!;
+    if (module.phase === 'expanded' && awaitsCondition(module))
+      events.push(moduleEvent(state, module));
     // In a rerun, all dependencies of a module in a later wave may already have finished. The
     // module must still wait for its wave.
     const later = run.waves !== null && run.waves.of[index]! > run.waves.current;
@@ -416,9 +418,12 @@ export function expandAs(
 ): void {
   const { run } = template;
   const expansion = addItems(state, template, skipped.length, events, nodes);
-  run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
+  // The same row of a dependency may have had another result in the other cell.
+  const asksAgain = hasRowCondition(run.spec, template.index);
+  if (asksAgain) run.flow?.answers.delete(template.index);
+  else run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
   for (const item of itemsOf(run, expansion)) {
-    if (skipped[item.item]) {
+    if (skipped[item.item] && !asksAgain) {
       closeModule(state, item, 'skipped', conditionFalse(sentence('conditionFalse')), events);
       expansion.open--;
     } else if (restPhase(item) === 'waiting') {
@@ -544,6 +549,7 @@ function failuresText(state: CellState, failed: ModuleRecord, count: number): st
  * longer be matched.
  */
 export function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
+  if (awaitsCondition(template)) events.push(moduleEvent(state, template));
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;
@@ -566,6 +572,24 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
     setPhase(state, item, 'ready', '');
     events.push(moduleEvent(state, item));
   }
+}
+
+/** Skips or resumes the unfinished rows of a module whose condition was evaluated again. */
+export function decideRows(
+  state: CellState,
+  template: ModuleRecord,
+  { under, items }: Pick<Decision, 'under' | 'items'>,
+  events: CellEvent[],
+): void {
+  const { run, index } = template;
+  for (const row of itemsOf(run, run.expansions.get(index)!)) {
+    run.flow!.answers.set(row.index, items[row.item] ?? under);
+    const hasActed = specOf(row).effectful && row.fence !== 0;
+    if (isFinal(row.phase) || hasActed || judge(row) === 'run') continue;
+    stopClaims(state, row, events);
+    endModule(state, row, ...skippedAs(state, row), events);
+  }
+  if (template.phase === 'expanded') resumeItems(state, template, events);
 }
 
 function giveUpList(

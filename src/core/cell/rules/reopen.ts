@@ -31,7 +31,7 @@ import { valuesBytes } from './summary.ts';
 import { unlistFinished } from './retention.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { wasBlocked } from '../state/lists/same-row.ts';
-import { rowNeeds } from '../spec/lists/rows.ts';
+import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -78,12 +78,14 @@ export function reopenRun(
       flow === null
         ? inputs.some(({ phase }) => isFinal(phase) && phase !== 'succeeded')
         : together?.some((name) => failedGroups.has(name)) === true;
+    const asksAgain = hasRowCondition(spec, at);
     const isVoid = (module: ModuleRecord): boolean => {
       if (module.phase === 'failed') return overruled.has(module.index) && !isRejected(module);
       if (module.phase === 'cancelled') return !failedLists.has(at);
       // A module that ran on no node has no failed item to take back.
       if (module.phase === 'skipped' && isUnreached(template)) return overruled.has(at);
       if (isBehind && rowNeeds(spec, at).length > 0 && wasBlocked(module)) return true;
+      if (isBehind && asksAgain && module.phase === 'skipped') return true;
       if (module.phase === 'skipped')
         return (
           template.phase === 'skipped' &&
@@ -97,6 +99,8 @@ export function reopenRun(
       for (const module of new Set([template, ...voided])) reset(state, module, events);
       undone.add(at);
       if (!run.expansions.has(at)) flow?.answers.delete(at);
+      else if (asksAgain)
+        for (const { index } of [template, ...producersOf(run, at)]) flow?.answers.delete(index);
       else if (flow?.answers.has(at) === false) flow.answers.set(at, ALL_STATUSES_MASK);
     }
     editModule(state, template).waitingOn = countUnmet(template);

@@ -42,6 +42,7 @@ import { withOccasion } from '../occasions/results.ts';
 import { withTrustOfRerun } from '../secrets/trust.ts';
 import { isSkippedOffline } from '../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../waits/status.ts';
+import { hasRowCondition } from '../spec/lists/rows.ts';
 import { lackingNeed } from '../state/lists/same-row.ts';
 
 type Rerun = CommandOf<'rerun'>;
@@ -318,11 +319,14 @@ function takeItems(
   const expansion = appendItems(run, run.modules[template]!, old.count, old.nodes);
   if (old.leftOut !== undefined) expansion.leftOut = old.leftOut;
   run.counts[phaseOrdinal.ready]! += old.count;
-  // Copy the condition's result from the previous run, because the leader does not evaluate the
-  // condition of an expanded module. The dependencies are the same, so the result is too.
+  // Copy the condition's result from the previous run. The dependencies are the same, so the
+  // result is too. After a merge, however, a row may have been cancelled before it had a result.
   const { condition } = run.spec.modules[template]!;
   const isAnswered = needsDecision(condition) && supports(state.level, 'rerunDecisions');
-  if (isAnswered) run.flow!.answers.set(template, condition.under);
+  const asksAgain =
+    hasRowCondition(run.spec, template) &&
+    itemsOf(before, old).some(({ phase }) => phase === 'cancelled');
+  if (isAnswered && !asksAgain) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;
     const module = run.modules[expansion.first + item]!;

@@ -8,6 +8,7 @@ import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { openNeeds, specOf } from './accessors.ts';
 import { isUnanswered, judge } from './conditions.ts';
 import { orderInSlices, type Children } from '../spec/needs.ts';
+import { hasRowCondition } from '../spec/lists/rows.ts';
 import type { ModuleRecord, Waves } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 
@@ -83,6 +84,11 @@ export function restPhase(module: ModuleRecord): 'waiting' | 'ready' {
 
 /** Whether a module is only waiting for the leader to evaluate its condition. */
 export function awaitsCondition(module: ModuleRecord): boolean {
+  // A merge can change what existing rows get from their dependencies.
+  if (module.phase === 'expanded')
+    return (
+      isUnanswered(module) && !isHeld(module) && hasRowCondition(module.run.spec, module.index)
+    );
   return (
     module.phase === 'waiting' && module.item === -1 && !isHeld(module) && judge(module) === 'ask'
   );

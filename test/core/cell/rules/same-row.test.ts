@@ -6,7 +6,7 @@ import { failed, module, succeeded, capabilities, spec } from '../support/cells.
 import { list, over, phases } from '../support/foreach-cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 import { refuseLostFiles } from '../../../../src/executor/node/execution-message.ts';
-import { executionOf } from '../../../../src/runtime/worker/execution.ts';
+import { executionOf, filesOfClaim } from '../../../../src/runtime/worker/execution.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { skipUnplaceable } from '../../../../src/pipeline/compile/skip-unplaceable.ts';
@@ -14,8 +14,12 @@ import {
   compileCondition,
   evaluateCondition,
 } from '../../../../src/pipeline/expressions/condition.ts';
-import { decisionOf } from '../../../../src/runtime/leader/conditions.ts';
+import { Conditions, decisionOf } from '../../../../src/runtime/leader/conditions.ts';
 import { Slice } from '../../../../src/core/lib/slice.ts';
+import { FakeContext } from '../../../runtime/fake-context.ts';
+import { publicationRemarks } from '../../../../src/runtime/worker/publication.ts';
+import { ordinaryModule } from '../../../../src/core/cell/spec/policy.ts';
+import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 
 const rows = { rows: { param: 't' }, ...over(list({ id: 'a' }, { id: 'b' })) };
 const trim = module('trim', [], {
@@ -112,4 +116,122 @@ test('a condition need not be valid for a row that is skipped anyway', () => {
   assert.deepEqual([problem, ...items], ['', 0, 1]);
   assert.match(decide(`always() && ${text}`).problem, /JSON/);
   assert.match(decide('fromJSON(needs.trim.outputs.other)').problem, /JSON/);
+});
+
+/** Lets a leader evaluate the conditions that the cell's last events have announced. */
+function evaluate(cell: Files, events = cell.events): void {
+  new Conditions({
+    context: new FakeContext().context,
+    evaluate: evaluateCondition,
+    state: () => cell.state,
+    propose: (items) => void cell.apply({ type: 'decide', items }),
+  }).onEvents(events);
+  isWhole(cell);
+}
+
+const withDepth = (depth: string) => ({ ...left('o'), values: { depth } });
+
+/** Row a of `trim` fails in `cell`, and gives `depth` on the other side of a partition. */
+function partitioned(text: string, depth: string) {
+  const cell = cellOf('ab');
+  const condition = compileCondition(text, {});
+  const run = cell.submit([trim, { ...align, retry: trim.retry, condition }]);
+  cell.done(run, TRIM_B, 'a', withDepth('30'));
+  const other = Object.assign(new Files(''), copyOf(cell));
+  goOn(other, ['a']);
+  other.sessions['c'] = other.open('c');
+  other.done(run, TRIM_A, 'c', withDepth(depth));
+  cell.done(run, TRIM_A, 'a', failed());
+  evaluate(cell);
+  return { cell, other, run };
+}
+
+const IS_DEEP = 'fromJSON(needs.trim.outputs.depth) > 10';
+
+for (const [text, depth, expected] of [
+  [IS_DEEP, '30', ['expanded', 'ready', 'ready']],
+  ["needs.trim.outputs.depth != '5'", '5', ['expanded', 'skipped', 'ready']],
+  ["always() && needs.trim.outputs.depth != '5'", '5', ['expanded', 'skipped', 'ready']],
+  [IS_DEEP, '{', ['failed', 'cancelled', 'cancelled']],
+] as const)
+  test(`evaluates ${text} again if a merge replaces a failure with the value ${depth}`, () => {
+    const { cell, other, run } = partitioned(text, depth);
+    cell.claim(run, ALIGN_B, cell.sessions['a']!);
+    handOver(other.state, cell);
+    const { events } = cell;
+    handOver(other.state, cell);
+    isWhole(cell);
+    evaluate(cell, events);
+    assert.deepEqual(
+      [1, ALIGN_A, ALIGN_B].map((at) => cell.module(run, at).phase),
+      expected,
+    );
+  });
+
+test('a rerun evaluates the condition of rows that were cancelled while they waited for it', () => {
+  const { cell, other, run } = partitioned("needs.trim.outputs.depth != '5'", '5');
+  cell.claim(run, ALIGN_B, cell.sessions['a']!);
+  handOver(other.state, cell);
+  cell.apply({ type: 'cancel', run, reason: '' });
+  const reply = cell.apply({ type: 'rerun', requestKey: 'k', run, failedOnly: true, modules: [] });
+  assert.ok(reply.type === 'run');
+  isWhole(cell);
+  evaluate(cell);
+  assert.deepEqual(phases(cell, reply.run).slice(ALIGN_A), ['align[0] skipped', 'align[1] ready']);
+});
+
+test('does not import the skip of a row whose dependency succeeded on this side', () => {
+  const cell = cellOf('ab');
+  const condition = compileCondition(IS_DEEP, {});
+  const run = cell.submit([trim, { ...align, effectful: true, retry: trim.retry, condition }]);
+  cell.done(run, TRIM_B, 'a', withDepth('30'));
+  const other = Object.assign(new Files(''), copyOf(cell));
+  goOn(other, ['a']);
+  other.sessions['c'] = other.open('c');
+  other.done(run, TRIM_A, 'c', withDepth('30'));
+  cell.done(run, TRIM_A, 'a', failed());
+  evaluate(cell);
+  cell.claim(run, ALIGN_B, cell.sessions['a']!);
+  handOver(cell.state, other);
+  evaluate(other);
+  assert.deepEqual(
+    [TRIM_A, ALIGN_A].map((at) => other.module(run, at).phase),
+    ['succeeded', 'ready'],
+  );
+});
+
+test('a publisher warns about a row that failed in an earlier stage, but not about a filtered one', () => {
+  const destination = { name: 'lab', path: 'out' };
+  const stage = (name: string, need: number) =>
+    module(name, [need], { ...rows, ...makes([takes(need)], 'o') });
+  const publisher = module('publish', [2], {
+    ...makes([takes(2)]),
+    action: { type: 'run', command: 'false' },
+    requires: { tools: { [shareTool('lab')]: '*' } },
+    policy: { ...ordinaryModule, limits: [{ key: 'out', max: 1 }] },
+    publishes: { ...destination, others: [] },
+  });
+  for (const fails of [true, false]) {
+    const cell = cellOf('a');
+    const first = fails ? trim : { ...trim, condition: compileCondition("item.id == 'b'", {}) };
+    const run = cell.submit([first, stage('align', 0), stage('sort', 1), publisher]);
+    if (fails) cell.done(run, 4, 'a', failed());
+    else evaluate(cell);
+    for (const row of [5, 7, 9]) cell.done(run, row, 'a', left('o'));
+    const record = cell.module(run, 3);
+    const claim = assignItemOf(cell.state, record, record.fence);
+    const publication = {
+      destination,
+      root: '/lab',
+      directories: [],
+      files: [],
+      intact: 1,
+      intactFiles: [],
+    };
+    const remarks = publicationRemarks(
+      { ...executionOf(claim, record.run.runId, record.run.spec), publication },
+      filesOfClaim(claim, record.run.spec),
+    );
+    assert.equal(remarks[0]!.includes('missing or from an earlier run'), fails);
+  }
 });

@@ -98,6 +98,11 @@ export function rowNeeds(
   );
 }
 
+/** Whether a module's condition may read the same row of a dependency. */
+export function hasRowCondition(spec: Pick<RunSpec, 'modules'>, template: number): boolean {
+  return spec.modules[template]!.condition?.open === true && rowNeeds(spec, template).length > 0;
+}
+
 export function usesTables({ rows, files }: ModuleSpec): boolean {
   return rows !== undefined || files?.outputs.some(({ table }) => table !== undefined) === true;
 }
