@@ -59,6 +59,8 @@ export class NodeBlobs implements BlobPlace {
   readonly uploads: UploadSessions;
   /** Set after construction, because listings are themselves stored here. */
   shares?: ShareAccess;
+  /** Reads a whole blob. It is optional so that objects written for earlier releases fit this type. */
+  readonly bytes?: (cid: string) => Promise<Uint8Array> = (cid) => this.#whole(cid);
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
@@ -379,11 +381,11 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `fetch` does; BLOB_INVALID if the blob is not a file list.
    */
   async files(text: string, signal?: AbortSignal): Promise<BlobFile[]> {
-    const bytes = await this.bytes(text, signal);
+    const bytes = await this.#whole(text, signal);
     return inSlices((slice) => decodeTreeInSlices(bytes, slice));
   }
 
-  async bytes(text: string, signal?: AbortSignal): Promise<Uint8Array> {
+  async #whole(text: string, signal?: AbortSignal): Promise<Uint8Array> {
     const { cid } = await this.fetch(text, signal === undefined ? {} : { signal });
     return new Promise((resolve, reject) =>
       this.#blobs.readWhole(cid, (error, read) =>
@@ -412,7 +414,7 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `files` does
    */
   async tree(files: readonly BlobFile[], text: string, signal?: AbortSignal): Promise<FileTree> {
-    const bytes = await this.bytes(text, signal);
+    const bytes = await this.#whole(text, signal);
     return withoutLinked(await inSlices((slice) => decodeDetailsInSlices(bytes, files, slice)));
   }
 
