@@ -13,7 +13,7 @@ import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
 import { chooseCache, withoutDeleted, type ChosenCache, type SeenCache } from './choose.ts';
-import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
+import { CACHE_QUERY_TIMEOUT_MS, DELETION_QUERY_TIMEOUT_MS } from './limits.ts';
 import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
@@ -28,6 +28,7 @@ export class Caches {
   readonly #quotaBytes: number;
   readonly #table: CacheTable;
   readonly #requests: PendingRequests<Message<'caches'>>;
+  readonly #startedAt: number;
 
   /** @param quotaBytes The maximum total size of the caches on this node. */
   constructor(context: NodeContext, blobs: Blobs, quotaBytes: number) {
@@ -35,6 +36,7 @@ export class Caches {
     this.#blobs = blobs;
     this.#quotaBytes = quotaBytes;
     this.#table = new CacheTable(context);
+    this.#startedAt = context.now();
     const policy = { timeoutMs: CACHE_QUERY_TIMEOUT_MS };
     this.#requests = new PendingRequests(context, policy, context.firstId() + 1);
   }
@@ -171,7 +173,11 @@ export class Caches {
       .filter((peer) => supports(transport.levelOf(peer), 'dependencyCaches'));
     const seen: SeenCache[] = [];
     const removed: RemovedKey[] = [];
+    const upMs = this.#context.now() - this.#startedAt;
+    const mayBeDeleted =
+      question.type === 'findCaches' && this.#fitting(question).some(({ ageMs }) => ageMs > upMs);
     this.#requests.start({
+      ...(mayBeDeleted && { timeoutMs: DELETION_QUERY_TIMEOUT_MS }),
       to: [this.#context.self, ...peers],
       send: (id, node) => this.#context.sendBlob(node, { ...question, id }),
       onReply: (reply, node) => {
@@ -194,7 +200,7 @@ export class Caches {
     });
   }
 
-  #fitting({ scope, keys }: Message<'findCaches'>): readonly CacheEntry[] {
+  #fitting({ scope, keys }: Omit<Message<'findCaches'>, 'id'>): readonly CacheEntry[] {
     return [...this.#own(), ...this.#environments()].filter(
       (entry) =>
         (scope === '' || entry.scope === scope) && keys.some((key) => entry.key.startsWith(key)),

@@ -4,3 +4,5 @@
 export const CACHE_QUERY_TIMEOUT_MS = 1_000;
 /** The default maximum total size of the caches on a node. */
 export const CACHE_QUOTA_BYTES = 10 * 1024 ** 3;
+/** How long it waits if the node has a matching cache, which may have been deleted while it was off. */
+export const DELETION_QUERY_TIMEOUT_MS = 5_000;

@@ -23,6 +23,8 @@ interface Repeating {
 interface Request<Reply> {
   /** The request ends when each of these nodes has sent its final reply or is unreachable. */
   readonly to: readonly NodeId[];
+  /** Replaces the policy's time limit. */
+  readonly timeoutMs?: number;
   /** Sends the request. It returns false to give up on that node. */
   readonly send: (id: number, node: NodeId) => boolean | void;
   /** Says what a reply means for the request. By default every reply is final. */
@@ -108,7 +110,9 @@ export class PendingRequests<Reply extends { readonly type: string; readonly id?
   #schedule(pending: Pending<Reply>): void {
     const policy = this.#policy;
     if ('timeoutMs' in policy)
-      pending.timer = this.context.after(policy.timeoutMs, () => this.#end(pending));
+      pending.timer = this.context.after(pending.request.timeoutMs ?? policy.timeoutMs, () =>
+        this.#end(pending),
+      );
     else if (policy.sweepMs === undefined)
       pending.timer = this.context.every(
         () => policy.resendMs,

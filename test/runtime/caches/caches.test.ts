@@ -161,6 +161,22 @@ test('a removed cache stays removed when an offline node returns with a copy', (
   assert.equal(lab.find(b, 'k'), `k on ${c.name}`);
 });
 
+test('a returning node waits for a slow node that knows of the removal of its cache', () => {
+  const lab = new Caching('slow', 2);
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  lab.keep(a, 'k', file(MIB));
+  lab.run(100);
+  lab.crash(a, 'process');
+  lab.run(100);
+  lab.remove(b, 'k');
+  lab.boot(a);
+  lab.run(5000);
+  const { caches, context } = b.runtime!;
+  const receive = caches.receive.bind(caches);
+  caches.receive = (from, message) => void context.after(1500, () => receive(from, message));
+  assert.equal(lab.find(a, 'k'), 'nothing');
+});
+
 test('a cache lookup skips an unreachable node, and treats a missing file as a miss', () => {
   const {
     lab,
