@@ -173,7 +173,8 @@ export class Caches {
       .filter((peer) => supports(transport.levelOf(peer), 'dependencyCaches'));
     const seen: SeenCache[] = [];
     const removed: RemovedKey[] = [];
-    const upMs = this.#context.now() - this.#startedAt;
+    const askedAt = this.#context.now();
+    const upMs = askedAt - this.#startedAt;
     const mayBeDeleted =
       question.type === 'findCaches' && this.#fitting(question).some(({ ageMs }) => ageMs > upMs);
     this.#requests.start({
@@ -182,7 +183,9 @@ export class Caches {
       send: (id, node) => this.#context.sendBlob(node, { ...question, id }),
       onReply: (reply, node) => {
         seen.push(...reply.entries.map((entry) => ({ ...entry, node, name: reply.name })));
-        removed.push(...reply.removed);
+        // A late reply must not make a deletion look older than a cache that was reported earlier.
+        const lateMs = Math.floor(this.#context.now() - askedAt);
+        removed.push(...reply.removed.map(({ key, ageMs }) => ({ key, ageMs: ageMs - lateMs })));
         return 'final';
       },
       done: () => done(question.type === 'dropCaches' ? seen : withoutDeleted(seen, removed)),
