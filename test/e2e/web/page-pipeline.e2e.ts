@@ -158,9 +158,10 @@ scenario(
       await editor.fill('name: draft');
       await page.getByRole('link', { name: 'Runs' }).first().click();
       await page.getByRole('link', { name: newest.shortId }).click();
-      const asked = page.waitForEvent('dialog');
+      // An open dialog can keep the click from returning.
+      const dismissed = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
       await page.getByRole('link', { name: 'Edit and re-run' }).first().click();
-      await (await asked).dismiss();
+      await dismissed;
       assert.equal(await editor.inputValue(), 'name: draft');
     });
     await page.close();
