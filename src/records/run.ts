@@ -22,6 +22,7 @@ import {
 import { scriptOf } from './actions.ts';
 import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
+import { buildEvent, pullRequest } from './automation/repository.ts';
 import { runOccasion, runTrigger } from './automation/trigger.ts';
 import { retentionSettings } from './retention.ts';
 
@@ -83,6 +84,10 @@ const gitFacts = struct({
   repository: added(5, text(limits.GIT_NAME_LENGTH_MAX)),
   /** The message of the commit. */
   message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX)),
+  /** Why a followed repository has started the run. */
+  event: added(6, buildEvent),
+  /** The pull request that the commit is built for. `branch` and `tag` are then ''. */
+  pullRequest: added(6, pullRequest),
 });
 
 const unplaceable = struct({

@@ -7,7 +7,7 @@ import type { PushedRef } from '../../records/automation/trigger.ts';
 import type { Json } from '../../records/json.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import { giteaHeaderOf, headerOf, payloadOf, type Delivery } from './delivery.ts';
-import { isSelected } from './ref-patterns.ts';
+import { isSelected } from '../../core/patterns/ref-patterns.ts';
 import { parseAsWritten } from '../../core/lib/spelled-numbers.ts';
 
 export interface Push {

@@ -16,6 +16,7 @@ import {
 } from '../shape.ts';
 import { filesTrigger, seenFile } from './files.ts';
 import { jobTypes } from './job.ts';
+import { build, repositorySettings } from './repository.ts';
 import {
   CATCH_UP_MAX_MS,
   CATCH_UP_MIN_MS,
@@ -64,6 +65,8 @@ export const triggerSettings = struct({
   jobs: added(5, jobTypes),
   /** The longest time without a successful run, after which the trigger is overdue. */
   expectMs: added(6, whole(EXPECT_MIN_MS, EXPECT_MAX_MS)),
+  /** Present if each run has the pipeline of a commit. The stored run is then only a stand-in. */
+  repository: added(6, repositorySettings),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 
@@ -237,6 +240,8 @@ export const runOccasion = struct({
   rerunOf: name,
   /** The version of the trigger, if the run is trusted with its secrets (`core/cell/secrets/trust.ts`). */
   trustedVersion: added(6, name),
+  /** Present if the trigger follows a repository. */
+  build: added(6, build),
 });
 export type RunOccasion = Infer<typeof runOccasion>;
 

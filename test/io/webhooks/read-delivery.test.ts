@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { pushedRefOf, readDelivery } from '../../../src/io/webhooks/read-delivery.ts';
-import { isSelected } from '../../../src/io/webhooks/ref-patterns.ts';
+import { isSelected } from '../../../src/core/patterns/ref-patterns.ts';
 import type { WebhookSettings } from '../../../src/records/automation/webhook.ts';
 
 const plain: WebhookSettings = {

@@ -2,8 +2,8 @@
  * Matches the name of a branch or tag against the patterns of `branches` or `tags`. Anyone who can
  * push chooses the name, and a regular expression or expanded braces could take exponential time.
  */
-import { parseBraces, type BracePart } from '../../core/patterns/braces.ts';
-import { hasValueBefore } from '../../core/patterns/range.ts';
+import { parseBraces, type BracePart } from './braces.ts';
+import { hasValueBefore } from './range.ts';
 
 /** Element `n` is whether the pattern so far matches the first `n` characters of the name. */
 type Reached = readonly boolean[];

@@ -1,0 +1,59 @@
+/** The port through which the leader reads the repositories that triggers follow. */
+import type { RunSpec } from '../core/cell/spec/types.ts';
+import type { BuildEvent, RepositorySettings, Revision } from '../records/automation/repository.ts';
+import type { TriggerSettings } from '../records/automation/trigger.ts';
+
+export interface FollowedRepository {
+  /** The trigger in whose name the token is read. */
+  readonly trigger: { readonly name: string; readonly id: string; readonly version: string };
+  readonly settings: RepositorySettings;
+}
+
+export interface RepositoryListing {
+  /** It is '' for an empty repository. */
+  readonly defaultBranch: string;
+  /** All branches and tags. */
+  readonly refs: readonly Revision[];
+  /** All open pull requests, or why the forge did not list them. */
+  readonly pullRequests: readonly Revision[] | Error;
+}
+
+export interface BuildRequest extends FollowedRepository {
+  readonly event: BuildEvent;
+  /** Without a commit, the ref's current one is built. The ref `HEAD` is the default branch. */
+  readonly revision: Revision;
+  /** The commit that was last handled for this ref, or ''. Path filters compare with it. */
+  readonly previous: string;
+  /** Parameters that replace the registered ones. */
+  readonly params?: RepositorySettings['params'];
+}
+
+export type BuildOutcome =
+  | { readonly type: 'run'; readonly spec: RunSpec; readonly overlap: TriggerSettings['overlap'] }
+  /** A filter or `[skip ci]` applies. */
+  | { readonly type: 'ignored'; readonly reason: string }
+  /** The commit is at fault, so another attempt would not help. The first line is a summary. */
+  | { readonly type: 'invalid'; readonly problem: string };
+
+export interface PreparedBuild {
+  /** The revision with its full ref and its commit. */
+  readonly revision: Revision;
+  /** The commit that the ref has on the server now, or '' if it is gone. */
+  readonly head: string;
+  readonly outcome: BuildOutcome;
+  /** What the user should know about the file, such as a schedule that is not registered. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * No method calls back synchronously, and each returns a function that abandons the work without
+ * calling `done`. An Error may pass, as when the server is down.
+ */
+export interface Repositories {
+  list(
+    repository: FollowedRepository,
+    done: (result: RepositoryListing | Error) => void,
+  ): () => void;
+  /** Fetches a commit, compiles its pipeline, and stores the run's files on this node. */
+  prepare(request: BuildRequest, done: (result: PreparedBuild | Error) => void): () => void;
+}
