@@ -86,7 +86,7 @@ export class Draft {
 
   /** @param isSpaced Whether to put an empty line between the keys. */
   #lines(indent: string, isSpaced = false): string[] {
-    const comment = (text: string): string => `${indent}# ${text}`;
+    const comment = (text: string): string => `${indent}# ${text}`.trimEnd();
     const lines = this.#entries.flatMap(({ key, value, comments }, at) => [
       ...(at > 0 && (isSpaced || (indent === '' && value instanceof Draft)) ? [''] : []),
       ...comments.map(comment),

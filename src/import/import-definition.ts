@@ -13,7 +13,7 @@ import { isGitlab, readGitlab } from './gitlab/gitlab.ts';
 import { withInputs } from './gitlab/inputs.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
 import { entriesOf, has } from './yaml-access.ts';
-import { Notes, oneLine, reasonOf, type ImportNote } from './notes.ts';
+import { Notes, oneLine, reasonOf, summaryOf, type ImportNote } from './notes.ts';
 import type { ImportContext, ImportReusable, Variant } from './import-context.ts';
 import { Sources, type ReadRepositoryFile } from './sources.ts';
 
@@ -150,6 +150,10 @@ function importOne(
   const notes = new Notes(sources);
   const draft = (variant ?? format).read(root, { ...context, notes, sources });
   addRemainingTodos(draft, notes);
+  draft.lead(`Imported from ${oneLine(file)} (${format.name})`);
+  for (const comment of sources.comments.of({ span: root.span })) draft.lead(comment);
+  for (const [offset, comments] of sources.comments.untaken)
+    for (const what of comments) draft.comment(summaryOf({ ...sources.placeOf(offset), what }));
   const modules = draft.count('modules');
   if (modules === 0)
     throw new SkeinError(
@@ -173,7 +177,7 @@ function importOne(
     file,
     name: '',
     format: format.name,
-    yaml: `# Imported from ${oneLine(file)} (${format.name})\n${draft.toYaml()}`,
+    yaml: draft.toYaml(),
     modules,
     notes: notes.all(),
   };

@@ -121,7 +121,7 @@ export class Notes {
   }
 }
 
-function summaryOf({ file, line, what }: ImportNote): string {
+export function summaryOf({ file, line, what }: Omit<ImportNote, 'level' | 'instead'>): string {
   return `${file === '' ? '' : `${oneLine(file)}, `}line ${line}: ${what}`;
 }
 

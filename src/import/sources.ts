@@ -8,6 +8,7 @@ import { readText, type InputEntry, type InputNode } from '../pipeline/text/inpu
 import { PIPELINE_FILE_BYTES_MAX } from '../pipeline/limits.ts';
 import { Problems, quote, type Span } from '../pipeline/text/problems.ts';
 import { chargePipeline } from '../pipeline/work-limit.ts';
+import { Comments } from './comments.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
 import { documentsOf, withIndentedQuotes } from './lenient-yaml.ts';
 
@@ -20,6 +21,7 @@ export type ReadRepositoryFile = (file: string) => string | undefined;
 const FILES_MAX = 100;
 
 export class Sources {
+  readonly comments = new Comments();
   readonly #readBeside: ReadRepositoryFile;
   /**
    * The files read so far. Source positions are offsets into the concatenation of all files, and
@@ -79,6 +81,7 @@ export class Sources {
     const { text, roots } = readAll(file, written);
     const from = this.#end;
     this.#texts.push({ from, file: name, problems: new Problems(file, text) });
+    this.comments.read(text, from);
     this.#end += text.length + 1;
     return from === 0 ? roots : roots.map((root) => moved(root, from));
   }
