@@ -58,7 +58,11 @@ test(
     const source = `import { readFileSync } from 'node:fs';
       export const score = () => ({ score: readFileSync('/proc/self/oom_score_adj', 'utf8') });`;
     const [launching, spawning] = [bench(t), bench(t, { maxLaunchers: 0 })];
-    const scores = 'cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj';
+    // Without a launcher, the parent has the child's score until its `spawn` has returned.
+    const parent = '/proc/$PPID/oom_score_adj';
+    const scores = `cat /proc/self/oom_score_adj
+      n=0; while [ "$(cat ${parent})" != ${own} ] && [ $n -lt 300 ]; do sleep 0.1; n=$((n + 1)); done
+      cat ${parent}`;
     for (const { run } of [launching, spawning])
       assert.equal((await run(command(scores))).tail, `${expected}${own}\n`);
     assert.deepEqual((await spawning.run(bundled(source, 'score'))).values, { score: expected });
