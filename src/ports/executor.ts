@@ -26,8 +26,12 @@ export interface Execution {
   readonly runName: string;
   /** Identifies who started the run. Functions share a process only if this is equal. */
   readonly submitter?: string;
-  /** The trigger whose limited secrets the run may use. Its runs have dependency caches of their own. */
+  /** Names the runs of a trigger that have dependency caches of their own (`trustScopeOf`). */
   readonly trustedTrigger?: string;
+  /** Set for the commit of a fork, which saves no dependency caches. */
+  readonly isFork?: boolean;
+  /** By name, why the module must not read one of its secrets. */
+  readonly deniedSecrets?: Readonly<Record<string, string>>;
   /** Position of the module in its run. */
   readonly module: number;
   readonly spec: ModuleSpec;

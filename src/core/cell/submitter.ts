@@ -1,6 +1,7 @@
 /** Identifies who started a run, so that nodes keep the processes of different submitters apart. */
 import { Hasher } from '../lib/hash.ts';
-import { trustedTriggerOf } from './secrets/trust.ts';
+import { isForkBuild } from './secrets/builds.ts';
+import { trustScopeOf } from './secrets/trust.ts';
 import { supports } from './spec/level.ts';
 import { originOf } from './state/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
@@ -13,7 +14,7 @@ export function tokenIdOf({ level, tables }: CellState, actorName: string): stri
 
 /**
  * Returns a digest that two runs share only if the same token, node owner or trigger started them.
- * A run whose token is unknown has a digest of its own.
+ * A fork's run, and one whose token is unknown, has a digest of its own.
  */
 export function submitterOf(state: CellState, run: RunRecord): string {
   const { startedBy, tokenId, spec } = run;
@@ -26,9 +27,10 @@ export function submitterOf(state: CellState, run: RunRecord): string {
     .text(tokenId)
     .text(spec.trigger?.name ?? '');
   // Anybody can submit a spec that names a trigger.
-  if (trustedTriggerOf(spec) !== undefined) hasher.text('trusted');
+  const scope = trustScopeOf(spec);
+  if (scope !== undefined) hasher.text('trusted').text(scope);
   // Names are unique only within one cell. The runs of a trigger have a home cell of their own.
   if (tokenId === '' || isWebhook) hasher.text(home.cell);
-  if (!isKnown) hasher.number(home.number).text(run.requestKey);
+  if (!isKnown || isForkBuild(spec)) hasher.number(home.number).text(run.requestKey);
   return hasher.hex();
 }

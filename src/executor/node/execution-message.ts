@@ -63,6 +63,7 @@ export function expressionContextOf(
   return {
     params,
     ...(current.length > 0 && { secrets: Object.fromEntries(current) }),
+    ...(execution.deniedSecrets && { deniedSecrets: execution.deniedSecrets }),
     needs: needsOf(execution),
     run: { id: runId, name: runName },
     ...(execution.trigger && { trigger: execution.trigger }),

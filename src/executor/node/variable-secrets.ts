@@ -21,10 +21,12 @@ export function withNodeSecrets(execution: Execution, user?: ModuleUser): Execut
  * @throws SkeinError SECRET_UNAVAILABLE
  */
 export function secretEnvironment(
-  { spec, secrets = [] }: Execution,
+  { spec, secrets = [], deniedSecrets = {} }: Execution,
   nodeName: string,
 ): Record<string, string> {
   const entries = (spec.variableSecrets ?? []).map((name) => {
+    if (Object.hasOwn(deniedSecrets, name))
+      throw new SkeinError('SECRET_UNAVAILABLE', deniedSecrets[name]!);
     const secret = secrets.find((each) => each.name === name);
     if (secret !== undefined) return [name, secret.value] as const;
     throw new SkeinError(

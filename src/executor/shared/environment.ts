@@ -102,6 +102,7 @@ export type EvaluateEnv = (
     readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;
     readonly secrets?: Readonly<Record<string, string>>;
+    readonly deniedSecrets?: Readonly<Record<string, string>>;
     readonly paths?: { readonly work: string; readonly temp: string };
     readonly module?: { readonly name: string };
     readonly node?: { readonly name: string; readonly os: string; readonly arch: string };

@@ -60,6 +60,8 @@ export interface ExpressionContext {
   readonly env?: Readonly<Record<string, string>>;
   /** The values of the module's secrets, by name. Only the node that runs the module has them. */
   readonly secrets?: Readonly<Record<string, string>>;
+  /** By name, the error for reading a secret that the run may not use. */
+  readonly deniedSecrets?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
   /** The absolute paths of the working directory and of the execution's temporary directory. */
@@ -160,7 +162,8 @@ export class Scope {
   constructor(meter: Meter, context: Partial<ExpressionContext>, functions: Functions = {}) {
     const { params, needs = {}, run = { id: '', name: '' }, item, secrets } = context;
     this.#hasSecrets = secrets !== undefined;
-    if (secrets !== undefined) this.set('secrets', dataOf(meter, secrets));
+    if (context.deniedSecrets !== undefined) this.set('secrets', guardedSecrets(meter, context));
+    else if (secrets !== undefined) this.set('secrets', dataOf(meter, secrets));
     this.#meter = meter;
     this.#functions = meteredFunctions(meter, functions);
     this.set('params', dataOf(meter, params));
@@ -186,6 +189,21 @@ export class Scope {
       '`fromJSON`, `format` or `matches` failed; the details are withheld, because they may quote a secret',
     );
   }
+}
+
+/** A secret that is denied is an error when it is read, so that it never passes for an empty one. */
+function guardedSecrets(
+  meter: Meter,
+  { secrets = {}, deniedSecrets = {} }: Partial<ExpressionContext>,
+): Value {
+  return new LazyMap(
+    meter,
+    () => Object.keys(secrets),
+    (name) => {
+      if (Object.hasOwn(deniedSecrets, name)) throw new Error(deniedSecrets[name]);
+      return Object.hasOwn(secrets, name) ? new data.StringData(secrets[name]!) : undefined;
+    },
+  );
 }
 
 /** Whether the errors of a function quote a part of its argument, which masking would not find. */

@@ -38,9 +38,8 @@ export function* restoreCaches(
   fetch: FetchCache,
   lockId?: string,
 ): Flow<RestoredCaches> {
-  const { spec, trustedTrigger } = execution;
-  // An archive is a blob, which any viewer can download, and tools write credentials into caches.
-  const mayLeak = trustedTrigger !== undefined && spec.secrets !== undefined;
+  const { spec } = execution;
+  const unsaved = whyNotSaved(execution);
   const own = spec.caches ?? [];
   const remarks = new Set<string>();
   const keys =
@@ -61,16 +60,14 @@ export function* restoreCaches(
     const isHere = found !== undefined && (yield* fetch(found.cache.cid, found.holders));
     if (isHere) caches.keep(entryOf(found));
     const refusal =
-      mayLeak && cache.policy !== 'pull'
-        ? '; not saved, because the module may have limited secrets'
-        : '';
+      unsaved !== '' && cache.policy !== 'pull' ? `; not saved, because ${unsaved}` : '';
     told.push(`cache ${foundText(key, cache, found, isHere)}${refusal}`);
     taken.push({
       paths: cache.paths,
       ...(at === 0 && remarks.size > 0 && { remarks: [...remarks] }),
       archive: isHere ? found.cache.cid : undefined,
       hit: isHere && found.hit,
-      keep: mayLeak || cache.policy === 'pull' ? undefined : cache.when,
+      keep: unsaved !== '' || cache.policy === 'pull' ? undefined : cache.when,
       kept: (archive, isSubstitute) => {
         const role =
           isSubstitute === true && found !== undefined
@@ -86,6 +83,14 @@ export function* restoreCaches(
     });
   }
   return { caches: taken, statusLines: () => [...told] };
+}
+
+/** Returns '' if the execution may save its caches. */
+function whyNotSaved({ spec, trustedTrigger, isFork, deniedSecrets = {} }: Execution): string {
+  if (isFork === true) return 'the commit is from a fork';
+  const hasSecrets = spec.secrets?.some((name) => !Object.hasOwn(deniedSecrets, name)) === true;
+  // An archive is a blob, which any viewer can download, and tools write credentials into caches.
+  return trustedTrigger !== undefined && hasSecrets ? 'the module may have limited secrets' : '';
 }
 
 /**

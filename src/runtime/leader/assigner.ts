@@ -30,9 +30,8 @@ import { LEVEL, supports } from '../../core/cell/spec/level.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
-import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
+import { secretsOfClaim, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
-import { trustedTriggerOf } from '../../core/cell/secrets/trust.ts';
 import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
@@ -252,7 +251,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
   const packages = reusablePackages(state, module, fence);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),
-    list: spec.secrets.map((name) => sealedSecret(state, name, trustedTriggerOf(run.spec))),
+    list: secretsOfClaim(state, run.spec, spec.secrets),
   };
   return {
     run: run.number,

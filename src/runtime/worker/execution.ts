@@ -20,7 +20,8 @@ import {
   visibleTrigger,
   withheldFrom,
 } from '../../core/cell/cache/scope.ts';
-import { trustedTriggerOf } from '../../core/cell/secrets/trust.ts';
+import { isForkBuild, secretDenial } from '../../core/cell/secrets/builds.ts';
+import { trustScopeOf } from '../../core/cell/secrets/trust.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import {
@@ -52,7 +53,11 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
   );
   const rowFiles = rowFilesOf(template, item);
   const trigger = visibleTrigger(spec, templateOf(item));
-  const trustedTrigger = trustedTriggerOf(spec);
+  const trustedTrigger = trustScopeOf(spec);
+  const denied = (template.secrets ?? []).flatMap((name) => {
+    const denial = secretDenial(spec, name);
+    return denial === undefined ? [] : [[name, denial] as const];
+  });
   return {
     runId,
     run: item.run,
@@ -60,6 +65,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     // An older leader does not name the submitter, so each run counts as a different one.
     submitter: item.submitter ?? runId,
     ...(trustedTrigger !== undefined && { trustedTrigger }),
+    ...(isForkBuild(spec) && { isFork: true }),
+    ...(denied.length > 0 && { deniedSecrets: Object.fromEntries(denied) }),
     module: item.module,
     spec: withRowInputs(module, rowFiles),
     fence: item.fence,

@@ -2,6 +2,7 @@
  * Tracks this node's running executions and the claims that cannot start yet. `Worker` communicates
  * with the leader; this class decides what to accept, start, stop and requeue.
  */
+import { secretDenial } from '../../core/cell/secrets/builds.ts';
 import { copiesWanted } from '../../core/cell/state/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
@@ -449,9 +450,9 @@ export class Executions {
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
+    const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);
     const opened =
-      module.secrets &&
-      this.#secrets.open(module.secrets, item.secrets?.list, module.variableSecrets);
+      allowed && this.#secrets.open(allowed, item.secrets?.list, module.variableSecrets);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const requires = requiresOfClaim(module, item);
     const gpus = this.gpus.take({ action: module.action, requires }, executorIdOf(module));

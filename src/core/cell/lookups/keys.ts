@@ -14,7 +14,8 @@ import { usesPackages } from '../cache/scope.ts';
 import { usesPins } from '../images/pins.ts';
 import { isCached, platformText, releasedHits, type CacheHit } from '../rules/cache.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
-import { trustedTriggerOf } from '../secrets/trust.ts';
+import { isForkBuild } from '../secrets/builds.ts';
+import { trustScopeOf } from '../secrets/trust.ts';
 import { supports } from '../spec/level.ts';
 import { declaredParams } from '../spec/source.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
@@ -107,8 +108,9 @@ function keysOf(
   if (spec.secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))
     node.text(facts.secretsVersion ?? secretsVersion(state, spec.secrets));
   // A run with limited secrets must not depend on a result that another user has made.
-  const trusted = trustedTriggerOf(module.run.spec);
+  const trusted = trustScopeOf(module.run.spec);
   if (trusted !== undefined) node.text('trusted').text(trusted);
+  if (isForkBuild(module.run.spec)) node.text('fork').text(module.run.requestKey);
   if (!mutant(state.hooks, 'cache-ignores-images'))
     for (const { name, id } of images) node.text(name).text(id);
   // A function that ran without types may have got or returned `1` for `1.0`.
@@ -229,8 +231,7 @@ export function hitsOf(
   }
   // A released key has no epoch, and has an item's position in its own run's list.
   const hasOtherIndex = indexOfItem(specOf(module), module.item) !== module.item;
-  if (keys.epoch > 0 || hasOtherIndex || trustedTriggerOf(module.run.spec) !== undefined)
-    return hits;
+  if (keys.epoch > 0 || hasOtherIndex || trustScopeOf(module.run.spec) !== undefined) return hits;
   for (const { source } of released)
     if (gapInReleasedKey(state, module, source) === undefined)
       hits.push({ source, key: source.cacheKey });

@@ -40,6 +40,7 @@ import { setStarter } from '../state/users/user.ts';
 import { actor } from '../../../records/access.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { tokenIdOf } from '../submitter.ts';
+import { buildRefusal } from '../secrets/builds.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { indexRun } from '../state/requests/duplicates.ts';
@@ -180,8 +181,8 @@ export function submit(
   // An actor that cannot be recorded is ignored below, which must not drop a slot limit.
   if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
     return refused(refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded'));
-  const oversized = oversizedProblem(run.spec, by);
-  if (oversized !== undefined) return refused(refuse('REQUEST_INVALID', oversized));
+  const invalid = oversizedProblem(run.spec, by) ?? buildRefusal(run.spec);
+  if (invalid !== undefined) return refused(refuse('REQUEST_INVALID', invalid));
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   if (supports(state.level, 'mergeFacts'))

@@ -6,6 +6,7 @@ import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
 import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { decodeValue } from '../tables/values.ts';
+import { secretDenial } from './builds.ts';
 import { describeLimit, isWithheld } from './limits.ts';
 import { trustedTriggerOf } from './trust.ts';
 
@@ -33,6 +34,17 @@ export function sealedSecret(
   const versions = rows.length === 1 && !isWithheld(state, name, trigger) ? rows[0]!.versions : [];
   const sealed = versions.map(({ value }) => decodeValue('secrets', value)!.sealed);
   return { name, count: rows.length, sealed };
+}
+
+/** Returns the secrets that are sent with a claim. Those that its build may not use are left out. */
+export function secretsOfClaim(
+  state: CellState,
+  spec: RunSpec,
+  names: readonly string[],
+): SealedSecret[] {
+  return names
+    .filter((name) => secretDenial(spec, name) === undefined)
+    .map((name) => sealedSecret(state, name, trustedTriggerOf(spec)));
 }
 
 /**
@@ -79,6 +91,8 @@ export function specSecretsProblem(
   for (const { name: module, secrets, variableSecrets, condition } of modules) {
     if (secrets === undefined || condition?.under === 0) continue;
     for (const name of secrets) {
+      // It may be behind an `if`, so the module fails only when it reads it.
+      if (secretDenial(spec, name) !== undefined) continue;
       if (isWithheld(state, name, trigger))
         return `module "${module}": ${describeLimit(state, name)}`;
       const count = state.tables.secrets.rows.get(name)?.length ?? 0;
@@ -102,6 +116,8 @@ function receiversProblem(
 ): string | undefined {
   for (const { url } of spec.notify ?? [])
     for (const [, name = ''] of url.matchAll(SECRET_REFERENCE)) {
+      if (spec.occasion?.build !== undefined && isWithheld(state, name, undefined))
+        return `notify: the address in a commit cannot use the limited secret ${name}; use a receiver of the cluster (\`skein notify add\`)`;
       if (isWithheld(state, name, trigger)) return `notify: ${describeLimit(state, name)}`;
       const secret = sealedSecret(state, name, trigger);
       if (secret.count !== 1) return `notify: ${describeUnusable(secret)}`;

@@ -10,6 +10,7 @@ import { withTools } from '../spec/python/number-types.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import type { Row } from '../tables/table.ts';
+import { withBuildOfRerun, withForkLimits } from './builds.ts';
 import { secretLimitedTo } from './limits.ts';
 
 /** Returns the name of the trigger whose limited secrets a run may use, if any. */
@@ -23,27 +24,43 @@ export function trustedName(state: CellState, name: string, row: Row): string | 
   return isTrusted || mutant(state.hooks, 'runner-trigger-trusted') ? name : undefined;
 }
 
-/** Marks a run that the reducer has made from this trigger, if it can be trusted. */
-export function withTrust(state: CellState, spec: RunSpec, row: Row): RunSpec {
+/**
+ * Names the runs with which this one shares caches and processes, or undefined for all ordinary runs.
+ * The builds of a repository share them only if they have the same secrets. Otherwise one branch
+ * could leave code there that reads the secrets of another.
+ */
+export function trustScopeOf(spec: RunSpec): string | undefined {
+  const trusted = trustedTriggerOf(spec);
+  if (spec.occasion?.build === undefined) return trusted;
+  const { secrets } = spec.occasion.build;
+  if (secrets.length === 0) return `${spec.trigger?.name} (no secrets)`;
+  return `${spec.trigger?.name} (${trusted === undefined ? '' : 'limited '}secrets ${secrets.join(' ')})`;
+}
+
+/** Marks a run that the reducer has made from this trigger if it can be trusted, and limits a fork's. */
+export function withTrust(state: CellState, given: RunSpec, row: Row): RunSpec {
+  const spec = withForkLimits(given);
   const { trigger, occasion } = spec;
   const name = trigger && trustedName(state, trigger.name, row);
-  if (name === undefined || occasion === undefined || secretLimitedTo(state, name) === undefined)
-    return spec;
+  const isTrusted = name !== undefined && secretLimitedTo(state, name) !== undefined;
+  if (occasion === undefined || (!isTrusted && occasion.build?.role !== 'pipeline')) return spec;
   // An older node would let the modules share processes and caches with other runs.
   const modules = spec.modules.map((module) =>
     module.action.type === 'worker' || module.wait !== undefined
       ? module
       : withTools(module, (tools) => ({ ...tools, [LIMITED_SECRETS_TOOL]: '*' })),
   );
+  if (!isTrusted) return { ...spec, modules };
   return { ...spec, modules, occasion: { ...occasion, trustedVersion: row.versions[0].id } };
 }
 
 /**
  * Marks the rerun of a trusted run, unless an admin has replaced or removed that pipeline since. A
  * rerun that keeps its working directories is not trusted, because they may contain the secrets.
- * @param spec The spec that the cell has stored for `before`.
+ * @param stored The spec that the cell has stored for `before`.
  */
-export function withTrustOfRerun(state: CellState, spec: RunSpec, before: RunRecord): RunSpec {
+export function withTrustOfRerun(state: CellState, stored: RunSpec, before: RunRecord): RunSpec {
+  const spec = withBuildOfRerun(state, stored, before.spec);
   const { trigger, occasion, keepFailed } = spec;
   const { trustedVersion } = before.spec.occasion ?? {};
   if (trigger === undefined || occasion === undefined || trustedVersion === undefined) return spec;
