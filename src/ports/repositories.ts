@@ -1,7 +1,11 @@
 /** The port through which the leader reads the repositories that triggers follow. */
-import type { RunSpec } from '../core/cell/spec/types.ts';
-import type { BuildEvent, RepositorySettings, Revision } from '../records/automation/repository.ts';
-import type { TriggerSettings } from '../records/automation/trigger.ts';
+import type {
+  BuildEvent,
+  RepositorySettings,
+  Revision,
+  RunSpec,
+  TriggerSettings,
+} from '../core/cell/spec/types.ts';
 
 export interface FollowedRepository {
   /** The trigger in whose name the token is read. */

@@ -36,3 +36,9 @@ export type { Reply, ResultVerdict } from './reply.ts';
 export type * from './events.ts';
 export type * from './run-types.ts';
 export type { NotifyFormat, Occurrence } from '../../../records/automation/notifications.ts';
+export type {
+  BuildEvent,
+  RepositorySettings,
+  Revision,
+} from '../../../records/automation/repository.ts';
+export type { TriggerSettings } from '../../../records/automation/trigger.ts';
