@@ -34,6 +34,7 @@ import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
 import type { ToolFinder } from '../ports/tools.ts';
 import type { Transport } from '../ports/transport.ts';
+import type { Repositories } from '../ports/repositories.ts';
 import type { CompileTrigger } from '../ports/trigger-compiler.ts';
 import type { BlobQuota } from './blobs/quota.ts';
 import type { RaftEnvelope } from '../protocol/raft-codec.ts';
@@ -64,6 +65,8 @@ export interface NodePorts {
   readonly nextTime?: typeof nextTime;
   /** Without it, a schedule that uses a share or a remote `source` fails while this node leads. */
   readonly compileTrigger?: CompileTrigger;
+  /** Without it, the node cannot poll or build the repositories that triggers follow. */
+  readonly repositories?: Repositories;
   /** Evaluates the expressions in cache keys. If it is undefined, the keys are used literally. */
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
   /** Evaluates the names of images. If it is undefined, modules with containers fail. */

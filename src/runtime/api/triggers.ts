@@ -1,6 +1,12 @@
 /** The operations on triggers, and their answers. Times are in Unix milliseconds. */
 import type { RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
+import type { RepositoryListing } from '../../ports/repositories.ts';
+import type {
+  BuildEvent,
+  RepositorySettings,
+  Revision,
+} from '../../records/automation/repository.ts';
 import type { SeenFile } from '../../records/automation/files.ts';
 import type {
   Occasion,
@@ -9,6 +15,7 @@ import type {
   SkipReason,
   FileTimes,
   TriggerKind,
+  TriggerSettings,
   TriggerValue,
   Withheld,
 } from '../../records/automation/trigger.ts';
@@ -32,6 +39,20 @@ export interface WatchView {
   readonly seen: number;
   /** What keeps files from starting runs, each as one clause. */
   readonly problems: readonly string[];
+}
+
+/** The state of a trigger's `on.repository`. */
+export interface RepositoryView {
+  /** Whether the first listing is recorded. Polls build only what has changed since. */
+  readonly hasBaseline: boolean;
+  /** The number of revisions that wait to be built. */
+  readonly queued: number;
+  /** The first of them. The ref of a scheduled time is `HEAD`. */
+  readonly queue: readonly { readonly event: BuildEvent; readonly revision: Revision }[];
+  /** Why the last poll failed, or ''. */
+  readonly pollProblem: string;
+  /** The warnings about the pipeline file of the default branch, when it was last built. */
+  readonly warnings: readonly string[];
 }
 
 /** Something that keeps a trigger from doing its work. */
@@ -67,6 +88,7 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   /** The unfinished runs, oldest first, except those of backfills. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;
+  readonly repository?: RepositoryView;
   /** @default none */
   readonly problems?: readonly TriggerProblem[];
   /** The deliveries with a bad signature since the last valid one. At most three are counted. */
@@ -105,6 +127,39 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly push?: PushedRef;
   /** Records in the history why there is no run, instead of starting one. */
   readonly withheld?: Withheld;
+}
+
+export interface FollowDefinition {
+  readonly on: TriggerSettings & { readonly repository: RepositorySettings };
+  readonly by: string;
+  /** The baseline, unless the trigger has one for this URL. By default, this node lists the refs. */
+  readonly listing?: RepositoryListing;
+  /** The warnings about the pipeline file of the default branch. */
+  readonly warnings?: readonly string[];
+}
+
+export interface ReportRequest extends Pick<WriteOptions, 'isAbandoned'> {
+  readonly trigger: Pick<TriggerSummary, 'name' | 'id' | 'version'>;
+  readonly revisions: readonly Revision[];
+  /**
+   * The commit that the push has replaced, or zeros for a new ref. Without it, a commit is built only
+   * if it is still the latest of its ref.
+   */
+  readonly before?: string;
+}
+
+/** `known` means that there is nothing to build. After `changed`, read the trigger again and retry. */
+export type ReportAnswer = 'queued' | 'known' | 'changed' | 'removed';
+
+export interface ManualBuild extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
+  /** The name or the ID of the trigger. */
+  readonly trigger: string;
+  /** The version that the trigger must have. By default, any will do. */
+  readonly version?: string;
+  /** A branch, a tag, `pull/NUMBER` or a full ref. By default, it is the default branch. */
+  readonly ref?: string;
+  readonly params?: RepositorySettings['params'];
+  readonly requestKey?: string;
 }
 
 export type FireAnswer =
@@ -148,4 +203,17 @@ export interface TriggerApi {
   remove(trigger: string, options?: WriteOptions): Promise<void>;
   /** Fires one occasion. Resolves once a quorum has stored the outcome. */
   fire(request: FireRequest): Promise<FireAnswer>;
+  /** Adds or edits a trigger that follows a repository. Resolves once its baseline is recorded. */
+  follow?(
+    name: string,
+    definition: FollowDefinition,
+    options?: PutTriggerOptions,
+  ): Promise<TriggerView>;
+  /**
+   * Queues the revisions of a delivery. Resolves once a quorum has stored them.
+   * @throws SkeinError LIMIT_EXCEEDED if the queue is full
+   */
+  report?(request: ReportRequest): Promise<ReportAnswer>;
+  /** Fetches the latest commit of a ref on this node, and starts its run. */
+  build?(request: ManualBuild): Promise<FireAnswer>;
 }
