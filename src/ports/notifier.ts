@@ -21,6 +21,8 @@ export type SendResult =
   /** Sending the notification again would not help. */
   | { readonly type: 'refused'; readonly error: string };
 
+export type SendFailure = Exclude<SendResult, { type: 'delivered' }>;
+
 export interface Notifier {
   /**
    * Makes one attempt. It never throws, and calls `done` at most once, in a later turn. The caller

@@ -1,5 +1,5 @@
 /** Describes a failed connection by its error code alone, because messages may quote the address. */
-import type { SendResult } from '../../ports/notifier.ts';
+import type { SendFailure } from '../../ports/notifier.ts';
 import { ProxyError } from '../../proxy/proxy-error.ts';
 
 const reasons: readonly (readonly [RegExp, string])[] = [
@@ -19,7 +19,7 @@ const reasons: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** @param via Names the proxy, if the connection passed through one. */
-export function connectionFailure(error: unknown, via = ''): SendResult {
+export function connectionFailure(error: unknown, via = ''): SendFailure {
   if (error instanceof ProxyError) return { type: 'retry', error: error.message };
   const { code } = (error ?? {}) as { readonly code?: unknown };
   if (typeof code !== 'string') return { type: 'retry', error: `the connection failed${via}` };

@@ -5,7 +5,7 @@
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Credentials } from '../../pipeline/text/notify-address.ts';
-import type { SendResult } from '../../ports/notifier.ts';
+import type { SendFailure, SendResult } from '../../ports/notifier.ts';
 import type { Route } from '../../proxy/connect.ts';
 import { VERSION } from '../../version.ts';
 import { connectionFailure } from './connection-failure.ts';
@@ -37,19 +37,30 @@ export function get(url: URL, signal: AbortSignal): Promise<SendResult> {
   return request(url, { method: 'GET' }, signal);
 }
 
-async function request(
+interface Message {
+  readonly method: string;
+  readonly headers?: object;
+  readonly body?: string;
+}
+
+async function request(url: URL, message: Message, signal: AbortSignal): Promise<SendResult> {
+  const sent = await exchange(url, message, signal);
+  if ('error' in sent) return sent;
+  sent.reply.destroy();
+  return resultOf(sent.reply, sent.route, sent.via);
+}
+
+/** Sends one request by any route. The caller must read or destroy the reply. */
+export async function exchange(
   url: URL,
-  { method, headers: given, body }: { method: string; headers?: object; body?: string },
+  { method, headers: given, body }: Message,
   signal: AbortSignal,
-): Promise<SendResult> {
+): Promise<SendFailure | { reply: IncomingMessage; route: Route; via: string }> {
   const headers = { 'user-agent': `skein/${VERSION}`, ...given };
   const { agent, route, via } = await agentFor(url, { canForward: true, signal });
   return new Promise((resolve) => {
     (url.protocol === 'https:' ? https : http)
-      .request(url, { method, headers, signal, agent }, (reply) => {
-        resolve(resultOf(reply, route, via));
-        reply.destroy();
-      })
+      .request(url, { method, headers, signal, agent }, (reply) => resolve({ reply, route, via }))
       .on('error', (error) => resolve(connectionFailure(error, via)))
       .end(body);
   });
@@ -86,7 +97,7 @@ function advice(status: number): string {
 }
 
 /** Reads `Retry-After`, which is a number of seconds or a date. */
-function retryAfterMs(header: string): number | undefined {
+export function retryAfterMs(header: string): number | undefined {
   if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;
   const at = header.endsWith(' GMT') ? Date.parse(header) : Number.NaN;
   return Number.isNaN(at) ? undefined : Math.max(0, at - Date.now());

@@ -140,7 +140,7 @@ function faultOf(value: Json | undefined): string | undefined {
 }
 
 /** Follows a path such as `commits.0.id`. A null on the way makes the result null. */
-function fieldOf(json: Json | undefined, path: string): Json | undefined {
+export function fieldOf(json: Json | undefined, path: string): Json | undefined {
   let value = json;
   for (const key of path.split('.')) {
     if (value === null) return null;
@@ -150,6 +150,6 @@ function fieldOf(json: Json | undefined, path: string): Json | undefined {
   return value;
 }
 
-function quoted(text: string): string {
+export function quoted(text: string): string {
   return JSON.stringify(text.slice(0, QUOTED_LENGTH_MAX));
 }

@@ -64,6 +64,8 @@ export const repositorySettings = struct({
   approvers: names,
   /** The parameters of every run, as they are written after `-p`. */
   params: textMap(text(ENV_VALUE_LENGTH_MAX), ENTRIES_PER_RECORD_MAX),
+  /** The address of the web UI, to which commit statuses link. */
+  webUrl: optional(text(URL_LENGTH_MAX, 1)),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 
