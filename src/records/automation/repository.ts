@@ -6,6 +6,7 @@ import {
   NAME_LENGTH_MAX,
 } from '../limits.ts';
 import {
+  added,
   choice,
   flag,
   list,
@@ -65,7 +66,7 @@ export const repositorySettings = struct({
   /** The parameters of every run, as they are written after `-p`. */
   params: textMap(text(ENV_VALUE_LENGTH_MAX), ENTRIES_PER_RECORD_MAX),
   /** The address of the web UI, to which commit statuses link. */
-  webUrl: optional(text(URL_LENGTH_MAX, 1)),
+  webUrl: added(6, text(URL_LENGTH_MAX, 1)),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 
