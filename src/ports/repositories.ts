@@ -30,6 +30,8 @@ export interface BuildRequest extends FollowedRepository {
   readonly previous: string;
   /** Parameters that replace the registered ones. */
   readonly params?: RepositorySettings['params'];
+  /** The registered schedules. Any other in the file causes a warning. */
+  readonly schedules?: TriggerSettings['schedule'];
 }
 
 export type BuildOutcome =

@@ -88,6 +88,8 @@ const gitFacts = struct({
   event: added(6, buildEvent),
   /** The pull request that the commit is built for. `branch` and `tag` are then ''. */
   pullRequest: added(6, pullRequest),
+  /** The full ref of that pull request, which depends on the forge. */
+  ref: added(6, text(limits.GIT_NAME_LENGTH_MAX)),
 });
 
 const unplaceable = struct({

@@ -155,7 +155,7 @@ function emptyValuesWarning(
   // Even if a tag is checked out, the user may expect a branch.
   const untagged = { ...git, tag: '' };
   const empty = [...read].flatMap((name) => {
-    const why = whyUnknown(name, untagged);
+    const why = whyUnknown(name, name === 'branch' ? untagged : git);
     return why === undefined ? [] : [`\`git.${name}\` is empty, because ${why}`];
   });
   return empty.length === 0 ? undefined : empty.join('; ');

@@ -47,6 +47,12 @@ export async function compileRegistration(
   options: CompileOptions & { readonly place: BlobPlace },
 ): Promise<Registration> {
   const { on, params, origin } = pipeline;
+  if ((on?.push ?? on?.pullRequest) !== undefined)
+    throw new SkeinError(
+      'PIPELINE_INVALID',
+      `${origin.file} has \`on.${on?.push ? 'push' : 'pull-request'}\`, which starts runs only in a followed repository`,
+      { hint: 'Push the file, and run `skein trigger add --repo URL --file PATH`.' },
+    );
   // A schedule supplies no parameters, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
   const isRemote = pipeline.remote !== undefined;

@@ -11,28 +11,48 @@ export const gitDetails = {
 
 export type GitDetail = (typeof gitDetails)[keyof typeof gitDetails];
 
+/** These are known to be empty unless a followed repository has started the run. */
+const eventNames = ['event', 'pull-request', 'head-branch', 'base-branch'];
+
 export const gitNames: readonly string[] = [
   'branch',
   'tag',
   'commit',
   'dirty',
   ...Object.keys(gitDetails),
+  'ref',
+  ...eventNames,
 ];
 
-export function gitValues(facts: GitFacts): Readonly<Record<string, string | boolean>> {
-  const { branch, tag, commit, dirty } = facts;
+export function gitValues(facts: GitFacts): Readonly<Record<string, string | number | boolean>> {
+  const { branch, tag, commit, dirty, event = '', pullRequest } = facts;
   const details = Object.entries(gitDetails).map(
     ([name, key]) => [name, facts[key] ?? ''] as const,
   );
-  return { branch, tag, commit, dirty, ...Object.fromEntries(details) };
+  return {
+    branch,
+    tag,
+    commit,
+    dirty,
+    ...Object.fromEntries(details),
+    ref: facts.ref || (branch === '' ? tag && `refs/tags/${tag}` : `refs/heads/${branch}`),
+    event,
+    'pull-request': pullRequest?.number ?? '',
+    'head-branch': pullRequest?.head ?? '',
+    'base-branch': pullRequest?.base ?? '',
+  };
 }
 
 /** Returns why the checkout cannot tell a property, or undefined if it can. */
 export function whyUnknown(name: string, facts: GitFacts): string | undefined {
   const { branch, tag, commit, defaultBranch = '', repository = '' } = facts;
+  if (eventNames.includes(name)) return undefined;
   if (commit === '' && branch === '') return 'there is no git checkout';
-  // A tag that is checked out is known to be on no branch.
-  if (name === 'branch') return branch === '' && tag === '' ? 'HEAD is detached' : undefined;
+  // A tag or a pull request that is checked out is known to be on no branch.
+  if (name === 'branch' || name === 'ref')
+    return branch === '' && tag === '' && facts.event === undefined
+      ? 'HEAD is detached'
+      : undefined;
   if (name === 'default-branch') return defaultBranch === '' ? 'origin/HEAD is not set' : undefined;
   if (name === 'repository')
     return repository === '' ? 'there is no remote named origin' : undefined;

@@ -10,6 +10,7 @@ import * as types from '../../value-types.ts';
 import { definePipelineField } from '../field.ts';
 import { paramsField } from '../params.ts';
 import { pipelineSourceField } from '../source.ts';
+import { commitEventNames, commitsKind } from './commits.ts';
 import { expectKind } from './expect.ts';
 import { filesKind } from './files.ts';
 import { jobsKind } from './jobs.ts';
@@ -23,6 +24,7 @@ const triggerKinds = [
   filesKind,
   jobsKind,
   expectKind,
+  commitsKind,
   // A new kind is one more line here.
 ] as const;
 const kinds: readonly TriggerKind[] = triggerKinds;
@@ -40,9 +42,13 @@ const BY_HAND = 'remove it; `skein trigger run` starts any trigger, and `params`
 
 /** Hints for the events of GitHub Actions and the words of other tools. */
 const foreign: Readonly<Record<string, string>> = {
-  push: BY_WEBHOOK,
-  pull_request: BY_WEBHOOK,
-  pull_request_target: BY_WEBHOOK,
+  pull_request: 'write `pull-request`',
+  pull_request_target: 'use `pull-request`; the run of a fork gets no secrets',
+  merge_request: 'write `pull-request`',
+  'merge-request': 'write `pull-request`',
+  tag: 'write `push: { tags: ["**"] }`',
+  tags: 'write `push: { tags: ["**"] }`',
+  branches: 'write `push: { branches: [main] }`',
   merge_group: BY_WEBHOOK,
   release: BY_WEBHOOK,
   create: BY_WEBHOOK,
@@ -64,7 +70,7 @@ const vocabulary: Vocabulary = { known: types.keyNames(onType), foreign };
 export const onField = definePipelineField({
   keys: {
     on: {
-      type: onType,
+      type: types.anyOf(onType, types.oneOrList(types.choice(commitEventNames), { minItems: 1 })),
       description:
         'What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.',
     },
@@ -77,8 +83,9 @@ export const onField = definePipelineField({
   ): PipelineTriggers {
     const node = fields.get('on');
     if (node === undefined) return {};
-    if (node.kind !== 'map') return refuseEvents(fields, node) ?? {};
-    const on = new Fields(node, '`on`', vocabulary, problems);
+    const map = node.kind === 'map' ? node : eventsAsMap(fields, node);
+    if (map === undefined) return {};
+    const on = new Fields(map, '`on`', vocabulary, problems);
     if (remote !== undefined && on.get('files') !== undefined)
       problems.add(on.keySpan('files'), `${on.label('files')} cannot fetch a remote \`source\``, {
         hint: 'remove the URL from `source`, and run `git clone` in a module',
@@ -90,14 +97,21 @@ export const onField = definePipelineField({
     on === undefined ? {} : { on: Object.assign({}, ...kinds.map((kind) => kind.toJson(on))) },
 });
 
-/** Refuses the forms `on: push` and `on: [push, release]` of GitHub Actions. */
-function refuseEvents(fields: Fields, node: Exclude<InputNode, InputMap>): undefined {
-  const [first] = node.kind === 'list' ? node.items : [node];
-  const event = first?.kind === 'scalar' ? first.source : '';
-  return fields.wrong(node, 'on', 'must be a map', {
-    allowed: vocabulary.known.join(', '),
-    hint: Object.hasOwn(foreign, event)
-      ? foreign[event]
+/** Expands the short forms `on: push` and `on: [push, pull-request]`. */
+function eventsAsMap(fields: Fields, node: Exclude<InputNode, InputMap>): InputMap | undefined {
+  const items = node.kind === 'list' && node.items.length > 0 ? node.items : [node];
+  const empty: InputMap = { kind: 'map', entries: [], span: node.span };
+  const entries = items.map((item) => ({
+    key: item.kind === 'scalar' ? item.source : '',
+    keySpan: item.span,
+    value: empty,
+  }));
+  const at = entries.findIndex(({ key }) => !commitEventNames.includes(key));
+  if (at === -1) return { ...empty, entries };
+  const { key } = entries[at]!;
+  return fields.wrong(items[at]!, 'on', 'must be a map, or list only `push` and `pull-request`', {
+    hint: Object.hasOwn(foreign, key)
+      ? foreign[key]
       : 'for example, write `on: { schedule: "0 3 * * *" }`',
   });
 }

@@ -24,13 +24,13 @@ export interface WebhookTrigger {
 }
 
 /** What the entries of a list must look like. */
-interface Form {
+export interface Form {
   readonly pattern: RegExp;
   readonly allowed: string;
 }
 
 const eventForm: Form = { pattern: /^[\w.:/-]+$/, allowed: 'event names, such as push' };
-const refForm: Form = {
+export const refForm: Form = {
   pattern: /^(?!!?refs\/|!$)[^\p{Cc} ~^:?[\\]+$/u,
   allowed: 'names without refs/, in which `*` and `**` are wildcards and a leading `!` excludes',
 };
@@ -38,7 +38,7 @@ const fieldPath = /^[\w@-]+(?:\.[\w@-]+)*$/;
 /** The events whose code is not that of the pipeline's `ref`. */
 const reviewEvent = /^(?:pull_request|merge_request|merge_group)/;
 
-const names = types.oneOrList(types.nonEmptyText(NAME_LENGTH_MAX), {
+export const names = types.oneOrList(types.nonEmptyText(NAME_LENGTH_MAX), {
   maxItems: WEBHOOK_ENTRIES_MAX,
 });
 
@@ -190,7 +190,7 @@ function readProvider(map: Fields): WebhookProvider | undefined {
   );
 }
 
-function readList(map: Fields, key: string, form: Form, problems: Problems): string[] {
+export function readList(map: Fields, key: string, form: Form, problems: Problems): string[] {
   const entries = map.texts(key, WEBHOOK_ENTRIES_MAX);
   if (entries === undefined) return [];
   for (const { text, span } of entries)
