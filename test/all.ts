@@ -6,16 +6,11 @@
  * idle CPU time: they run in the background at the lowest priority, and their output is printed last.
  */
 import { existsSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
-import { isEndToEnd } from './support/files.ts';
-import { RunningStep, type Outcome, type Step } from './support/step.ts';
-import { parseTier, type Tier } from './support/tiers.ts';
-
-const STEPS: Readonly<Record<Tier, readonly string[]>> = {
-  quick: ['types', 'format:check', 'lint', 'knip', 'build', 'unit', 'e2e'],
-  full: ['python', 'build', 'unit', 'check', 'e2e'],
-};
+import { parseLane } from './support/lanes.ts';
+import { planFiles, planTier, STEPS, withoutBuild, type Plan } from './support/plan.ts';
+import { RunningStep, type Outcome } from './support/step.ts';
+import { parseTier } from './support/tiers.ts';
 
 const HELP = `Usage:
   npm test                    Run the quick tier: ${STEPS.quick.join(', ')}
@@ -26,71 +21,8 @@ const HELP = `Usage:
 Options:
   --check PROGRAM             Also run PROGRAM in the full tier, with the built checkout in $SKEIN. Repeatable.
   --no-build                  Test dist/ as it is.
+  --shard I/N                 Run only the Ith of N parts of the steps unit and e2e.
 `;
-
-/** The type checker and the linter are Go programs, which run faster with more memory. */
-const GO_SETTINGS = totalmem() > 7 * 2 ** 30 ? { GOGC: '400', GOMEMLIMIT: '4GiB' } : {};
-
-interface Plan {
-  /** Steps that start first and run alongside all others. */
-  readonly background: readonly Step[];
-  /** Stages run one after another. The steps of a stage run in parallel. */
-  readonly stages: readonly (readonly Step[])[];
-}
-
-function script(name: string, args: readonly string[] = [], label = name): Step {
-  return { name: label, command: ['npm', 'run', '--silent', name, '--', ...args] };
-}
-
-function planTier(tier: Tier, names: readonly string[], checks: readonly string[]): Plan {
-  const ifSelected = (name: string, ...steps: Step[]): Step[] =>
-    names.includes(name) ? steps : [];
-  const unit = (part: string): Step[] =>
-    ['1/2', '2/2'].flatMap((lane) =>
-      ifSelected(
-        'unit',
-        script('unit', ['--tier', tier, '--part', part, '--lane', lane], `${part} unit ${lane}`),
-      ),
-    );
-  const check: Step = {
-    name: 'check',
-    command: ['sh', '-c', 'for p; do "$p" || failed=1; done; exit ${failed:-0}', 'sh', ...checks],
-    env: { SKEIN: process.cwd() },
-    detached: true,
-  };
-  const needsBuild = ['build', 'check', 'e2e'].some((name) => names.includes(name));
-  return {
-    background: unit('timeless'),
-    stages: [
-      ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
-        ifSelected(name, { ...script(name), env: GO_SETTINGS }),
-      ),
-      needsBuild ? [script('build')] : [],
-      [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],
-      ifSelected('e2e', script('e2e', ['--tier', tier])),
-    ],
-  };
-}
-
-function planFiles(files: readonly string[]): Plan {
-  const unit = files.filter((file) => !isEndToEnd(file));
-  const endToEnd = files.filter(isEndToEnd);
-  return {
-    background: [],
-    stages: [
-      endToEnd.length > 0 ? [script('build')] : [],
-      unit.length > 0 ? [script('unit', unit)] : [],
-      endToEnd.length > 0 ? [script('e2e', endToEnd)] : [],
-    ],
-  };
-}
-
-function withoutBuild({ background, stages }: Plan): Plan {
-  return {
-    background,
-    stages: stages.map((stage) => stage.filter(({ name }) => name !== 'build')),
-  };
-}
 
 async function execute({ background, stages }: Plan): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
@@ -142,6 +74,7 @@ async function main(): Promise<number> {
       tier: { type: 'string' },
       check: { type: 'string', multiple: true, default: [] },
       'no-build': { type: 'boolean' },
+      shard: { type: 'string' },
       help: { type: 'boolean' },
     },
   });
@@ -157,12 +90,17 @@ async function main(): Promise<number> {
     );
     return 2;
   }
+  if (!areSteps && values.shard !== undefined) {
+    process.stderr.write('--shard divides a tier, so it cannot be combined with test files.\n');
+    return 2;
+  }
+  const shard = parseLane('--shard', values.shard);
   const steps = positionals.length > 0 ? positionals : STEPS[tier];
-  const plan = areSteps ? planTier(tier, steps, values.check) : planFiles(positionals);
+  const plan = areSteps ? planTier(tier, steps, values.check, shard) : planFiles(positionals);
   const outcomes = await execute(values['no-build'] === true ? withoutBuild(plan) : plan);
   const note =
     areSteps && tier === 'quick'
-      ? 'This was the quick tier. `npm run test:full` runs the remaining tests.'
+      ? `This was ${shard.count > 1 ? `shard ${values.shard} of ` : ''}the quick tier. \`npm run test:full\` runs the remaining tests.`
       : undefined;
   process.stdout.write(summarize(outcomes, note));
   return outcomes.some(({ failed }) => failed) ? 1 : 0;

@@ -1,11 +1,13 @@
 /**
  * `npm run e2e [-- --tier quick|full | FILE…]` tests the built program with real processes. These tests wait more than they
  * compute, so two files run at a time. With more, nodes are starved of CPU and conclude that they were suspended.
+ * `--lane 1/2` runs the first of every two files.
  */
 import { availableParallelism } from 'node:os';
 import { run } from 'node:test';
 import { parseArgs } from 'node:util';
 import { endToEndFiles, longFirst } from './support/files.ts';
+import { filesOfLane, parseLane } from './support/lanes.ts';
 import { report } from './support/report.ts';
 import { parseTier } from './support/tiers.ts';
 import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
@@ -40,10 +42,13 @@ const LONG = [
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { tier: { type: 'string' } },
+  options: { tier: { type: 'string' }, lane: { type: 'string' } },
 });
-const files =
+const all =
   positionals.length > 0 ? positionals : longFirst(endToEndFiles(parseTier(values.tier)), LONG);
+const files = filesOfLane(all, parseLane('--lane', values.lane));
+// There can be more lanes than files.
+if (files.length === 0) process.exit(0);
 const tests = run({
   files,
   timeout: TEST_MS_MAX,

@@ -16,6 +16,7 @@ import { run } from 'node:test';
 import { parseArgs } from 'node:util';
 import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
 import { isTimed, longFirst } from './support/files.ts';
+import { filesOfLane, parseLane } from './support/lanes.ts';
 import { report } from './support/report.ts';
 import { mayHaveFullTests, parseTier, tierFilter } from './support/tiers.ts';
 import { BACKGROUND_TEST_MS_MAX, failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
@@ -40,13 +41,12 @@ const { values, positionals } = parseArgs({
   options: {
     tier: { type: 'string' },
     part: { type: 'string' },
-    lane: { type: 'string', default: '1/1' },
+    lane: { type: 'string' },
     seed: { type: 'string', default: '1' },
   },
 });
 const { part } = values;
 const tier = parseTier(values.tier);
-const [lane = 1, lanes = 1] = values.lane.split('/').map(Number);
 if (part !== undefined && part !== 'timed' && part !== 'timeless')
   throw new Error(`--part ${part}: expected timed or timeless`);
 if (part === 'timeless') setPriority(constants.priority.PRIORITY_LOW);
@@ -54,10 +54,12 @@ const patterns = positionals.length > 0 ? positionals : ['test/**/*.test.ts'];
 const all = patterns.flatMap((pattern) => globSync(pattern).sort());
 const ofPart =
   part === undefined ? all : all.filter((file) => isTimed(file) === (part === 'timed'));
-const ofLane = longFirst(ofPart, LONG).filter((_file, at) => at % lanes === lane - 1);
+if (ofPart.length === 0) throw new Error(`No test file matches ${patterns.join(' ')}`);
+const ofLane = filesOfLane(longFirst(ofPart, LONG), parseLane('--lane', values.lane));
 // Loading a file takes time, and what it keeps in memory slows down every garbage collection.
 const files = tier === 'full' ? ofLane.filter(mayHaveFullTests) : ofLane;
-if (files.length === 0) throw new Error(`No test file matches ${patterns.join(' ')}`);
+// There can be more lanes than files.
+if (files.length === 0) process.exit(0);
 process.env['TEST_SEED'] = values.seed;
 process.env['TEST_TIER'] = tier ?? '';
 const chance = new URL('support/chance.ts', import.meta.url).href;

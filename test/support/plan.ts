@@ -1,0 +1,82 @@
+/** Decides which steps `npm test` runs, and in which order. */
+import { totalmem } from 'node:os';
+import { isEndToEnd } from './files.ts';
+import { formatLane, halvesOf, type Lane } from './lanes.ts';
+import type { Step } from './step.ts';
+import type { Tier } from './tiers.ts';
+
+export const STEPS: Readonly<Record<Tier, readonly string[]>> = {
+  quick: ['types', 'format:check', 'lint', 'knip', 'build', 'unit', 'e2e'],
+  full: ['python', 'build', 'unit', 'check', 'e2e'],
+};
+
+/** The type checker and the linter are Go programs, which run faster with more memory. */
+const GO_SETTINGS = totalmem() > 7 * 2 ** 30 ? { GOGC: '400', GOMEMLIMIT: '4GiB' } : {};
+
+export interface Plan {
+  /** Steps that start first and run alongside all others. */
+  readonly background: readonly Step[];
+  /** Stages run one after another. The steps of a stage run in parallel. */
+  readonly stages: readonly (readonly Step[])[];
+}
+
+function script(name: string, args: readonly string[] = [], label = name): Step {
+  return { name: label, command: ['npm', 'run', '--silent', name, '--', ...args] };
+}
+
+export function planTier(
+  tier: Tier,
+  names: readonly string[],
+  checks: readonly string[],
+  shard: Lane,
+): Plan {
+  const ifSelected = (name: string, ...steps: Step[]): Step[] =>
+    names.includes(name) ? steps : [];
+  const unit = (part: string): Step[] =>
+    halvesOf(shard)
+      .map(formatLane)
+      .flatMap((lane) =>
+        ifSelected(
+          'unit',
+          script('unit', ['--tier', tier, '--part', part, '--lane', lane], `${part} unit ${lane}`),
+        ),
+      );
+  const check: Step = {
+    name: 'check',
+    command: ['sh', '-c', 'for p; do "$p" || failed=1; done; exit ${failed:-0}', 'sh', ...checks],
+    env: { SKEIN: process.cwd() },
+    detached: true,
+  };
+  const needsBuild = ['build', 'check', 'e2e'].some((name) => names.includes(name));
+  return {
+    background: unit('timeless'),
+    stages: [
+      ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
+        ifSelected(name, { ...script(name), env: GO_SETTINGS }),
+      ),
+      needsBuild ? [script('build')] : [],
+      [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],
+      ifSelected('e2e', script('e2e', ['--tier', tier, '--lane', formatLane(shard)])),
+    ],
+  };
+}
+
+export function planFiles(files: readonly string[]): Plan {
+  const unit = files.filter((file) => !isEndToEnd(file));
+  const endToEnd = files.filter(isEndToEnd);
+  return {
+    background: [],
+    stages: [
+      endToEnd.length > 0 ? [script('build')] : [],
+      unit.length > 0 ? [script('unit', unit)] : [],
+      endToEnd.length > 0 ? [script('e2e', endToEnd)] : [],
+    ],
+  };
+}
+
+export function withoutBuild({ background, stages }: Plan): Plan {
+  return {
+    background,
+    stages: stages.map((stage) => stage.filter(({ name }) => name !== 'build')),
+  };
+}
