@@ -19,6 +19,7 @@ import {
   inputsSumOf,
   sumOf,
   SERVICE_VARIABLE,
+  SUMMARY_VARIABLE,
   TEXT_VARIABLE,
   UNIQUE_FILES_VARIABLE,
   textOutput,
@@ -455,6 +456,7 @@ export class SimExecutor implements Executor {
       cut: 0,
       cutAt: 0,
       ...this.#leaveServiceLog(running),
+      ...this.#leaveSummary(running),
     };
     const logIndex = this.#indexOf(running);
     if (logIndex === '') return { log };
@@ -462,6 +464,15 @@ export class SimExecutor implements Executor {
     const index = simBlobOf(new TextEncoder().encode(logIndex));
     if (!storeSimBlob(this.#shelf, index, this.#process.wall(), this.#added)) return { log };
     return { log: { ...log, index: { cid: index.cid, size: logIndex.length } } };
+  }
+
+  #leaveSummary({ execution }: Running): Pick<LogRef, 'summary'> {
+    const text = execution.spec.env[SUMMARY_VARIABLE];
+    if (text === undefined) return {};
+    const bytes = new TextEncoder().encode(`${text} ${execution.fence}\n`);
+    const blob = simBlobOf(bytes);
+    if (!storeSimBlob(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
+    return { summary: { cid: blob.cid, size: bytes.byteLength } };
   }
 
   #leaveServiceLog({ execution }: Running): Pick<LogRef, 'services'> {

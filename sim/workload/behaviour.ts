@@ -137,6 +137,8 @@ export function textOutput(length: number, sum: number): string {
 
 /** The environment variable that names a service whose log a module leaves beside its own. */
 export const SERVICE_VARIABLE = 'SERVICE';
+/** A module with this variable leaves its value as a summary, if its log has a blob. */
+export const SUMMARY_VARIABLE = 'SUMMARY';
 
 /** Returns a simulated module's behaviour string, for any kind of action. */
 export function behaviourText({ action }: ModuleSpec): string {

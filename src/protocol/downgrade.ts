@@ -144,8 +144,8 @@ function resultWithoutLogDetails(item: ResultItem): ResultItem {
 }
 
 /**
- * Removes what level 6 added to assignments and results: the submitter, the digests of packages and
- * the exact usage.
+ * Removes what level 6 added to assignments and results: the submitter, the digests of packages,
+ * the exact usage and the summary.
  */
 export function withoutPackages<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
@@ -154,11 +154,17 @@ export function withoutPackages<M extends Command | WorkMessage>(message: M): M 
       items: message.items.map(({ reusablePackages: _all, submitter: _by, ...item }) => item),
     };
   if (message.type !== 'results') return message;
-  const items = changed(message.items, (item: ResultItem) => {
+  const items = changed(changed(message.items, resultWithoutSummary), (item: ResultItem) => {
     const { packages, memoryExact, cpuMs, ...outcome } = item.outcome;
     return (packages ?? memoryExact ?? cpuMs) === undefined ? item : { ...item, outcome };
   });
   return items === message.items ? message : { ...message, items };
+}
+
+function resultWithoutSummary(item: ResultItem): ResultItem {
+  if (item.outcome.log?.summary === undefined) return item;
+  const { summary: _summary, ...log } = item.outcome.log;
+  return { ...item, outcome: { ...item.outcome, log } };
 }
 
 /** Removes the types of values from assignments to nodes below level 6. */

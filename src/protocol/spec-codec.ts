@@ -322,21 +322,27 @@ function readBeginning(reader: Reader): Beginning {
 function readLogRef(reader: Reader, servicesMax = SERVICES_MAX): LogRef {
   const log = { cid: readName(reader), size: reader.int(), cut: reader.int(), cutAt: reader.int() };
   if (reader.remaining === 0) return log;
-  const index = reader.maybe(readLogIndex);
+  const index = reader.maybe(readLogPart);
   const list = reader.sub();
+  const summary = reader.remaining === 0 ? undefined : readLogPart(reader.sub());
   reader.end();
   const services: ServiceLogRef[] = [];
   while (list.remaining > 0) {
     if (services.length === servicesMax) throw invalid('a result has too many service logs');
     services.push({ name: list.string(SERVICE_NAME_LENGTH_MAX), log: readLogRef(list.sub(), 0) });
   }
-  return { ...log, ...(index && { index }), ...(services.length === 0 ? {} : { services }) };
+  return {
+    ...log,
+    ...(index && { index }),
+    ...(services.length === 0 ? {} : { services }),
+    ...(summary && { summary }),
+  };
 }
 
-function readLogIndex(reader: Reader): NonNullable<LogRef['index']> {
-  const index = { cid: readName(reader), size: reader.int() };
+function readLogPart(reader: Reader): Pick<LogRef, 'cid' | 'size'> {
+  const part = { cid: readName(reader), size: reader.int() };
   reader.end();
-  return index;
+  return part;
 }
 
 const filesKinds = ['file', 'program', 'tree'] as const;

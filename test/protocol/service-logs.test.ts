@@ -28,10 +28,10 @@ const outcome: Outcome = {
   log,
 };
 
-function received(level: number): Outcome | undefined {
+function received(level: number, sent = outcome): Outcome | undefined {
   const sample = workMessages.find((message) => message.type === 'results')!;
   const message = decodeWork(
-    encodeWork({ ...sample, items: [{ ...sample.items[0]!, outcome }] }, level),
+    encodeWork({ ...sample, items: [{ ...sample.items[0]!, outcome: sent }] }, level),
   );
   return message.type === 'results' ? message.items[0]?.outcome : undefined;
 }
@@ -48,4 +48,14 @@ test("service logs round-trip through messages and snapshots, and are listed amo
 test('a level 4 leader receives a service failure as exit code 1, without service logs', () => {
   const error = { code: 'MODULE_EXIT', message: 'service db exited' };
   assert.deepEqual(received(4), { ...outcome, error, exitCode: 1, log: own });
+});
+
+test("a summary is among a log's blobs, and is encoded only from level 6 on", () => {
+  for (const rest of [own, log]) {
+    const whole = { ...rest, summary: { cid, size: 5 } };
+    assert.deepEqual(received(6, { ...outcome, log: whole })?.log, whole);
+    assert.deepEqual(received(5, { ...outcome, log: whole })?.log, rest);
+    assert.deepEqual(readLogRef(encodeLogRef(whole) as EncodedValue[]), whole);
+    assert.ok(blobsOfLog(whole).includes(whole.summary));
+  }
 });

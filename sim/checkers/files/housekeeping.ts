@@ -124,6 +124,7 @@ function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' |
     if (checkpoint !== null) yield checkpoint.files;
     for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
       for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
-        for (const blob of [each, each?.index]) if (blob) yield { cid: blob.cid, kind: 'file' };
+        for (const blob of [each, each?.index, each?.summary])
+          if (blob) yield { cid: blob.cid, kind: 'file' };
   }
 }

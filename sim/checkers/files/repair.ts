@@ -88,7 +88,7 @@ function* retainedIn({ runs }: CellState): Generator<Retained> {
       if (checkpoint !== null) yield { ...checkpoint.files, owner };
       for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
         for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
-          for (const blob of [each, each?.index])
+          for (const blob of [each, each?.index, each?.summary])
             if (blob) yield { cid: blob.cid, kind: 'log', owner };
     }
   }

@@ -7,6 +7,7 @@ import { download } from '../download/command.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { rerun } from './rerun.ts';
 import { results } from './runs/results.ts';
+import { summaries } from './runs/summary.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
 import { oneLine, painter, pausedText } from '../output/format.ts';
@@ -204,6 +205,7 @@ export const runsCommand = defineCommand({
     reject,
     signal,
     results,
+    summaries,
     rerun,
     remove,
     keep,

@@ -12,6 +12,7 @@ import {
   makeExecutionDirectory,
   removeBareDirectory,
   removeExecutionDirectory,
+  summaryPath,
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
 import { isResumable } from '../shared/node-condition.ts';
@@ -74,6 +75,11 @@ export class JobFiles {
   /** Path of the SKEIN_OUTPUT file. */
   get output(): string {
     return this.#made.output;
+  }
+
+  /** Path of the SKEIN_SUMMARY file. */
+  get summary(): string {
+    return summaryPath(this.#made.path);
   }
 
   /** Path of the working directory. */

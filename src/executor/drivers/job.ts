@@ -14,6 +14,7 @@ import type {
   RemarkHead,
   ServiceHead,
   StagedFile,
+  SummaryHead,
 } from '../shared/messages.ts';
 import { codeOfError, messageOfError } from '../shared/node-condition.ts';
 import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
@@ -112,6 +113,7 @@ export interface JobTools extends HookTools {
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onService: (id: number, service: ServiceHead) => void;
   readonly onRemark: (id: number, head: RemarkHead) => void;
+  readonly onSummary: (id: number, head: SummaryHead) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
   /**
    * Reports that the supervisor lacks the code that a job needs, such as a function bundle, so that

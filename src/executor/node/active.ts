@@ -52,6 +52,8 @@ export interface ActiveExecution {
   kept: KeptLog | undefined;
   /** The logs of the execution's services, once the supervisor has reported one. */
   services?: ServiceLogs;
+  /** The module's summary, which still has to be stored as a blob. */
+  summary?: string;
   /** The output files that the supervisor has reported so far. */
   readonly taken: StagedFile[];
   /** The cache archives and cache errors that the supervisor has reported. */

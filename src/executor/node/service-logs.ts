@@ -39,7 +39,7 @@ export class ServiceLogs {
         })),
       );
       const outcome = await recorded;
-      const own = outcome.log ?? (await store({ text: outcome.tail }, '', shelf));
+      const own = await storedLog(outcome, shelf);
       return { ...outcome, log: { ...own, services } };
     } catch (error) {
       observer.notify({
@@ -50,6 +50,11 @@ export class ServiceLogs {
       return await recorded;
     }
   }
+}
+
+/** Returns the blob of a module's own log, and stores one if the tail holds all its output. */
+export async function storedLog({ log, tail }: Outcome, shelf: BlobFileStore): Promise<LogRef> {
+  return log ?? (await store({ text: tail }, '', shelf));
 }
 
 /** Stores a log in blobs however short it is, so that it takes no space in the cell's state. */

@@ -32,12 +32,14 @@ import type {
   JobHead,
   RemarkHead,
   ServiceHead,
+  SummaryHead,
   TakenHead,
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { KeptWatch } from './kept-watch.ts';
 import { outcomeOfLine, withKeyFacts } from './outcome.ts';
+import { storeSummary } from './store-summary.ts';
 import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
 import { WarmGpus } from './warm-gpus.ts';
@@ -341,6 +343,8 @@ export class SupervisedExecutions {
     else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
     else if (line.kind === 'remark')
       addRemark(active, (JSON.parse(line.head) as RemarkHead).remark);
+    else if (line.kind === 'summary' && this.#init.files !== undefined)
+      active.summary = (JSON.parse(line.head) as SummaryHead).text;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
   }
@@ -385,11 +389,11 @@ export class SupervisedExecutions {
     );
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
-    const { kept, cached, services } = active;
+    const { kept, cached, services, summary } = active;
     const withRows = outputs.some(({ table }) => table) ? this.#init.withRows : undefined;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
     const checkpoints = isResumable(outcome.error?.code) ? active.checkpointing : undefined;
-    if ((kept ?? services ?? checkpoints) === undefined && cached.length === 0) {
+    if ((kept ?? services ?? summary ?? checkpoints) === undefined && cached.length === 0) {
       if (!hasFiles) return this.#finish(active, outcome);
       const empty = active.taken.length === 0 && emptyOutputs(outputs, this.blobStore);
       if (empty && withRows === undefined)
@@ -413,7 +417,8 @@ export class SupervisedExecutions {
         : stored.then((whole) =>
             whole.ok ? withRows(whole, outputs, (cid) => this.blobStore.pathOf(cid)) : whole,
           );
-    const all = services?.record(files, this.blobStore, observer) ?? files;
+    const logs = services?.record(files, this.blobStore, observer) ?? files;
+    const all = summary === undefined ? logs : storeSummary(logs, summary, this.blobStore);
     void Promise.all([all, caches, checkpoints]).then(([whole]) => {
       if (!this.#told.has(active.id)) return;
       const { durationMs } = timesOf(active, clock);

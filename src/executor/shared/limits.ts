@@ -20,6 +20,8 @@ export const VALUES_MAX = 256;
 export const VALUE_NAME_LENGTH_MAX = 128;
 /** The maximum nesting depth of an output value. */
 export const VALUE_DEPTH_MAX = 30;
+/** Maximum size of a module's summary, for all its steps together. @limit results */
+export const SUMMARY_BYTES_MAX = 1024 * 1024;
 /** Maximum size of the `SKEIN_OUTPUT` file. @limit results */
 export const OUTPUT_FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum size of one environment variable that a step passes to later steps. @limit results */

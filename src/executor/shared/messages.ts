@@ -5,7 +5,7 @@
  *     node → supervisor   init, files, start, driver, cancel, deadline, prune, free-gpus,
  *                         await-idle, retire, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, absent, end, gpus-freed, idle
+ *                         service, summary, absent, end, gpus-freed, idle
  */
 import type { PackageEnvironment } from '../../ports/packages.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
@@ -309,3 +309,9 @@ export function systemMonotonicMs(): number {
  * `<scope>/<boot>-<job ID>`; see `InitHead`.
  */
 export const MARKER_VARIABLE = 'SKEIN_EXECUTION';
+
+/** The header of the `summary` message, which precedes `end` if a module wrote a summary. */
+export interface SummaryHead {
+  /** Markdown in which secrets are masked. */
+  readonly text: string;
+}

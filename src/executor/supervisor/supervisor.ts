@@ -117,6 +117,7 @@ class Supervisor {
       onLive: sender('log'),
       onService: sender('service'),
       onRemark: sender('remark'),
+      onSummary: sender('summary'),
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),

@@ -82,6 +82,7 @@ export function readOutput(path: string, values?: Map<string, string>): ValuesRe
 export function readModuleFile(
   path: string,
   name: string,
+  bytesMax = OUTPUT_FILE_BYTES_MAX,
 ):
   | { readonly ok: true; readonly bytes: Buffer }
   | { readonly ok: false; readonly message: string } {
@@ -98,10 +99,10 @@ export function readModuleFile(
     if (!info.isFile()) return { ok: false, message: `${name} is no longer a regular file` };
     if (isForeign(info)) return { ok: false, message: `${name} ${FOREIGN_TEXT}` };
     if (info.size === 0) return { ok: true, bytes: Buffer.alloc(0) };
-    if (info.size > OUTPUT_FILE_BYTES_MAX)
+    if (info.size > bytesMax)
       return {
         ok: false,
-        message: `${name} holds ${info.size} bytes; the limit is ${OUTPUT_FILE_BYTES_MAX}`,
+        message: `${name} holds ${info.size} bytes; the limit is ${bytesMax}`,
       };
     const bytes = Buffer.alloc(info.size);
     return { ok: true, bytes: bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)) };

@@ -85,6 +85,11 @@ export function inputPath(folder: string, variable: string, where: string): stri
   return join(folder, 'in', variable, ...where.split('/'));
 }
 
+/** Returns the path of the SKEIN_SUMMARY file in the directory of an execution or a step. */
+export function summaryPath(folder: string): string {
+  return `${folder}${sep}summary.md`;
+}
+
 /**
  * Creates an execution's directory and files. Throws file-system errors.
  * @param params JSON text.
@@ -104,7 +109,7 @@ export function makeExecutionDirectory(
   const work = join(path, 'work');
   mkdirSync(work);
   const output = join(path, 'output');
-  const summary = join(path, 'summary.md');
+  const summary = summaryPath(path);
   const paramsFile = join(path, 'params.json');
   const progress = join(path, 'progress');
   for (const file of [output, summary, progress]) closeSync(openSync(file, 'w'));
@@ -115,8 +120,7 @@ export function makeExecutionDirectory(
     work,
     inputs,
     output,
-    // Skein never reads SKEIN_OUTPUT_DIR or SKEIN_SUMMARY. They exist for commands written for the
-    // first release.
+    // Skein never reads SKEIN_OUTPUT_DIR. It exists for commands written for the first release.
     env: {
       SKEIN_WORK_DIR: work,
       SKEIN_INPUT_DIR: inputs,

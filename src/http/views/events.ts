@@ -23,6 +23,10 @@ export const runEventSchema = z
     durationMs: z.number(),
     note: z.string(),
     printed: z.boolean(),
+    hasSummary: z
+      .literal(true)
+      .exactOptional()
+      .meta({ description: "Set if the module's result has a summary" }),
     waitsFor,
     items: count.nullable().meta({
       description:

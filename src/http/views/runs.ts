@@ -144,6 +144,12 @@ const logRef = z
     size: count,
     cut: count.meta({ description: 'Number of bytes dropped from the log' }),
     cutAt: count,
+    summary: z
+      .strictObject({ cid: z.string(), size: count })
+      .exactOptional()
+      .meta({
+        description: 'The blob with the Markdown that the module wrote to `$SKEIN_SUMMARY`',
+      }),
   })
   .nullable()
   .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
@@ -372,6 +378,10 @@ export const runTableSchema = z
       .strictObject({ count, size: count })
       .exactOptional()
       .meta({ description: 'The number of files in all artifacts, and their size in bytes' }),
+    summaries: z
+      .array(z.strictObject({ module: count, cid: z.string(), size: count }))
+      .exactOptional()
+      .meta({ description: "The blobs with the Markdown of the modules' summaries" }),
     hasResults: z
       .boolean()
       .exactOptional()

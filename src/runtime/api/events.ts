@@ -34,6 +34,8 @@ export interface RunEvent {
   readonly note: string;
   /** Whether the event ends an execution that produced log output. */
   readonly printed: boolean;
+  /** Set if the module's result has a summary. */
+  readonly hasSummary?: true;
   /** Set while the module waits for an approval, an event or a duration. */
   readonly waitsFor?: 'approval' | 'event' | 'duration';
   /**

@@ -432,6 +432,12 @@ export interface RunTable {
   readonly artifacts?: { readonly count: number; readonly size: number };
   /** Whether any item has output values. Older nodes omit it. */
   readonly hasResults?: boolean;
+  /** The blobs of the modules' summaries, if there are any. */
+  readonly summaries?: readonly {
+    readonly module: number;
+    readonly cid: string;
+    readonly size: number;
+  }[];
   /** The open waits of `wait` modules. Absent if there are none. */
   readonly waits?: readonly {
     /** The module's index. */

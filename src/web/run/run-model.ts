@@ -68,6 +68,8 @@ const noPast: Past = {
 
 /** The run table includes the last log lines for at most this many failures. */
 const FAILURES_REPORTED_MAX = 50;
+/** Once a run has this many summaries, a new one does not cause the table to be fetched again. */
+export const SUMMARIES_PER_PAGE = 20;
 
 /**
  * An index from module name to position. It is built on first use, so that a large run renders
@@ -146,6 +148,7 @@ export class RunModel {
   readonly hasResults: boolean;
   /** The `foreach` modules with an item that succeeded, in a run that has no results. */
   readonly #valueless = new Set<number>();
+  readonly #summaries: number;
   readonly #terms: ReadonlyMap<number, Terms>;
   readonly #waits: ReadonlyMap<number, Wait>;
   readonly #hasAllFailures: boolean;
@@ -197,6 +200,7 @@ export class RunModel {
         .map((failure) => [failure.module, failure]),
     );
     this.counts = noCounts();
+    this.#summaries = table.summaries?.length ?? 0;
     this.hasResults = table.hasResults ?? this.#hidden.size > 0;
     for (let position = 0; position < length; position++) {
       const state = stateOf(this.phases[position]!);
@@ -280,6 +284,7 @@ export class RunModel {
     // Also fetch the table again after a module is cancelled. The whole run may have been cancelled
     // and be cleaning up, and events do not report that.
     if (isAgain || phase === 'cancelled' || this.#waits.has(position)) return true;
+    if (event.hasSummary === true && this.#summaries < SUMMARIES_PER_PAGE) return true;
     // Events carry no values, so the first item of each list that succeeds is checked for them.
     const parent = this.itemOf[position]!;
     if (stateOf(phase) === 'done')

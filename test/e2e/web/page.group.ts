@@ -7,5 +7,6 @@ import './page-pipeline.e2e.ts';
 import './page-reach.e2e.ts';
 import './page-results.e2e.ts';
 import './page-settings.e2e.ts';
+import './page-summary.e2e.ts';
 import './page-takeover.e2e.ts';
 import './page-times.e2e.ts';

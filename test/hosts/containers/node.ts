@@ -32,10 +32,14 @@ scenario('a node runs modules in containers', {}, async (cluster, step) => {
     assert.match(readFileSync(page, 'utf8'), /Hello from a container/);
   });
 
-  await step('caches, checkpoints and progress work', async () => {
+  await step('caches, checkpoints, progress and summaries work', async () => {
     const cache = { key: 'k', paths: ['kept'] };
     const runId = await submit({
-      save: { container, cache, run: 'mkdir kept; echo cached > kept/file' },
+      save: {
+        container,
+        cache,
+        run: 'mkdir kept; echo cached | tee kept/file > $GITHUB_STEP_SUMMARY',
+      },
       resume: {
         needs: ['save'],
         container,
@@ -53,6 +57,7 @@ scenario('a node runs modules in containers', {}, async (cluster, step) => {
     writeFileSync(path('seen'), '');
     assert.equal((await cluster.final(runId)).phase, 'succeeded');
     assert.match(await skein('logs', runId, 'resume'), /^cached\nsaved\n$/m);
+    assert.equal(await skein('runs', 'summary', runId, 'save'), 'cached\n');
   });
 
   await step('a module outlasts a dead engine without losing an attempt', async () => {

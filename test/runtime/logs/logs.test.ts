@@ -15,7 +15,11 @@ import type { LogEvent, LogOptions } from '../../../src/runtime/api.ts';
 import { LogFollower } from '../../../src/runtime/logs/follower.ts';
 import type { ExecutionLog } from '../../../src/runtime/logs/view.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from '../../../src/runtime/logs/stored.ts';
-import { SERVICE_VARIABLE, type Behaviour } from '../../../sim/workload/behaviour.ts';
+import {
+  SERVICE_VARIABLE,
+  SUMMARY_VARIABLE,
+  type Behaviour,
+} from '../../../sim/workload/behaviour.ts';
 import { INDEXED_VARIABLE } from '../../../sim/ports/executor.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
@@ -257,9 +261,12 @@ test("a running module's output can be streamed promptly from another node", () 
   expectedLines(reader.texts()[0]!);
 });
 
-test('a service log is replicated with the module log and survives the loss of its node', () => {
+test('a service log and a summary are replicated with the module log and survive the loss of its node', () => {
   const lab = new Lab('service', 3);
-  const worker = lab.begin({ kind: 'ok', durationMs: 5_000 }, { [SERVICE_VARIABLE]: 'db' });
+  const worker = lab.begin(
+    { kind: 'ok', durationMs: 5_000 },
+    { [SERVICE_VARIABLE]: 'db', [SUMMARY_VARIABLE]: 'done' },
+  );
   const watcher = lab.others(worker)[0]!;
   const own = new Reader(lab, watcher, lab.module, { follow: true });
   lab.until('the end', () => own.ended, 30_000, 5);
@@ -270,6 +277,9 @@ test('a service log is replicated with the module log and survives the loss of i
   lab.until("the service's log", () => reader.ended, 60_000, 5);
   assert.equal(reader.error, undefined);
   assert.match(reader.texts().join(''), /^db served \d+\n$/);
+  const [run] = lab.replica(lab.leader).state.runs.values();
+  for (const { outcome } of run!.modules)
+    assert.ok(lab.others(worker).some(({ blobs }) => blobs.whole.has(outcome!.log!.summary!.cid)));
 });
 
 for (const [stored, durationMs] of [

@@ -203,8 +203,8 @@ export function filesOfFailure(
 /** Whether a log reference is valid. An invalid one is dropped without failing the module. */
 export function isSoundLog(log: LogRef | undefined): log is LogRef {
   if (log === undefined) return false;
-  const { index = log } = log;
-  const sizes = [log.size, log.cut, log.cutAt, index.size].every(
+  const { index = log, summary = log } = log;
+  const sizes = [log.size, log.cut, log.cutAt, index.size, summary.size].every(
     (value) => Number.isSafeInteger(value) && value >= 0 && value <= FILES_BYTES_MAX,
   );
   return (
@@ -212,7 +212,7 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
     (log.services ?? []).every(
       (service) => service.name.isWellFormed() && isSoundLog(service.log),
     ) &&
-    [log, index].every(
+    [log, index, summary].every(
       ({ cid }) => cid !== '' && cid.length <= CID_LENGTH_MAX && cid.isWellFormed(),
     )
   );
@@ -498,8 +498,8 @@ function read<T>(plain: EncodedValue, what: string, fields: (reader: EncodedRead
 
 export function encodeLogRef(log: LogRef | null | undefined): EncodedValue {
   if (log === null || log === undefined) return null;
-  const { cid, size, cut, cutAt, index, services } = log;
-  if ((index ?? services) === undefined) return [cid, size, cut, cutAt];
+  const { cid, size, cut, cutAt, index, services, summary } = log;
+  if ((index ?? services ?? summary) === undefined) return [cid, size, cut, cutAt];
   return [
     cid,
     size,
@@ -507,6 +507,7 @@ export function encodeLogRef(log: LogRef | null | undefined): EncodedValue {
     cutAt,
     index === undefined ? null : [index.cid, index.size],
     (services ?? []).flatMap((service) => [service.name, encodeLogRef(service.log)]),
+    ...(summary === undefined ? [] : [[summary.cid, summary.size]]),
   ];
 }
 
@@ -521,14 +522,16 @@ export function readLogRef(plain: readonly EncodedValue[] | null): LogRef | null
         cutAt: reader.count(),
         ...(reader.remaining === 0 ? {} : readLogIndex(reader.listOrNull())),
         ...(reader.remaining === 0 ? {} : readServiceLogs(reader.list())),
+        ...(reader.remaining === 0 ? {} : { summary: readLogPart(reader.list(), 'summary') }),
       }));
 }
 
 function readLogIndex(plain: readonly EncodedValue[] | null): Pick<LogRef, 'index'> {
-  if (plain === null) return {};
-  return read([...plain], 'log index', (reader) => ({
-    index: { cid: reader.text() as Cid, size: reader.count() },
-  }));
+  return plain === null ? {} : { index: readLogPart(plain, 'log index') };
+}
+
+function readLogPart(plain: readonly EncodedValue[], what: string): Pick<LogRef, 'cid' | 'size'> {
+  return read([...plain], what, (reader) => ({ cid: reader.text() as Cid, size: reader.count() }));
 }
 
 function readServiceLogs(plain: readonly EncodedValue[]): Pick<LogRef, 'services'> {

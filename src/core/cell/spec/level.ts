@@ -97,7 +97,7 @@
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
  *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
  *      the command `keep`. The command `retire` has `overrides` and `uncached`.
- *    - Results report `cpuMs` and `memoryExact`.
+ *    - Results report `cpuMs` and `memoryExact`, and their logs may have a `summary`.
  *    - Tokens have `limits`, which only the query `tokensWithLimits` returns. An approval has
  *      `approvers`, with the table `approvalReruns`, and the command `answer` names its `token`.
  *    - The writes of clients carry their `audit` entry.

@@ -147,6 +147,8 @@ export interface LogRef {
   readonly index?: { readonly cid: Cid; readonly size: number };
   /** The logs of the execution's services, from level 5 on. They have no `services` themselves. */
   readonly services?: readonly ServiceLogRef[];
+  /** The blob with the Markdown that the module wrote to SKEIN_SUMMARY, from level 6 on. */
+  readonly summary?: { readonly cid: Cid; readonly size: number };
 }
 
 export interface ServiceLogRef {

@@ -25,7 +25,7 @@ export interface BlobRoot extends BlobRef {
   readonly holders: readonly NodeId[];
   /** Set for a result pack, which is kept as long as its run, whatever the retention of files. */
   readonly isPack?: true;
-  /** Set for a log, its index or the log of a service. */
+  /** Set for a log, its index, a summary or the log of a service. */
   readonly isLog?: true;
   /** Set for the checkpoint of an unfinished module, which the next checkpoint replaces. */
   readonly isTransient?: true;

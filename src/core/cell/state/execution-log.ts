@@ -34,13 +34,13 @@ export function withoutTail<T extends Printed>(printed: T): T {
   return { ...rest, tail: '' } as T;
 }
 
-/** Returns the blobs of a log: its output, its index if that has a blob, and its services' logs. */
+/** Returns the blobs of a log: its output, and any index, summary and logs of services. */
 export function blobsOfLog(
   log: LogRef | null | undefined,
 ): readonly { readonly cid: Cid; readonly size: number }[] {
   if (log === null || log === undefined) return [];
   const services = (log.services ?? []).flatMap((service) => blobsOfLog(service.log));
-  return [log, ...(log.index === undefined ? [] : [log.index]), ...services];
+  return [log, log.index, log.summary, ...services].filter((blob) => blob !== undefined);
 }
 
 /** Returns the blobs of an outcome's files and of its log. */

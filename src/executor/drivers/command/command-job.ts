@@ -24,6 +24,7 @@ import { verdictOn, verdictOnService, type Verdict } from './command-verdict.ts'
 import { prepareShell, startShell, type Enclosure, type ShellInit } from './enclosure.ts';
 import { freeGpus } from './free-gpus.ts';
 import { Services } from './services/services.ts';
+import { readSummary } from './summary.ts';
 import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
 import type { Usage } from '../../process/cgroups/cgroup.ts';
@@ -450,6 +451,7 @@ export class CommandJob implements Job {
     const { values, taken } = verdict;
     const { code, message } = (OOM_SYMPTOMS.has(verdict.code) && this.#memoryFailure) || verdict;
     const began = process !== undefined && process.exit.error === undefined;
+    if (began && !code.startsWith('NODE_')) this.#reportSummary(process);
     // A requeue with a tail counts against the module, which has not even started here.
     const isBlameless = process === undefined && code === 'NODE_EXHAUSTED' && this.#hasCompanions;
     const head: EndHead = {
@@ -471,6 +473,14 @@ export class CommandJob implements Job {
     const mayReuse = head.durationMs < BRIEF_MS || this.#head.program !== undefined;
     const isClean = code === '' && mayReuse && !this.#hasCompanions;
     this.#files.end(isClean && process?.exit.isAlone === true && process.outputEnded);
+  }
+
+  #reportSummary({ summaries = [] }: CommandProcess): void {
+    const files = [{ path: this.#files.summary }, ...summaries];
+    const { text, problems } = readSummary(files, this.#log.mask);
+    for (const problem of problems) this.#log.append(Buffer.from(`skein: ${problem}\n`));
+    if (problems[0] !== undefined) this.#tools.onRemark(this.id, { remark: problems[0] });
+    if (text !== '') this.#tools.onSummary(this.id, { text });
   }
 
   #usage(process: CommandProcess | undefined): Usage {

@@ -25,6 +25,7 @@ import { ProgressFile } from '../../workdir/progress-file.ts';
 import { directStart, shellCommand } from './program-start.ts';
 import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
+import type { SummaryFile } from './summary.ts';
 import { withTemporaryHome } from './temporary-home.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
@@ -144,10 +145,14 @@ function directStartOf(init: CommandInit): Start | undefined {
 }
 
 function environmentOf({ folder, env, mark, tools }: CommandInit): CommandInit['env'] {
+  const paths = shellPaths(folder.env);
+  const summary = paths['SKEIN_SUMMARY'];
   const merged = mergeEnvironments([
     tools.init.env,
+    // A pipeline that sets this variable itself expects the text in its own file.
+    summary === undefined ? {} : { GITHUB_STEP_SUMMARY: summary },
     env,
-    shellPaths(folder.env),
+    paths,
     { [MARKER_VARIABLE]: mark },
   ]);
   return withGpus(merged, tools.gpus);
@@ -265,6 +270,8 @@ export interface CommandProcess extends Omit<ShellProcess, 'pid' | 'memory' | 'e
   /** The process groups of the steps that may still have processes. */
   readonly groups?: readonly number[];
   readonly failedStep?: StepFailure | undefined;
+  /** The summary files of the steps that have started. */
+  readonly summaries?: readonly SummaryFile[];
 }
 
 export class ShellProcess {

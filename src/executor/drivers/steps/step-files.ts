@@ -6,7 +6,7 @@ import { SkeinError } from '../../../errors.ts';
 import { STEP_VALUE_BYTES_MAX, VALUE_BYTES_MAX } from '../../shared/limits.ts';
 import type { ValuesResult } from '../../shared/values.ts';
 import { parseOutput, readModuleFile, valuesAfterFailure } from '../../workdir/output-file.ts';
-import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { summaryPath, type ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { makeSharedDirectory, writeModuleFile } from '../../workdir/isolation/hand-over.ts';
 
 export type Texts = Readonly<Record<string, string>>;
@@ -36,6 +36,8 @@ export function makeStepDirectory(module: ExecutionDirectory, index: number): Ex
     writeModuleFile(file, '', NEW_FILE);
     env[`SKEIN_${name}`] = env[`GITHUB_${name}`] = file;
   }
+  env['SKEIN_SUMMARY'] = summaryPath(path);
+  writeModuleFile(summaryPath(path), '', NEW_FILE);
   return { ...module, path, output: join(path, 'output'), env };
 }
 

@@ -17,6 +17,7 @@ import type { RunHead } from '../command/command-job.ts';
 import type { CommandProcess, CommandTools, StepFailure } from '../command/command-process.ts';
 import { prepareShell, type ShellInit } from '../command/enclosure.ts';
 import type { CommandEnd } from '../command/launcher.ts';
+import type { SummaryFile } from '../command/summary.ts';
 import { treeOf } from '../job.ts';
 import {
   makeStepDirectory,
@@ -26,7 +27,7 @@ import {
 } from './step-files.ts';
 import type { StepExports } from './step-files.ts';
 import { StepProcess } from './step-process.ts';
-import { executionPaths } from '../../workdir/working-directory.ts';
+import { executionPaths, summaryPath } from '../../workdir/working-directory.ts';
 import type { StepState } from './step-state.ts';
 
 /** Head of the `start` message of a module with steps. Its `command` is unused. */
@@ -54,6 +55,7 @@ const NO_EXIT: CommandEnd = { code: null, signal: null, isAlone: false };
 const TESTS_STATUS = /\b(?:always|cancelled|failure|success)\s*\(/i;
 
 export class StepSequence implements CommandProcess {
+  readonly summaries: SummaryFile[] = [];
   readonly #head: StepsHead;
   readonly #init: SequenceInit;
   readonly #tools: CommandTools;
@@ -247,6 +249,7 @@ export class StepSequence implements CommandProcess {
       onOutputEnd: () => (this.outputEnded ? this.#init.onOutputEnd() : undefined),
     });
     this.#processes.push(process);
+    this.summaries.push({ path: summaryPath(folder.path), step: index + 1 });
     const wasStopped = await this.#watch(process, index, settings.timeoutMs, state);
     let exports: StepExports | undefined;
     let error: StepFailure['error'];

@@ -73,6 +73,7 @@ export function runEvent(sequence: number, event: VisibleEvent, state: CellState
     durationMs: said.durationMs,
     note: said.note,
     ...(title !== undefined && { title }),
+    ...(said.hasSummary && { hasSummary: true }),
     ...(said.waitsFor !== undefined && { waitsFor: said.waitsFor }),
   };
 }
@@ -149,6 +150,7 @@ function saidOfModule(
     printed:
       outcome !== undefined &&
       (outcome.tail !== '' || (outcome.log ?? outcome.packedLog) !== undefined),
+    ...(outcome?.log?.summary && { hasSummary: true }),
     ...(event.phase === 'waiting' &&
       record !== undefined &&
       isOpen(record) && { note: waitText(record), ...waitsForField(record) }),

@@ -75,6 +75,7 @@ export function* runTable(
   const cleansUp = run.flow?.ending?.cancelled === true;
   const waits = openWaitsOf(run).map(waitRow);
   const artifacts = { count: 0, size: 0 };
+  const summaries: NonNullable<RunTable['summaries']>[number][] = [];
   let hasResults = false;
   const { length } = run.modules;
   let seen = run;
@@ -111,6 +112,7 @@ export function* runTable(
         artifacts.count += kind === 'tree' ? count : 1;
         artifacts.size += size;
       }
+    if (outcome?.log?.summary) summaries.push({ module: i, ...outcome.log.summary });
     const hasTerms =
       module.item === -1
         ? spec.condition !== undefined || spec.continueOnError === true
@@ -143,6 +145,7 @@ export function* runTable(
     ...(waits.length === 0 ? {} : { waits }),
     artifacts,
     hasResults,
+    ...(summaries.length === 0 ? {} : { summaries }),
     past: past.columns,
     failures,
   };

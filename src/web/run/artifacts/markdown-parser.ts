@@ -11,6 +11,7 @@ export type MarkdownNode =
       readonly children: readonly MarkdownNode[];
       readonly href?: string;
       readonly start?: number;
+      readonly align?: string;
     };
 
 /** Elements that are nested more deeply are shown as text. */
@@ -55,7 +56,10 @@ function nodeOf(token: MarkedToken, depth: number): MarkdownNode | MarkdownNode[
     tag: 'tr',
     children: cells
       .slice(0, COLUMNS_MAX)
-      .map(({ header, tokens }) => element(header ? 'th' : 'td', tokens)),
+      .map(({ header, tokens, align }) => ({
+        ...element(header ? 'th' : 'td', tokens),
+        ...(align && { align }),
+      })),
   });
   switch (token.type) {
     case 'space':

@@ -9,7 +9,7 @@ export function Markdown({ text }: { text: string }) {
 
 function render(node: MarkdownNode): ComponentChild {
   if (typeof node === 'string') return node;
-  const { tag, href, start } = node;
+  const { tag, href, start, align } = node;
   const children = node.children.map(render);
   if (href !== undefined)
     return (
@@ -19,5 +19,5 @@ function render(node: MarkdownNode): ComponentChild {
     );
   // An artifact's headings rank below the title of the page, whatever their level in the file.
   if (/^h\d$/.test(tag)) return <h2 class={tag}>{children}</h2>;
-  return h(tag, { start }, children);
+  return h(tag, { start, style: align && { textAlign: align } }, children);
 }

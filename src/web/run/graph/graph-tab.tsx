@@ -1,4 +1,4 @@
-/** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
+/** The Graph tab of a run: what needs an answer, the graph, failures, the queue and summaries. */
 import { groupedCount } from '../../../core/text/count.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
 import { Icon, statuses, StatusIcon } from '../../ui/icon.tsx';
@@ -10,9 +10,10 @@ import { Graph } from './graph.tsx';
 import { QueuedModules } from './queued-modules.tsx';
 
 const FailuresPart = lazy(() => import('./failures.tsx'));
+const SummariesPart = lazy(() => import('./summaries.tsx'));
 const WaitsPart = lazy(() => import('./waits.tsx'));
 
-export function GraphTab({ model, table: { run, cleansUp }, chosen }: TabProps) {
+export function GraphTab({ model, table: { run, cleansUp, summaries }, chosen }: TabProps) {
   // Subscribe to changes explicitly, because the model is mutated in place.
   void changes.value;
   const { failed, ready } = model.counts;
@@ -51,6 +52,11 @@ export function GraphTab({ model, table: { run, cleansUp }, chosen }: TabProps) 
         <FailuresPart>{({ Failures }) => <Failures model={model} />}</FailuresPart>
       )}
       {isLive && ready > 0 ? <QueuedModules model={model} /> : null}
+      {summaries === undefined ? null : (
+        <SummariesPart>
+          {({ Summaries }) => <Summaries model={model} summaries={summaries} />}
+        </SummariesPart>
+      )}
     </>
   );
 }

@@ -82,6 +82,7 @@ function lab(
     onCached: () => undefined,
     onService: () => undefined,
     onRemark: () => {},
+    onSummary: () => {},
     onAbsent: () => {},
   });
   return { job, ends, ended };

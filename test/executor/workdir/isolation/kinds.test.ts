@@ -121,6 +121,12 @@ test('reports values, long variables and progress [full]', { skip }, async () =>
   assert.deepEqual(outputsOf(await ended), { n: '200000' });
 });
 
+test('collects the summaries of commands and steps [full]', { skip }, async () => {
+  const write = 'echo a > "$GITHUB_STEP_SUMMARY"';
+  assert.equal((await shared().run(command(write))).log?.summary?.size, 'a\n'.length);
+  assert.equal((await shared().run(steps([write, write]))).log?.summary?.size, 'a\n\na\n'.length);
+});
+
 test('saves and restores a cache with private directories [full]', { skip }, async () => {
   const one = shared();
   const inputs = [await one.source({ 'src/a': 'a' })];
