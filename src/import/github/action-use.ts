@@ -1,7 +1,7 @@
 /** The contract between the translation of steps and the translation of the actions that they use. */
 import type { InputNode } from '../../pipeline/text/input.ts';
-import type { YamlValue } from '../yaml-access.ts';
-import type { JobScope, Scope } from './scope.ts';
+import type { YamlMap, YamlValue } from '../yaml-access.ts';
+import type { JobScope } from './workflow-scope.ts';
 
 /** What the actions of a job add to its module, apart from steps. */
 export class ModuleAdditions {
@@ -9,16 +9,14 @@ export class ModuleAdditions {
   readonly tools = new Map<string, string>();
   readonly inputs = new Map<string, YamlValue>();
   readonly outputs = new Map<string, YamlValue>();
-  readonly caches: YamlValue[] = [];
+  readonly caches: YamlMap[] = [];
   readonly services = new Map<string, YamlValue>();
   /** The locks for the fixed ports of those services. */
   readonly mutexes = new Set<string>();
-  /** Environment variables for all steps. */
-  readonly env = new Map<string, string>();
   /** The jobs whose artifacts the module takes. */
   readonly needs = new Set<string>();
   /** The steps that follow the job's last one, like the post steps of actions. */
-  readonly finalSteps: YamlValue[] = [];
+  readonly finalSteps: YamlMap[] = [];
   hasSource = false;
   /** The `depth` of the `.git` that the job needs among its source files, if it needs one. */
   gitDepth: number | undefined;
@@ -33,7 +31,7 @@ export interface ActionUse {
   /** The step's translated `if`, or undefined if it has none. */
   readonly condition: string | undefined;
   /** Translates values for the action's commands. They may read `steps` and call `hashFiles`. */
-  readonly scope: Scope;
+  readonly scope: JobScope;
   /** Translates values for keys of the module, which are evaluated before its first step. */
   readonly job: JobScope;
   readonly module: ModuleAdditions;
@@ -64,9 +62,3 @@ export interface ActionTranslation {
   /** Whether the last command writes the action's outputs to `$GITHUB_OUTPUT`. */
   readonly writesOutputs?: boolean;
 }
-
-/**
- * Translates one action. It reads `with`, and adds a note for whatever it cannot translate.
- * `actionTranslator` in `actions/actions.ts` returns this function for a workflow.
- */
-export type TranslateAction = (use: ActionUse) => ActionTranslation;

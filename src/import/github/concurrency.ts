@@ -4,7 +4,8 @@ import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { oneLine, type Notes } from '../notes.ts';
 import { at, textAt, textOf, type YamlValue } from '../yaml-access.ts';
-import type { JobScope, Limits, Scope } from './scope.ts';
+import type { Limits, Scope } from './expressions/expression-scope.ts';
+import type { JobScope } from './workflow-scope.ts';
 import { refuse, shown } from './typed-values.ts';
 
 const LIMITS: Limits = { contexts: ['params', 'git', 'run'] };

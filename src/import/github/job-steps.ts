@@ -1,5 +1,4 @@
 /** Translates the `steps` and `outputs` of a GitHub Actions job into those of a module. */
-import { assert } from '../../core/lib/assert.ts';
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { isReserved } from '../../pipeline/text/map-reader.ts';
@@ -8,41 +7,28 @@ import { Draft } from '../draft.ts';
 import { oneLine } from '../notes.ts';
 import {
   at,
+  has,
   markRead,
-  peek,
   readEntries,
   subtreeText,
   textOf,
-  type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
-import { ModuleAdditions, type ActionCommand, type TranslateAction } from './action-use.ts';
+import { ModuleAdditions, type ActionCommand } from './action-use.ts';
+import { ActionCall, type ActionWorkflow } from './actions/action-call.ts';
+import { translateAction } from './actions/actions.ts';
 import { inlined, pipelineTerm } from './expressions/term.ts';
 import { templateOf } from './expressions/translate.ts';
-import type { JobScope } from './scope.ts';
 import { DEFAULT_SHELL, readScript, readShell } from './step-script.ts';
-import { ScopeOfJob, SHOWN_CONTEXTS } from './workflow-scope.ts';
+import { SHOWN_CONTEXTS, type JobScope } from './workflow-scope.ts';
 
-export interface JobStepsOptions {
-  readonly root: InputNode;
-  readonly translateAction: TranslateAction;
-  /** The runner's shell for steps that name none, if it is not that of Linux and macOS. */
-  readonly usualShell?: string | undefined;
-}
-
-export interface JobSteps {
+interface JobSteps {
   /** At least one step. */
   readonly steps: Draft[];
   readonly outputValues: Record<string, string> | false;
   readonly module: ModuleAdditions;
   /** The module's `shell`. */
   readonly shell: string;
-}
-
-/** Call it after the job's `env` is translated. The caller reports the keys that stay unread. */
-export function readJobSteps(scope: JobScope, options: JobStepsOptions): JobSteps {
-  assert(scope instanceof ScopeOfJob, 'the scope was made by workflowScope');
-  return new StepsReader(scope, options).read();
 }
 
 /** A step of the workflow, translated. */
@@ -61,26 +47,26 @@ interface Step {
 const SHOWN = { contexts: SHOWN_CONTEXTS };
 const NO_COMMAND: ActionCommand = { run: 'true', shell: 'sh' };
 
-class StepsReader {
-  readonly #scope: ScopeOfJob;
-  readonly #options: JobStepsOptions;
+/** Use it after the job's `env` is translated. The caller reports the keys that stay unread. */
+export class StepsReader {
+  readonly #scope: JobScope;
+  readonly #workflow: ActionWorkflow;
   readonly #module = new ModuleAdditions();
   readonly #ids = new Set<string>();
   readonly #shell: string;
   readonly #directory: InputNode | undefined;
 
-  constructor(scope: ScopeOfJob, options: JobStepsOptions) {
+  constructor(scope: JobScope, workflow: ActionWorkflow, isWindows: boolean) {
     this.#scope = scope;
-    this.#options = options;
+    this.#workflow = workflow;
     const shell = this.#default('shell');
-    const usual =
-      options.usualShell ?? (peek(scope.job, 'container') === undefined ? DEFAULT_SHELL : 'sh');
+    const usual = isWindows ? 'pwsh' : has(scope.job, 'container') ? 'sh' : DEFAULT_SHELL;
     this.#shell = (shell && readShell(shell, scope)) ?? usual;
     this.#directory = this.#default('working-directory');
   }
 
   #default(key: string): InputNode | undefined {
-    const [own, shared] = [this.#scope.job, this.#options.root].map((node) =>
+    const [own, shared] = [this.#scope.job, this.#workflow.root].map((node) =>
       at(node, 'defaults', 'run', key),
     );
     return own ?? shared;
@@ -105,7 +91,7 @@ class StepsReader {
         step.commands.length === 0 && isRead ? { ...step, commands: [NO_COMMAND] } : step,
       );
     });
-    for (const step of this.#module.finalSteps as YamlMap[])
+    for (const step of this.#module.finalSteps)
       drafts.push(
         Object.entries(step).reduce((draft, [key, value]) => draft.set(key, value), new Draft()),
       );
@@ -125,7 +111,7 @@ class StepsReader {
     const env = scope.env(at(node, 'env'));
     const translated = ifNode && scope.condition(ifNode);
     const isUnknown = ifNode !== undefined && translated === undefined;
-    const condition = isUnknown ? 'always()' : translated;
+    const condition = isUnknown ? 'always()' : translated?.text;
     const earlier = { id, isConditional: condition !== undefined };
     const head = {
       id,
@@ -152,11 +138,8 @@ class StepsReader {
       return { ...head, commands: [{ run: 'exit 1' }] };
     }
     const use = { uses: action, step: node, index, condition, scope, job, module: this.#module };
-    const {
-      commands = [],
-      outputs = {},
-      writesOutputs = false,
-    } = this.#options.translateAction(use);
+    const call = new ActionCall(use, this.#workflow);
+    const { commands = [], outputs = {}, writesOutputs = false } = translateAction(call);
     if (commands.length > 1) history.split.add(id);
     history.add(textOf(idNode), {
       ...earlier,
@@ -190,7 +173,7 @@ class StepsReader {
     return { CI: templateOf([inlined(term)]) };
   }
 
-  #command(step: InputNode, run: InputNode, scope: ScopeOfJob): ActionCommand {
+  #command(step: InputNode, run: InputNode, scope: JobScope): ActionCommand {
     const shell = at(step, 'shell');
     const directory = at(step, 'working-directory') ?? this.#directory;
     const workingDirectory = directory && scope.template(directory, SHOWN);
@@ -245,12 +228,12 @@ class StepsReader {
   }
 }
 
-function nameOf(node: InputNode | undefined, scope: ScopeOfJob): string | undefined {
+function nameOf(node: InputNode | undefined, scope: JobScope): string | undefined {
   const name = node && scope.label(node, SHOWN);
   return name?.trim() ? name : undefined;
 }
 
-function settingsOf(step: InputNode, scope: ScopeOfJob): Pick<Step, 'tolerance' | 'timeout'> {
+function settingsOf(step: InputNode, scope: JobScope): Pick<Step, 'tolerance' | 'timeout'> {
   const [tolerance, minutes] = ['continue-on-error', 'timeout-minutes'].map((key) => at(step, key));
   const timeout = minutes && scope.setting(minutes, 'number', SHOWN);
   const isValid = typeof timeout !== 'number' || (timeout > 0 && Number.isFinite(timeout));

@@ -4,15 +4,14 @@ import { quote } from '../../pipeline/text/problems.ts';
 import type { Notes } from '../notes.ts';
 import { markRead, textOf } from '../yaml-access.ts';
 import { isPosixShell, type Script } from './expressions/script.ts';
-import type { Scope } from './scope.ts';
-import type { ScopeOfJob } from './workflow-scope.ts';
+import type { JobScope } from './workflow-scope.ts';
 import { withInertShebang } from '../shell-text.ts';
 
 /** GitHub's shell for a step that names none. Unlike `shell: bash`, it has no `pipefail`. */
 export const DEFAULT_SHELL = 'bash -e {0}';
 
 /** Returns the pipeline's `shell` for GitHub's, or undefined after a note. */
-export function readShell(node: InputNode, scope: Scope): string | undefined {
+export function readShell(node: InputNode, scope: JobScope): string | undefined {
   const [only, ...others] = scope.possibleTexts(node) ?? [];
   const shell = others.length === 0 ? only?.trim() : undefined;
   if (
@@ -37,7 +36,7 @@ export function readShell(node: InputNode, scope: Scope): string | undefined {
   return undefined;
 }
 
-export function readScript(node: InputNode, shell: string, scope: ScopeOfJob): Script {
+export function readScript(node: InputNode, shell: string, scope: JobScope): Script {
   const written = textOf(node);
   if (written === undefined) {
     scope.notes.attention(markRead(node), '`run` is not a string', 'write the command as text');

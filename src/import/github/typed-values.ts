@@ -5,11 +5,15 @@
 import type { InputMap, InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import type { Notes } from '../notes.ts';
-import { at, itemsOf, markRead, textOf, yamlValueOf } from '../yaml-access.ts';
+import { at, entriesOf, itemsOf, markRead, textOf, yamlValueOf } from '../yaml-access.ts';
 
 /** Returns a value as text for a note, and marks it as read. */
 export function shown(node: InputNode): string {
   return textOf(node) ?? JSON.stringify(yamlValueOf(node));
+}
+
+export function namedEntries(node: InputNode | undefined): (readonly [string, InputNode])[] {
+  return entriesOf(node).map(({ key, value }) => [key, value]);
 }
 
 /** Reports a value that GitHub would not accept either. */

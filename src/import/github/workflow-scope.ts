@@ -5,13 +5,9 @@ import { property } from '../expression-text.ts';
 import type { ImportContext } from '../import-context.ts';
 import type { Notes } from '../notes.ts';
 import { Untranslatable } from '../untranslatable.ts';
-import { subtreeText, type YamlValue } from '../yaml-access.ts';
+import { subtreeText } from '../yaml-access.ts';
 import { DefaultVariables } from './expressions/default-variables.ts';
-import {
-  ExpressionScope,
-  isVariableName,
-  type Surroundings,
-} from './expressions/expression-scope.ts';
+import { Scope, isVariableName, type Surroundings } from './expressions/expression-scope.ts';
 import { empty, GithubValues, unsupported } from './expressions/github-values.ts';
 import { below, JobValues } from './expressions/job-values.ts';
 import { StepHistory } from './expressions/step-history.ts';
@@ -26,7 +22,6 @@ import {
   UNKNOWN,
   type Term,
 } from './expressions/term.ts';
-import type { JobScope, WorkflowScope } from './scope.ts';
 
 const WORKFLOW_CONTEXTS = ['params', 'git', 'run', 'secrets', 'paths', 'node', 'module'];
 const JOB_CONTEXTS = [...WORKFLOW_CONTEXTS, 'needs', 'matrix', 'item', 'env', 'services'];
@@ -64,54 +59,31 @@ interface Position {
   readonly isInStep?: boolean;
 }
 
-export function workflowScope(
-  root: InputNode,
-  { notes }: Pick<ImportContext, 'notes'>,
-): WorkflowScope {
-  const values = new GithubValues(root, notes);
-  const read = new Set(
-    Array.from(subtreeText(root).matchAll(/\benv(?:\.|\[')([\w.-]+)/gi), ([, name]) =>
-      name!.toLowerCase(),
-    ),
-  );
-  return new ScopeOfWorkflow({
-    root,
-    notes,
-    values,
-    defaults: new DefaultVariables(values, notes),
-    variables: new Map(),
-    isVariableRead: (name) => read.has(name.toLowerCase()),
-  });
-}
+export class WorkflowScope extends Scope {
+  readonly workflow: Workflow;
 
-class ScopeOfWorkflow extends ExpressionScope implements WorkflowScope {
-  readonly #workflow: Workflow;
-
-  constructor(workflow: Workflow) {
+  constructor(root: InputNode, reading: ImportContext) {
+    const { notes } = reading;
+    const values = new GithubValues(root, notes);
+    const names = subtreeText(root).matchAll(/\benv(?:\.|\[')([\w.-]+)/gi);
+    const read = new Set(Array.from(names, ([, name]) => name!.toLowerCase()));
+    const defaults = new DefaultVariables(values, notes);
+    const isVariableRead = (name: string): boolean => read.has(name.toLowerCase());
+    const workflow = { root, notes, values, defaults, variables: new Map(), isVariableRead };
     super(surroundingsOf({ workflow }));
-    this.#workflow = workflow;
+    this.workflow = workflow;
   }
 
+  /** Returns the scope of a job. It reads the job's matrix and `needs` without marking them as read. */
   job(id: string, node: InputNode): JobScope {
-    const workflow = this.#workflow;
-    const values = new JobValues(workflow.root, node, this.notes);
+    const values = new JobValues(this.workflow.root, node, this.notes);
     const history = new StepHistory(this.notes);
-    return new ScopeOfJob({
-      workflow,
-      job: { id, node, values, history, variables: new Map(), defined: new Map() },
-    });
-  }
-
-  params(): Record<string, YamlValue> {
-    return this.#workflow.values.params();
-  }
-
-  variables(): Record<string, string> {
-    return this.#workflow.defaults.all();
+    const job = { id, node, values, history, variables: new Map(), defined: new Map() };
+    return new JobScope({ workflow: this.workflow, job });
   }
 }
 
-export class ScopeOfJob extends ExpressionScope implements JobScope {
+export class JobScope extends Scope {
   readonly id: string;
   readonly job: InputNode;
   readonly history: StepHistory;
@@ -125,16 +97,17 @@ export class ScopeOfJob extends ExpressionScope implements JobScope {
     this.#position = position;
   }
 
+  /** Declares the pipeline expression that replaces a reference, before that is translated. */
   define(path: readonly string[], expression: string): void {
     this.#position.job.defined.set(path.join('.').toLowerCase(), expression);
   }
 
   /** Returns the scopes for the next step, and for the module keys that its action adds. */
-  nextStep(): { readonly step: ScopeOfJob; readonly module: ScopeOfJob } {
+  nextStep(): { readonly step: JobScope; readonly module: JobScope } {
     const position = { ...this.#position, stepVariables: new Map() };
     return {
-      step: new ScopeOfJob({ ...position, isInStep: true }),
-      module: new ScopeOfJob(position),
+      step: new JobScope({ ...position, isInStep: true }),
+      module: new JobScope(position),
     };
   }
 
@@ -177,12 +150,11 @@ function layersOf({ workflow, job, stepVariables }: Position): Map<string, Term>
 }
 
 function resolve(position: Position, path: readonly string[], isContainer: boolean): Term {
-  const {
-    workflow: { values },
-    job,
-  } = position;
+  const { workflow, job } = position;
+  const { values } = workflow;
   const [context, name, ...rest] = path;
-  const written = path.join('.').toLowerCase();
+  const lower = path.map((each) => each.toLowerCase());
+  const written = lower.join('.');
   const defined = job?.defined.get(written);
   if (defined !== undefined) return pipelineTerm(defined, SYSTEM);
   if (job !== undefined) {
@@ -198,10 +170,7 @@ function resolve(position: Position, path: readonly string[], isContainer: boole
   if (name === undefined) throw unsupported(written);
   switch (context) {
     case 'github':
-      return values.github(
-        path.slice(1).map((each) => each.toLowerCase()),
-        isContainer,
-      );
+      return values.github(lower.slice(1), isContainer);
     case 'env':
       return below(variableAt(position, name), rest);
     case 'inputs':

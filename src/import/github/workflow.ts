@@ -16,7 +16,6 @@ import {
   type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
-import { actionTranslator } from './actions/actions.ts';
 import { reportMissingGit } from './actions/checkout.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
@@ -29,9 +28,8 @@ import { readCallOutputs } from './on/outputs.ts';
 import { readSchedule } from './on/schedule.ts';
 import { webhookComments } from './on/webhook.ts';
 import { withPassedSecrets } from './passed-secrets.ts';
-import { githubValue } from './scope.ts';
 import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
-import { workflowScope } from './workflow-scope.ts';
+import { WorkflowScope } from './workflow-scope.ts';
 
 const EVENT_PARAM = 'github_event_name';
 
@@ -44,7 +42,8 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   const { notes, project, passedSecrets } = reading;
   const root = withPassedSecrets(written, passedSecrets);
   const isCalled = passedSecrets !== undefined;
-  const scope = workflowScope(root, reading);
+  const scope = new WorkflowScope(root, reading);
+  const { values, defaults } = scope.workflow;
   const events = isCalled ? readCallEvent(root, scope) : readEvents(root, scope);
   const env = scope.env(mapAt(root, 'env', notes));
   const jobs = readJobs(root, reading);
@@ -53,7 +52,6 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     root,
     jobs,
     ids: new Map([...jobs.keys()].map((id) => [id.toLowerCase(), id])),
-    translateAction: actionTranslator({ ...reading, root, jobs }),
     env,
     gate: events.gate,
     ambiguousSettings: ambiguousSettings(jobs.values()),
@@ -71,11 +69,10 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
   // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
-  if (isCalled) scope.template(root, {}, '${{ github.event_name }}');
-  if (events.needsRef && Object.hasOwn(scope.params(), EVENT_PARAM))
-    githubValue('ref', root, scope);
-  const variables = scope.variables();
-  const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
+  if (isCalled) scope.github('event_name', root);
+  if (events.needsRef && values.isDeclared(EVENT_PARAM)) scope.github('ref', root);
+  const variables = defaults.all();
+  const params = paramsOf(values.params(), requests, events);
   // Scripts must see the same event as conditions would, even if no condition reads it.
   variables['GITHUB_EVENT_NAME'] =
     EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');

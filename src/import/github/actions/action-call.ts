@@ -7,6 +7,8 @@ import { harmless, type Hints } from '../../notes.ts';
 import { at, has, itemsOf, markRead, textAt, textOf } from '../../yaml-access.ts';
 import type { ActionUse } from '../action-use.ts';
 
+export const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
+
 export interface ActionWorkflow extends ImportContext {
   readonly root: InputNode;
   /** The jobs by ID, with their local actions inlined. */
@@ -15,7 +17,7 @@ export interface ActionWorkflow extends ImportContext {
 
 /** Returns the lower-case name of the action that a step uses, or '' if it uses none. */
 export function actionNameOf(step: InputNode): string {
-  return has(step, 'uses') ? (textAt(step, 'uses') ?? '').split('@')[0]!.toLowerCase() : '';
+  return (textAt(step, 'uses') ?? '').split('@')[0]!.toLowerCase();
 }
 
 export function stepsOf(job: InputNode): readonly InputNode[] {

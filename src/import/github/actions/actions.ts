@@ -1,8 +1,8 @@
 /** Translates a step with `uses`. An action whose effect is not known needs attention. */
 import { quote } from '../../../pipeline/text/problems.ts';
 import { at, markRead } from '../../yaml-access.ts';
-import type { ActionTranslation, TranslateAction } from '../action-use.ts';
-import { ActionCall, type ActionWorkflow } from './action-call.ts';
+import type { ActionTranslation } from '../action-use.ts';
+import type { ActionCall } from './action-call.ts';
 import { translateCache } from './caches.ts';
 import { CHECKOUT, translateCheckout } from './checkout.ts';
 import { translateDownload } from './download.ts';
@@ -42,11 +42,7 @@ const replacements: Readonly<Record<string, string>> = {
   'softprops/action-gh-release': 'run `gh release create` in a step',
 };
 
-export function actionTranslator(workflow: ActionWorkflow): TranslateAction {
-  return (use) => translate(new ActionCall(use, workflow));
-}
-
-function translate(call: ActionCall): ActionTranslation {
+export function translateAction(call: ActionCall): ActionTranslation {
   const { name, use } = call;
   if (Object.hasOwn(translators, name)) return translators[name]!(call);
   if (Object.hasOwn(setups, name)) return translateSetup(call, setups[name]!);

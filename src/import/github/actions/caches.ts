@@ -22,17 +22,14 @@ interface Cache {
   readonly isSavedAlways?: boolean;
 }
 
+const POLICIES: Readonly<Record<string, Cache['policy']>> = { restore: 'pull', save: 'push' };
 const BY_HAND = 'add a `cache` with paths in the working directory';
 /** The values that a key may read, because they are known before the first step. */
 const KEY_CONTEXTS = new Set(['matrix', 'inputs', 'needs', 'env', 'github', 'vars']);
 
 export function translateCache(call: ActionCall): ActionTranslation {
   const { module, condition, index } = call.use;
-  const policy = call.name.endsWith('/restore')
-    ? 'pull'
-    : call.name.endsWith('/save')
-      ? 'push'
-      : undefined;
+  const policy = POLICIES[call.name.split('/')[2] ?? ''];
   const paths = call
     .lines('path')
     .map((line) => pathOf(segmentsOf(line.replace(/^\$HOME\b/, '~'))));
@@ -44,9 +41,7 @@ export function translateCache(call: ActionCall): ActionTranslation {
   if (written === '' || paths.length === 0) call.refuse('uses', 'lacks `key` or `path`', BY_HAND);
   call.finish('enableCrossOsArchive upload-chunk-size');
 
-  const restored = module.caches.findLast((cache) =>
-    hasPaths(cache as YamlMap, cachedPaths(paths)),
-  ) as YamlMap | undefined;
+  const restored = module.caches.findLast((cache) => hasPaths(cache, cachedPaths(paths)));
   const isPrimaryKey = /^\$\{\{\s*steps\.[\w-]+\.outputs\.cache-primary-key\s*\}\}$/.test(written);
   const keys = isPrimaryKey ? [] : [written, ...restoreKeys].map((text) => keyOf(call, text));
   const problem =
@@ -120,7 +115,7 @@ function keyOf(call: ActionCall, written: string): string | undefined {
     });
   const scripts = scriptsOf(call.steps.slice(0, index));
   const isEnvFixed = !scripts.includes('GITHUB_ENV');
-  const isEarly = namesOrNone(text)?.every(
+  const isEarly = attempt(() => namesOf(text), ExpressionProblem)?.every(
     ({ context }) => KEY_CONTEXTS.has(context) && (context !== 'env' || isEnvFixed),
   );
   if (isEarly !== true || (/hashFiles/i.test(text) && !checksOut(call))) return undefined;
@@ -136,10 +131,6 @@ function keyOf(call: ActionCall, written: string): string | undefined {
 /** Whether the job has source files, which `hashFiles` needs in a key. */
 export function checksOut({ steps }: ActionCall): boolean {
   return steps.some((step) => actionNameOf(step) === CHECKOUT);
-}
-
-function namesOrNone(template: string): ReturnType<typeof namesOf> | undefined {
-  return attempt(() => namesOf(template), ExpressionProblem);
 }
 
 function isInHome(path: string): boolean {
@@ -162,8 +153,8 @@ export function addCache(call: ActionCall, cache: Cache): ActionCommand[] {
   const key = scoped(cache.key);
   const paths = cachedPaths(cache.paths);
   const when = isSavedAlways ? { when: 'always' } : {};
-  const same = caches.findIndex((other) => (other as YamlMap)['key'] === key);
-  const { policy: earlier, ...other } = (caches[same] ?? {}) as YamlMap;
+  const same = caches.findIndex((other) => other['key'] === key);
+  const { policy: earlier, ...other } = caches[same] ?? {};
   if (same === -1)
     caches.push({
       key,

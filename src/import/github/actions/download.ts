@@ -10,7 +10,7 @@ import { needOf } from '../../expression-text.ts';
 import { STEPS_PER_EXPANSION } from '../../limits.ts';
 import { at, entriesOf, has, subtreeText, textAt, textsOf } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
-import { actionNameOf, stepsOf, type ActionCall } from './action-call.ts';
+import { actionNameOf, STATUS, stepsOf, type ActionCall } from './action-call.ts';
 import { masked, pathOf, segmentsOf, shellWord } from './paths.ts';
 import { ARTIFACTS_DIRECTORY, ARTIFACTS_OUTPUT, UPLOAD } from './upload.ts';
 
@@ -157,19 +157,16 @@ function mayMatch(a: string, b: string): boolean {
     other.length > 1 && own[0]!.startsWith(other[0]!) && own.at(-1)!.endsWith(other.at(-1)!);
   if (left!.length === 1) return a.trim() === b || fits(left!, right!);
   if (right!.length === 1) return fits(right!, left!);
-  const [starts, ends] = [
-    [left![0]!, right![0]!],
-    [left!.at(-1)!, right!.at(-1)!],
-  ];
-  return (
-    (starts[0]!.startsWith(starts[1]!) || starts[1]!.startsWith(starts[0]!)) &&
-    (ends[0]!.endsWith(ends[1]!) || ends[1]!.endsWith(ends[0]!))
+  // A name that matches both has the longer start and the longer end.
+  const names = [left!, right!].flatMap(([start]) =>
+    [left!, right!].map((each) => [start!, each.at(-1)!]),
   );
+  return names.some((name) => fits(name, left!) && fits(name, right!));
 }
 
 /** Whether the job can run although a dependency failed or was skipped. */
 function runsRegardless({ use }: ActionCall): boolean {
-  return /\b(?:always|failure|cancelled|success)\s*\(/i.test(textAt(use.job.job, 'if') ?? '');
+  return STATUS.test(textAt(use.job.job, 'if') ?? '');
 }
 
 /** Modules do not receive the artifacts of a failed module, so the step must not succeed then. */

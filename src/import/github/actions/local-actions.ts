@@ -32,7 +32,7 @@ import {
   textAt,
   textOf,
 } from '../../yaml-access.ts';
-import { actionNameOf, stepsOf } from './action-call.ts';
+import { actionNameOf, STATUS, stepsOf } from './action-call.ts';
 import {
   entryOf,
   rewritten,
@@ -43,7 +43,6 @@ import {
 } from './rewrite-yaml.ts';
 
 const DEPTH_MAX = 10;
-const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
 const ACTION_KEYS = new Set([
   'name',
   'description',

@@ -1,6 +1,6 @@
 /** Popular actions whose effect is known: they can be left out, or they run one command. */
-import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
+import { word } from '../../shell-text.ts';
 import { has } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
 import { scriptsOf, type ActionCall } from './action-call.ts';
@@ -154,13 +154,9 @@ function argumentsOf(call: ActionCall, key: string): string | undefined {
     .template(key, text)
     .split(/(\$\{\{.*?\}\})/s)
     .map((part) =>
-      hasExpression(part) ? part : part.replaceAll(/\S+/g, quoted).replaceAll(/\s+/g, ' '),
+      hasExpression(part) ? part : part.replaceAll(/\S+/g, word).replaceAll(/\s+/g, ' '),
     )
     .join('');
-}
-
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : shellQuote(word);
 }
 
 /** Translates an action that installs the programs that its input `tool` or its tag names. */

@@ -7,11 +7,10 @@ import {
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { oneLine, type Notes } from '../../notes.ts';
-import { Untranslatable } from '../../untranslatable.ts';
+import { attempt, Untranslatable } from '../../untranslatable.ts';
 import { markRead, readEntries, textOf, type YamlValue } from '../../yaml-access.ts';
-import type { Limits, Scope } from '../scope.ts';
 import { translateScript, type Script } from './script.ts';
-import { concatenated, hasFallback, tested, valueText, type Term } from './term.ts';
+import { call, concatenated, hasFallback, tested, valueText, type Term } from './term.ts';
 import {
   readable,
   templateOf,
@@ -20,6 +19,11 @@ import {
   type Parts,
   type Resolve,
 } from './translate.ts';
+
+export interface Limits {
+  /** The pipeline contexts that the key may read. By default, these are all of the scope. */
+  readonly contexts?: readonly string[];
+}
 
 export interface Surroundings {
   readonly notes: Notes;
@@ -38,7 +42,8 @@ export function isVariableName(name: string): boolean {
   return /^(?!SKEIN_|__proto__$)[A-Za-z_]\w*$/.test(name);
 }
 
-export class ExpressionScope implements Scope {
+/** A method that cannot translate its input returns undefined, with a note that needs attention. */
+export class Scope {
   readonly notes: Notes;
   readonly #surroundings: Surroundings;
 
@@ -47,10 +52,12 @@ export class ExpressionScope implements Scope {
     this.#surroundings = surroundings;
   }
 
+  /** Translates a scalar into text with pipeline expressions. Pass `text` for a part of the node. */
   template(node: InputNode, limits: Limits = {}, text?: string): string | undefined {
     return this.#reporting(node, () => templateOf(this.#parts(node, limits, text)), text);
   }
 
+  /** Translates a boolean or number key. A single expression stays a template. */
   setting(node: InputNode, type: 'boolean' | 'number', limits: Limits = {}): YamlValue | undefined {
     return this.#reporting(node, () => {
       if (node.kind === 'scalar' && typeof node.value === type) return node.value;
@@ -63,10 +70,15 @@ export class ExpressionScope implements Scope {
     });
   }
 
-  condition(node: InputNode): string | undefined {
+  /** Returns the pipeline expression for `github.NAME`, and declares its parameter. */
+  github(name: string, node: InputNode): string {
+    return onlyExpression(this.template(node, {}, `\${{ github.${name} }}`))?.trim() ?? 'null';
+  }
+
+  condition(node: InputNode): Term | undefined {
     return this.#reporting(node, () => {
       const written = scalarText(node);
-      if (written.trim() === '') return 'success()';
+      if (written.trim() === '') return call('success');
       const expression = hasExpression(written) ? onlyExpression(written) : written;
       if (expression === undefined || (expression !== written && written !== written.trim()))
         throw new Untranslatable(
@@ -76,22 +88,18 @@ export class ExpressionScope implements Scope {
       const { resolve, conditionContexts: contexts } = this.#surroundings;
       const term = translateExpression(expression, resolve);
       this.#accept([tested(term)], node, { contexts });
-      return term.text;
+      return term;
     });
   }
 
+  /** Returns every text that a scalar can have, if the workflow lists them all. It adds no note. */
   possibleTexts(node: InputNode, text?: string): readonly string[] | undefined {
-    try {
-      const { values, origin } = concatenated(
-        translateTemplate(text ?? scalarText(node), this.#surroundings.resolve),
-      );
-      return origin === 'file' ? [...new Set(values.map(valueText))] : undefined;
-    } catch (error) {
-      if (error instanceof Untranslatable) return undefined;
-      throw error;
-    }
+    const { resolve } = this.#surroundings;
+    const term = attempt(() => concatenated(translateTemplate(text ?? scalarText(node), resolve)));
+    return term?.origin === 'file' ? [...new Set(term.values.map(valueText))] : undefined;
   }
 
+  /** Translates an `env` map. Later expressions of this scope and of inner scopes can read it. */
   env(node: InputNode | undefined): Record<string, string> {
     if (node !== undefined && node.kind !== 'map')
       this.notes.attention(
@@ -125,19 +133,14 @@ export class ExpressionScope implements Scope {
   label(node: InputNode, { contexts = this.#surroundings.contexts }: Limits): string | undefined {
     const text = this.#reporting(node, () => scalarText(node));
     if (text === undefined) return undefined;
-    try {
-      const parts = translateTemplate(text, this.#surroundings.resolve);
-      const isFree = parts.every(
-        (part) =>
-          typeof part === 'string' ||
-          ((part.effects.size === 0 || /^env\.\w+$/.test(part.text)) &&
-            [...part.reads].every((name) => contexts.includes(name))),
-      );
-      if (isFree) return templateOf(parts);
-    } catch (error) {
-      if (!(error instanceof Untranslatable)) throw error;
-    }
-    return oneLine(text);
+    const parts = attempt(() => translateTemplate(text, this.#surroundings.resolve));
+    const isFree = parts?.every(
+      (part) =>
+        typeof part === 'string' ||
+        ((part.effects.size === 0 || /^env\.\w+$/.test(part.text)) &&
+          [...part.reads].every((name) => contexts.includes(name))),
+    );
+    return isFree ? templateOf(parts!) : oneLine(text);
   }
 
   /** Translates the script of a step. An expression that fails is marked in it. */

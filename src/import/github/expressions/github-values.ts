@@ -7,14 +7,8 @@ import { quote } from '../../../pipeline/text/problems.ts';
 import { property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { Untranslatable } from '../../untranslatable.ts';
-import {
-  entriesOf,
-  peek,
-  textOf,
-  textsOf,
-  type YamlMap,
-  type YamlValue,
-} from '../../yaml-access.ts';
+import { peek, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
+import { namedEntries } from '../typed-values.ts';
 import { eventsOf, fieldType, isForTags, mayHave } from './events.ts';
 import {
   BOOLEAN,
@@ -23,6 +17,7 @@ import {
   constant,
   either,
   entryNamed,
+  oneOf,
   reference,
   SYSTEM,
   textReference,
@@ -94,7 +89,7 @@ export class GithubValues {
   }
 
   /** A field that is missing for the default event must not stay empty for an event that has it. */
-  params(): Record<string, YamlValue> {
+  params(): Record<string, YamlMap> {
     const params = Object.fromEntries(this.#params);
     const { github_event_name: event } = params;
     if (event === undefined || this.#missing.size === 0) return params;
@@ -242,30 +237,19 @@ export class GithubValues {
   secret(written: string): Term {
     const name = written.toUpperCase();
     if (!/^[A-Z_]\w*$/.test(name)) throw unsupported(`secrets.${written}`);
-    return withEffect(
-      textReference(`secrets.${name}`, { ...UNKNOWN, origin: 'secret' }),
-      (node) => {
-        this.#notes.info(
-          node,
-          `the secret ${name} is not imported`,
-          `run \`skein secret set ${name}\``,
-        );
-      },
+    const term = textReference(`secrets.${name}`, { ...UNKNOWN, origin: 'secret' });
+    const advice = `run \`skein secret set ${name}\``;
+    return withEffect(term, (node) =>
+      this.#notes.info(node, `the secret ${name} is not imported`, advice),
     );
   }
 
   runner(name: string): Term {
     switch (name) {
       case 'os':
-        return textReference('env.RUNNER_OS', {
-          values: ['Linux', 'macOS', 'Windows'],
-          origin: 'file',
-        });
+        return textReference('env.RUNNER_OS', oneOf('Linux', 'macOS', 'Windows'));
       case 'arch':
-        return textReference('env.RUNNER_ARCH', {
-          values: ['X64', 'ARM64', 'ARM', 'X86'],
-          origin: 'file',
-        });
+        return textReference('env.RUNNER_ARCH', oneOf('X64', 'ARM64', 'ARM', 'X86'));
       case 'name':
         return textReference('node.name');
       case 'temp':
@@ -308,11 +292,7 @@ export class GithubValues {
 
   #declaredInput(name: string): readonly [string, readonly InputNode[]] | undefined {
     const found = ['workflow_dispatch', 'workflow_call'].flatMap((event) => {
-      const inputs = entriesOf(peek(this.#root, 'on', event, 'inputs'));
-      const entry = entryNamed(
-        inputs.map(({ key, value }) => [key, value] as const),
-        name,
-      );
+      const entry = entryNamed(namedEntries(peek(this.#root, 'on', event, 'inputs')), name);
       return entry === undefined ? [] : [entry];
     });
     return found[0] && [found[0][0], found.map(([, value]) => value)];

@@ -1,19 +1,13 @@
 /** Translates the contexts that describe a job: `matrix`, `strategy` and `needs`. */
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { needOf, property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { Untranslatable } from '../../untranslatable.ts';
-import {
-  entriesOf,
-  itemsOf,
-  peek,
-  subtreeText,
-  textOf,
-  textsOf,
-  type YamlValue,
-} from '../../yaml-access.ts';
+import { itemsOf, peek, subtreeText, textOf, textsOf, type YamlValue } from '../../yaml-access.ts';
+import { namedEntries } from '../typed-values.ts';
 import { empty, unsupported } from './github-values.ts';
 import {
   call,
@@ -24,6 +18,7 @@ import {
   EXAMPLE,
   indexed,
   logical,
+  oneOf,
   reference,
   SYSTEM,
   textReference,
@@ -34,7 +29,7 @@ import {
 
 /** The most combinations of a matrix job whose outputs other jobs can read. */
 const COMBINATIONS_MAX = 32;
-const RESULTS: Known = { values: ['success', 'failure', 'cancelled', 'skipped'], origin: 'file' };
+export const RESULTS = oneOf('success', 'failure', 'cancelled', 'skipped');
 
 export class JobValues {
   readonly #root: InputNode;
@@ -102,28 +97,22 @@ export class JobValues {
     const id = textsOf(peek(this.#job, 'needs')).find(
       (each) => each.toLowerCase() === name.toLowerCase(),
     );
-    if (id === undefined) return empty(this.#notes, `needs.${name}`, 'the job does not need it');
+    const absent = (path: string, why: string): Term =>
+      empty(this.#notes, `needs.${name}${path}`, why);
+    if (id === undefined) return absent('', 'the job does not need it');
     const [key = id, job] = entryNamed(namedEntries(peek(this.#root, 'jobs')), id) ?? [];
     const start = needOf(key);
     if (section === undefined) return reference(start);
     if (section.toLowerCase() === 'result' && output === undefined)
       return textReference(`${start}.result`, RESULTS);
     if (section.toLowerCase() !== 'outputs')
-      return empty(
-        this.#notes,
-        `needs.${name}.${section}`,
-        'a job has only `result` and `outputs`',
-      );
+      return absent(`.${section}`, 'a job has only `result` and `outputs`');
     const matrix = peek(job, 'strategy', 'matrix');
     if (output === undefined && matrix !== undefined) throw unsupported(`needs.${name}.outputs`);
     if (output === undefined) return reference(`${start}.outputs`);
     const [declared] = entryNamed(namedEntries(peek(job, 'outputs')), output) ?? [];
     if (declared === undefined && peek(job, 'uses') === undefined)
-      return empty(
-        this.#notes,
-        `needs.${name}.outputs.${output}`,
-        'that job declares no such output',
-      );
+      return absent(`.outputs.${output}`, 'that job declares no such output');
     const value = reference(property(`${start}.outputs`, declared ?? output));
     return below(
       matrix === undefined ? { ...value, isText: true } : lastValue(value, matrix, key),
@@ -151,10 +140,6 @@ export function below(term: Term, path: readonly string[]): Term {
     (base, name) => indexed(base, constant(/^\d+$/.test(name) ? Number(name) : name)),
     term,
   );
-}
-
-function namedEntries(node: InputNode | undefined): (readonly [string, InputNode])[] {
-  return entriesOf(node).map(({ key, value }) => [key, value]);
 }
 
 function dimensionsOf(matrix: InputNode): (readonly [string, InputNode])[] {
@@ -189,10 +174,7 @@ function keysOf(matrix: InputNode): ReadonlyMap<string, Known> {
       entries.some(([key, value]) => listed.get(key)?.has(subtreeText(value)) === false);
     if (isNew) added++;
     for (const [key, value] of entries) {
-      nodes
-        .set(key, nodes.get(key) ?? [])
-        .get(key)!
-        .push(value);
+      getOrCreate(nodes, key, () => []).push(value);
       if (isNew) counts.set(key, (counts.get(key) ?? 0) + 1);
     }
   }

@@ -1,10 +1,11 @@
 /** What the earlier steps of a job leave for later ones: outputs, outcomes and variables. */
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { Untranslatable } from '../../untranslatable.ts';
 import { empty, unsupported } from './github-values.ts';
-import { below } from './job-values.ts';
+import { below, RESULTS } from './job-values.ts';
 import {
   call,
   compared,
@@ -30,8 +31,6 @@ export interface EarlierStep {
   readonly writesOutputs: boolean;
   readonly isConditional: boolean;
 }
-
-const OUTCOMES: Known = { values: ['success', 'failure', 'cancelled', 'skipped'], origin: 'file' };
 
 export class StepHistory {
   readonly #notes: Notes;
@@ -100,7 +99,7 @@ export class StepHistory {
 
   #outcome({ id }: EarlierStep, section: string): Term {
     this.referenced.add(id);
-    return textReference(`steps.${id}.${section}`, OUTCOMES);
+    return textReference(`steps.${id}.${section}`, RESULTS);
   }
 }
 
@@ -114,10 +113,7 @@ function assignmentsIn(script: string, file: string): ReadonlyMap<string, Known>
   );
   const found = new Map<string, Known[]>();
   const add = (name: string, known: Known): void =>
-    void found
-      .set(name, found.get(name) ?? [])
-      .get(name)!
-      .push(known);
+    void getOrCreate(found, name, () => []).push(known);
   for (const line of script.split('\n')) {
     const [name, value] =
       literal

@@ -19,7 +19,7 @@ import {
   type Printed,
 } from '../../conditions/printer.ts';
 import { property } from '../../expression-text.ts';
-import { Untranslatable } from '../../untranslatable.ts';
+import { attempt, Untranslatable } from '../../untranslatable.ts';
 import type { YamlValue } from '../../yaml-access.ts';
 
 /** Where a value comes from, in order of decreasing trust. `system` is a path, ID or number. */
@@ -55,6 +55,10 @@ export const BOOLEAN: Known = { values: [true, false], origin: 'file' };
 
 /** The most values that are tracked for one expression. With more, it counts as unknown. */
 const VALUES_MAX = 1024;
+
+export function oneOf(...values: readonly YamlValue[]): Known {
+  return { values, origin: 'file' };
+}
 
 export function constant(value: string | number | boolean | null): Term {
   const term = combined(primary(literal(value)), { values: [value], origin: 'file' }, []);
@@ -241,12 +245,8 @@ function formatted(form: YamlValue, ...values: YamlValue[]): string {
 }
 
 function parsed(value: YamlValue): YamlValue {
-  try {
-    return JSON.parse(valueText(value)) as YamlValue;
-  } catch {
-    // The expression fails when it is evaluated, as it does in GitHub Actions.
-    return null;
-  }
+  // With invalid JSON, the expression fails when it is evaluated, as it does in GitHub Actions.
+  return attempt(() => JSON.parse(valueText(value)) as YamlValue, SyntaxError) ?? null;
 }
 
 export function valueText(value: YamlValue): string {

@@ -9,8 +9,7 @@ import { chargePipeline } from '../../../pipeline/work-limit.ts';
 import { allOf, needOf } from '../../expression-text.ts';
 import type { Sources } from '../../sources.ts';
 import { entriesOf, peek, textOf, textsOf } from '../../yaml-access.ts';
-
-const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
+import { STATUS } from '../actions/action-call.ts';
 
 export interface Start {
   readonly needs: readonly string[];

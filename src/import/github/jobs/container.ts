@@ -11,7 +11,8 @@ import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { containerOf, needsImage, unneededImageNote } from '../../containers.ts';
 import { at, has, itemsOf, subtreeText, textOf, type YamlValue } from '../../yaml-access.ts';
-import type { JobScope, Limits } from '../scope.ts';
+import type { Limits } from '../expressions/expression-scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, refuse, scalarAt, scalarsAt } from '../typed-values.ts';
 import { scriptsOf } from './system-changes.ts';
 

@@ -7,7 +7,7 @@ import { entryOf, type InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { oneLine } from '../../notes.ts';
 import { at, subtreeText, textOf } from '../../yaml-access.ts';
-import type { JobScope } from '../scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, refuse } from '../typed-values.ts';
 
 function nameOf(job: InputNode): string | undefined {

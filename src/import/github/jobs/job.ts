@@ -4,16 +4,15 @@ import { compileCondition } from '../../../pipeline/expressions/condition.ts';
 import { withCalls } from '../../../pipeline/expressions/renaming.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import { TIMEOUT_MS_MAX } from '../../../pipeline/limits.ts';
-import type { InputNode } from '../../../pipeline/text/input.ts';
 import { allOf } from '../../expression-text.ts';
 import { Draft } from '../../draft.ts';
-import type { ImportContext } from '../../import-context.ts';
 import { oneLine, type Hints } from '../../notes.ts';
 import { at, has, textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
-import type { ModuleAdditions, TranslateAction } from '../action-use.ts';
+import type { ModuleAdditions } from '../action-use.ts';
+import type { ActionWorkflow } from '../actions/action-call.ts';
 import { readJobConcurrency, reportCallConcurrency } from '../concurrency.ts';
-import { readJobSteps } from '../job-steps.ts';
-import type { JobScope } from '../scope.ts';
+import { StepsReader } from '../job-steps.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, mapAt, refuse, scalarAt, scalarsAt, shown } from '../typed-values.ts';
 import type { JobsBehindCalls } from './behind-calls.ts';
 import { readContainer } from './container.ts';
@@ -37,12 +36,9 @@ const hints: Hints = {
   entrypoint: "write the whole command in the service's `run`",
 };
 
-export interface WorkflowContext extends ImportContext {
-  readonly root: InputNode;
-  readonly jobs: ReadonlyMap<string, InputNode>;
+export interface WorkflowContext extends ActionWorkflow {
   /** The ID of each job, by its lower-case form. */
   readonly ids: ReadonlyMap<string, string>;
-  readonly translateAction: TranslateAction;
   /** The workflow's translated `env`. */
   readonly env: Readonly<Record<string, string>>;
   /** The condition that GitHub would start the workflow at all. */
@@ -82,26 +78,16 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
     .set('todo', reasons)
     .set('description', oneLine(textOf(at(job, 'name')) ?? '') || undefined);
   const all = [...new Set([...needs, ...body.needs])];
-  if (body.approvalMessage === undefined)
-    module
-      .set('needs', all)
-      .comment(...head.comments)
-      .set('if', condition);
-  else {
-    modules.set(
-      approval,
-      new Draft()
-        .set('needs', needs)
-        .set('if', condition)
-        .set('wait', { message: body.approvalMessage }),
-    );
-    // A status function would let the job run after a rejection.
-    const approved = `needs.${approval}.result == 'success'`;
-    module
-      .set('needs', [...all, approval])
-      .comment(...head.comments)
-      .set('if', callsStatus(condition) ? allOf([condition!, approved]) : condition);
-  }
+  const { approvalMessage: message } = body;
+  const wait = message === undefined ? undefined : { message };
+  if (wait)
+    modules.set(approval, new Draft().set('needs', needs).set('if', condition).set('wait', wait));
+  // A status function would let the job run after a rejection.
+  const approved = `needs.${approval}.result == 'success'`;
+  module
+    .set('needs', wait ? [...all, approval] : all)
+    .comment(...head.comments)
+    .set('if', wait && callsStatus(condition) ? allOf([condition!, approved]) : condition);
   modules.set(id, module.append(body.keys));
   return body;
 }
@@ -119,7 +105,7 @@ function readNeeds({ id, job, notes }: JobScope, { ids }: WorkflowContext): stri
 function readCondition(scope: JobScope): { condition?: string; comments: string[] } {
   const node = at(scope.job, 'if');
   if (node === undefined) return { comments: [] };
-  const condition = scope.condition(node);
+  const condition = scope.condition(node)?.text;
   if (condition !== undefined) return { condition, comments: [] };
   // The module must reach its `todo`, whatever the condition would have said.
   return { condition: 'always()', comments: [`if: ${oneLine(shown(node))}`] };
@@ -161,7 +147,6 @@ function readCall(scope: JobScope, context: WorkflowContext): Body {
 
 function readCommands(scope: JobScope, context: WorkflowContext, approval: string): Body {
   const { job, notes } = scope;
-  const { root, translateAction } = context;
   const strategy = readStrategy(scope);
   const placement = readRunsOn(scope, strategy, !has(job, 'outputs'));
   const env = {
@@ -170,12 +155,8 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
   };
   const container = readContainer(scope, Object.values({ ...context.env, ...env }));
   const { services, mutexes } = readServices(scope);
-  const usualShell = placement.isWindows ? 'pwsh' : undefined;
-  const { steps, outputValues, module, shell } = readJobSteps(scope, {
-    root,
-    translateAction,
-    usualShell,
-  });
+  const reader = new StepsReader(scope, context, placement.isWindows);
+  const { steps, outputValues, module, shell } = reader.read();
   for (const [name, service] of module.services) services.set(name, service);
   const isUnprotected =
     container === undefined && (placement.isDisposable || has(job, 'container'));
@@ -193,7 +174,7 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
     // GitHub never starts a job twice, which matters for a deployment.
     .set('effectful', approvalMessage === undefined ? undefined : true)
     .set('mutex', [...readJobConcurrency(context.project, scope), ...mutexes, ...module.mutexes])
-    .set('env', { ...Object.fromEntries(module.env), ...env })
+    .set('env', env)
     .set('inputs', Object.fromEntries(module.inputs))
     .set('cache', module.caches.length === 1 ? module.caches[0] : module.caches)
     .set('services', services)

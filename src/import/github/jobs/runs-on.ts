@@ -10,8 +10,8 @@ import {
 } from '../../../pipeline/expressions/syntax.ts';
 import { matrixAsItem } from '../../../pipeline/fields/module/items/foreach.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { at, has, peek, textOf, type YamlMap } from '../../yaml-access.ts';
-import type { JobScope } from '../scope.ts';
+import { at, has, itemsOf, peek, textOf, type YamlMap } from '../../yaml-access.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { scalarAt, scalarsAt, shown } from '../typed-values.ts';
 import type { Strategy } from './strategy.ts';
 
@@ -129,7 +129,10 @@ function ofListed(
       : 'start the nodes that may run it with `--label`, as its `requires` says',
   );
   const windows = all.filter(({ os }) => os === 'win32').length;
-  if (windows > 0 && windows < all.length && hasStepWithoutShell(job))
+  const usesDefault =
+    peek(job, 'defaults', 'run', 'shell') === undefined &&
+    itemsOf(peek(job, 'steps')).some((step) => has(step, 'run') && !has(step, 'shell'));
+  if (windows > 0 && windows < all.length && usesDefault)
     notes.info(
       node,
       'steps without `shell` run in bash on Windows too, not in PowerShell',
@@ -235,13 +238,4 @@ function ofUnlisted(
     isWindows: false,
     needsList: strategy === undefined,
   };
-}
-
-function hasStepWithoutShell(job: InputNode): boolean {
-  const steps = peek(job, 'steps');
-  return (
-    steps?.kind === 'list' &&
-    peek(job, 'defaults', 'run', 'shell') === undefined &&
-    steps.items.some((step) => has(step, 'run') && !has(step, 'shell'))
-  );
 }

@@ -8,7 +8,7 @@ import { quote } from '../../../pipeline/text/problems.ts';
 import { Draft } from '../../draft.ts';
 import { isSettableName } from '../../shell-text.ts';
 import { readEntries, textOf } from '../../yaml-access.ts';
-import type { JobScope } from '../scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { mapAt, refuse, scalarsAt } from '../typed-values.ts';
 import { optionsText, readImage } from './container.ts';
 

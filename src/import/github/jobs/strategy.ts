@@ -17,7 +17,8 @@ import {
   type YamlMap,
   type YamlValue,
 } from '../../yaml-access.ts';
-import type { JobScope, Limits } from '../scope.ts';
+import type { Limits } from '../expressions/expression-scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, mapAt, refuse, shown } from '../typed-values.ts';
 
 /** GitHub's limit on the combinations of a matrix. */
@@ -62,10 +63,11 @@ export function readStrategy(scope: JobScope): Strategy | undefined {
     else if (isCall && typeof given === 'string') refuse(setting, key, 'a fixed value', notes);
     else if (given !== undefined) value[key] = given;
   }
+  const listed = matrix && templatesOf(matrix).length === 0 ? expanded(matrix) : undefined;
   return {
     value,
     isKnownAtSubmission: !templatesOf(matrix).some(readsNeeds),
-    combinations: matrix === undefined ? undefined : listedCombinations(matrix),
+    combinations: typeof listed === 'string' ? undefined : listed,
   };
 }
 
@@ -170,10 +172,4 @@ function expanded(matrix: YamlValue): Json[] | string {
     if (error instanceof MatrixProblem) return error.message;
     throw error;
   }
-}
-
-function listedCombinations(matrix: YamlValue): readonly Json[] | undefined {
-  if (templatesOf(matrix).length > 0) return undefined;
-  const combinations = expanded(matrix);
-  return typeof combinations === 'string' ? undefined : combinations;
 }

@@ -2,7 +2,7 @@
 import { quote } from '../../../pipeline/text/problems.ts';
 import { entryOf, type InputNode } from '../../../pipeline/text/input.ts';
 import { itemsOf, textOf } from '../../yaml-access.ts';
-import type { JobScope } from '../scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 
 const COMMANDS = [
   /sudo|doas/,

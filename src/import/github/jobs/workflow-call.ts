@@ -11,7 +11,7 @@ import {
   type YamlMap,
   type YamlValue,
 } from '../../yaml-access.ts';
-import type { JobScope } from '../scope.ts';
+import type { JobScope } from '../workflow-scope.ts';
 import { mapAt, refuse, shown } from '../typed-values.ts';
 
 /** What a job or a called workflow needs from the pipeline around it. */
@@ -63,7 +63,7 @@ export function readWorkflowCall(
   const { inputs, params, hasSource, gitDepth } = workflow;
   // The defaults of these two depend on the caller's events, so the caller declares them itself.
   for (const name of ['ref', 'event_name'])
-    if (Object.hasOwn(params, `github_${name}`)) scope.template(node, {}, `\${{ github.${name} }}`);
+    if (Object.hasOwn(params, `github_${name}`)) scope.github(name, node);
   return {
     keys: new Draft().set('uses', `./${called.name}`).set('with', {
       ...Object.fromEntries(Object.keys(params).map((name) => [name, `\${{ params.${name} }}`])),

@@ -8,7 +8,7 @@ import { allOf } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
 import { eventsOf as eventNames } from '../expressions/events.ts';
-import { githubValue, type Scope } from '../scope.ts';
+import type { Scope } from '../expressions/expression-scope.ts';
 import { leaveOut, mapAt, scalarsAt, shown } from '../typed-values.ts';
 import { readInputs } from './inputs.ts';
 import { isPathFilter, readPathFilters } from './path-filters.ts';
@@ -116,12 +116,12 @@ function gateOf(
     );
     return undefined;
   }
-  const ref = githubValue('ref', on, scope);
+  const ref = scope.github('ref', on);
   const conditions = [
     selection(ref, 'refs/heads/', filters?.branches ?? []),
     selection(ref, 'refs/tags/', events.has('release') ? ['**'] : (filters?.tags ?? [])),
     events.has('schedule')
-      ? `equals(${ref}, format('refs/heads/{0}', ${githubValue('event.repository.default_branch', on, scope)}))`
+      ? `equals(${ref}, format('refs/heads/{0}', ${scope.github('event.repository.default_branch', on)}))`
       : undefined,
   ].filter((condition) => condition !== undefined);
   return conditions.length === 0 ? 'false' : conditions.join(' || ');

@@ -4,11 +4,11 @@ import type { InputNode } from '../../../pipeline/text/input.ts';
 import { isReserved } from '../../../pipeline/text/map-reader.ts';
 import { oneLine, type Notes } from '../../notes.ts';
 import { at, readEntries, textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
-import type { Constant, Scope } from '../scope.ts';
+import type { Scope } from '../expressions/expression-scope.ts';
 import { flagAt, mapAt, refuse, scalarAt, scalarsAt } from '../typed-values.ts';
 
 /** The value of an input that has no default and is not given, by type. */
-const emptyValues: Readonly<Record<string, Constant>> = {
+const emptyValues: Readonly<Record<string, YamlValue>> = {
   string: '',
   choice: '',
   environment: '',

@@ -1,10 +1,11 @@
 /** Translates the outputs that a reusable workflow declares under `workflow_call`. */
-import { renamedTemplate } from '../../../pipeline/expressions/renaming.ts';
+import { renamedTemplate, type Rename } from '../../../pipeline/expressions/renaming.ts';
 import { ExpressionProblem } from '../../../pipeline/expressions/syntax.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { at, readEntries, textOf, type YamlMap } from '../../yaml-access.ts';
+import { attempt } from '../../untranslatable.ts';
 import { oneLine } from '../../notes.ts';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../workflow-scope.ts';
 import { mapAt, refuse, scalarAt } from '../typed-values.ts';
 
 export function readCallOutputs(
@@ -38,13 +39,8 @@ function jobAfter(ids: readonly string[], { span }: InputNode): InputNode {
 }
 
 function withContext(template: string, from: string, to: string): string {
-  try {
-    return renamedTemplate(template, (context) =>
-      context.toLowerCase() === from ? { text: to, parts: 0 } : undefined,
-    );
-  } catch (error) {
-    // An invalid expression is reported when it is translated.
-    if (error instanceof ExpressionProblem) return template;
-    throw error;
-  }
+  const rename: Rename = (name) =>
+    name.toLowerCase() === from ? { text: to, parts: 0 } : undefined;
+  // An invalid expression is reported when it is translated.
+  return attempt(() => renamedTemplate(template, rename), ExpressionProblem) ?? template;
 }

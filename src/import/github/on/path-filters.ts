@@ -6,7 +6,7 @@ import { literal } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { oneLine } from '../../notes.ts';
 import { at, type YamlMap } from '../../yaml-access.ts';
-import { githubValue, type Scope } from '../scope.ts';
+import type { Scope } from '../expressions/expression-scope.ts';
 import { shown } from '../typed-values.ts';
 import type { RefFilters } from './ref-filters.ts';
 
@@ -43,8 +43,8 @@ export function readPathFilters(
     );
   const exempt = [...events.keys()]
     .filter((name) => name !== 'workflow_call' && !filters.some(({ event }) => event === name))
-    .map((name) => `${githubValue('event_name', on, scope)} == ${literal(name)}`);
-  if (refs?.tags.length) exempt.push(`startsWith(${githubValue('ref', on, scope)}, 'refs/tags/')`);
+    .map((name) => `${scope.github('event_name', on)} == ${literal(name)}`);
+  if (refs?.tags.length) exempt.push(`startsWith(${scope.github('ref', on)}, 'refs/tags/')`);
   const param = {
     type: 'boolean',
     ...(exempt.length > 0 && { default: `\${{ ${exempt.join(' || ')} || null }}` }),
