@@ -2,6 +2,7 @@ import { cachesHook } from './caches.ts';
 import { checkpointHook } from './checkpoint.ts';
 import type { HookFactory } from './hook.ts';
 import { inputsHook } from './inputs.ts';
+import { installsHook } from './installs.ts';
 import { outputsHook } from './outputs.ts';
 import { packagesHook } from './packages.ts';
 import { programHook } from './program.ts';
@@ -21,6 +22,7 @@ export const hookFactories: readonly HookFactory[] = [
   cachesHook,
   checkpointHook,
   packagesHook,
+  installsHook,
   programHook,
   outputsHook,
 ];

@@ -12,8 +12,8 @@ const USER_DIRECTORIES = /^(?:XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
  * Creates the directory, and returns the node's environment with it. Throws file-system errors.
  * @param folder The directory of a command, a step or a service. They all have the same `work`.
  */
-export function withTemporaryHome(nodeEnv: Variables, { work }: ExecutionDirectory): Variables {
-  const home = join(dirname(work), 'home');
+export function withTemporaryHome(nodeEnv: Variables, folder: ExecutionDirectory): Variables {
+  const home = temporaryHomeOf(folder);
   makeModuleDirectory(home);
   const kept = Object.entries(nodeEnv).filter(([name]) => !USER_DIRECTORIES.test(name));
   return {
@@ -21,4 +21,8 @@ export function withTemporaryHome(nodeEnv: Variables, { work }: ExecutionDirecto
     HOME: home,
     ...(process.platform === 'win32' && { USERPROFILE: home }),
   };
+}
+
+export function temporaryHomeOf({ work }: ExecutionDirectory): string {
+  return join(dirname(work), 'home');
 }

@@ -9,6 +9,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { ServiceSpec } from '../../../records/stored-services.ts';
 import { callEngine, type Engine } from '../../../io/containers/engine.ts';
 import type { Variables } from '../../hooks/hook.ts';
+import { isInstallVariable } from '../../hooks/installs.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { Container, hostNetwork, type ContainerInit } from './container.ts';
 import { engineFor, startFailure } from './failures.ts';
@@ -72,8 +73,9 @@ export class ServiceContainer {
     await this.container.open(folder);
     if (isIsolated) this.hosts = await this.#hostsOf(engine);
     // An image's entrypoint would take variables such as PGHOST for its own settings.
-    const isUsed = ([name]: [string, string]): boolean =>
-      spec.run !== '' || (name.startsWith('SKEIN_') && spec.ready.includes(name));
+    const isUsed = ([name, value]: [string, string]): boolean =>
+      (spec.run !== '' && !isInstallVariable(value, folder)) ||
+      (name.startsWith('SKEIN_') && spec.ready.includes(name));
     return {
       // The engine accepts connections to a forwarded port at once, so the check looks inside.
       spec: { ...spec, run, ready: spec.ready || (ports.length > 0 ? listeningScript(ports) : '') },

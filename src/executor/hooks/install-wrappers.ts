@@ -1,0 +1,143 @@
+/**
+ * Wraps Python, pip and npm, which install next to themselves. Variables cannot redirect them:
+ * `PIP_PREFIX` and `PIP_USER` break a script's own virtual environments, and `NPM_CONFIG_PREFIX`
+ * breaks nvm and hides the node's global npmrc.
+ */
+import { mkdir, realpath, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { singleQuote } from '../../core/text/shell-quote.ts';
+import { findTool } from '../../io/capabilities/tools.ts';
+
+/** The endings of the names `python` and `pip`: none, 3, and 3.6 to 3.20. */
+const VERSIONS = ['', '3', ...Array.from({ length: 15 }, (_, at) => `3.${at + 6}`)];
+
+/**
+ * Prints the interpreter of a virtual environment on top of the Python that runs it, and creates
+ * that environment on first use. Several processes may do so at once. It does without `venv`, which
+ * cannot build on another virtual environment.
+ */
+const ENVIRONMENT = String.raw`
+import os, site, sys
+
+installs, home = sys.argv[1:]
+name = "python-%d-%x" % (os.stat(sys.prefix).st_ino, sys.hexversion)
+root = installs + "/" + name
+python = root + "/bin/" + name
+
+def write(path, text):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    partial = "%s/%d" % (installs, os.getpid())
+    with open(partial, "wb") as file:
+        file.write(os.fsencode(text))
+    os.chmod(partial, 0o755)
+    os.replace(partial, path)
+
+def link(target, path):
+    try:
+        os.symlink(target, path)
+    except FileExistsError:
+        pass
+
+def search(directories):
+    return "".join("import site; site.addsitedir(%a)\n" % each for each in directories)
+
+def wrap_programs():
+    from shlex import quote
+    for each in os.scandir(sys.prefix + "/bin"):
+        wrapper = installs + "/bin/" + each.name
+        if each.is_file() and os.access(each.path, os.R_OK) and not os.path.exists(wrapper):
+            with open(each.path, "rb") as file:
+                start = file.read(512)
+            if start.startswith(b"#!") and os.fsencode(sys.prefix + "/bin/python") in start:
+                write(wrapper, '#!/bin/sh\nexec %s %s "$@"\n' % (quote(python), quote(each.path)))
+
+def create():
+    import sysconfig
+    packages = [
+        sysconfig.get_path(kind, "posix_prefix", {"base": root, "platbase": root})
+        for kind in ("purelib", "platlib")
+    ]
+    for each in packages + [home + "/.local/bin"]:
+        os.makedirs(each, exist_ok=True)
+    real = os.path.realpath(sys.executable)
+    link(home + "/.local/bin", root + "/bin")
+    link(real, python)
+    link(sys.prefix + "/pip.conf", root + "/pip.conf")
+    # The node's own programs, such as its pytest, must also see what the module installs.
+    if sys.prefix != sys.base_prefix:
+        write(packages[0] + "/node.pth", search(site.getsitepackages([sys.prefix])))
+        wrap_programs()
+    elif site.getusersitepackages().startswith(home + "/"):
+        write(site.getusersitepackages() + "/" + name + ".pth", search(packages))
+    base = getattr(sys, "_home", None) or os.path.dirname(real)
+    settings = (base, str(sys.base_prefix in site.PREFIXES).lower())
+    write(root + "/pyvenv.cfg", "home = %s\ninclude-system-site-packages = %s\n" % settings)
+
+if sys.version_info < (3, 6):
+    python = sys.executable
+elif not (os.path.exists(root + "/pyvenv.cfg") and os.path.exists(python)):
+    create()
+print(python)
+`;
+
+interface Place {
+  /** A directory of the execution that does not exist yet. */
+  readonly directory: string;
+  readonly home: string;
+  /** The PATH on which the real programs are found. */
+  readonly path: string;
+  readonly wrapsPython: boolean;
+}
+
+/** Returns the directory with the wrappers, or '' on Windows. Throws file-system errors. */
+export async function writeWrappers(place: Place): Promise<string> {
+  if (process.platform === 'win32') return '';
+  const { directory, path, wrapsPython } = place;
+  const bin = join(directory, 'bin');
+  const write = (name: string, script: string): Promise<void> =>
+    writeFile(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  await mkdir(directory, { mode: 0o700 });
+  await mkdir(bin);
+  await writeFile(join(directory, 'environment.py'), ENVIRONMENT);
+  for (const version of wrapsPython ? VERSIONS : []) {
+    const python = findTool(`python${version}`, path);
+    if (python !== undefined) await write(`python${version}`, pythonWrapper(python, '', place));
+    const pip = findTool(`pip${version}`, path);
+    const owner = pip && (python ?? findTool('python3', dirname(pip)) ?? findTool('python3', path));
+    if (owner !== undefined) await write(`pip${version}`, pythonWrapper(owner, '-m pip', place));
+  }
+  const npm = findTool('npm', path);
+  if (npm !== undefined) await write('npm', await npmWrapper(npm, place));
+  return bin;
+}
+
+/** A script's own virtual environment may be cached, so it must not link to the temporary one. */
+function pythonWrapper(python: string, options: string, { directory, home }: Place): string {
+  const real = unwrapped(python, directory);
+  const words = [join(directory, 'environment.py'), directory, home].map(singleQuote);
+  return `case "$1$2" in -mvenv*) exec ${real} "$@"; esac
+skein_python=$(${real} -E ${words.join(' ')}) || exit
+exec "$skein_python" ${options} "$@"`;
+}
+
+async function npmWrapper(npm: string, { directory, home }: Place): Promise<string> {
+  const mayBeShim = !(await realpath(npm)).endsWith('npm-cli.js');
+  const real = mayBeShim ? unwrapped(npm, directory) : singleQuote(npm);
+  return `case " $* " in *" -g "* | *" --global"* | *" --location"?"global "* | " link "* | *"get prefix ")
+  if [ -z "$NPM_CONFIG_PREFIX$npm_config_prefix" ] && ! grep -qs '^prefix *=' ~/.npmrc; then
+    NPM_CONFIG_GLOBALCONFIG=$(${real} config get globalconfig --global) || exit
+    export NPM_CONFIG_GLOBALCONFIG NPM_CONFIG_PREFIX=${singleQuote(join(home, '.local'))}
+    mkdir -p "$NPM_CONFIG_PREFIX/lib"
+  fi
+esac
+exec ${real} "$@"`;
+}
+
+/**
+ * Returns the shell words that start a program without the wrappers on PATH. The shim of a version
+ * manager such as pyenv would otherwise find the wrapper again.
+ */
+function unwrapped(program: string, directory: string): string {
+  const entry = `"${join(directory, 'bin').replaceAll(/[\\"$`]/g, '\\$&')}:"`;
+  return `/usr/bin/env PATH="\${PATH%%${entry}*}\${PATH##*${entry}}" ${singleQuote(program)}`;
+}

@@ -1,0 +1,76 @@
+/** What a module with a temporary home directory installs is found first, and stays its own. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { bench, steps, temporaryFolder } from '../harness.ts';
+
+const PATH = process.env['PATH']!;
+
+function lacks(command: string): string | false {
+  if (process.platform === 'win32') return 'needs a POSIX system';
+  return spawnSync('sh', ['-c', command]).status !== 0 && `\`${command}\` fails`;
+}
+
+/** Runs the scripts as the steps of one module, on a node with these variables. */
+async function succeeds(t: TestContext, env: Record<string, string>, ...scripts: string[]) {
+  const before = process.env;
+  process.env = { ...before, ...env };
+  t.after(() => void (process.env = before));
+  const { run } = bench(t);
+  const execution = steps(scripts, { spec: { temporaryHome: true, timeoutMs: 100_000 } });
+  const outcome = await run(execution);
+  assert.ok(outcome.ok, JSON.stringify(outcome));
+}
+
+/** Builds version 2 of the package `shop`, whose program prints that version. */
+const WHEEL = String.raw`d=shop-2.dist-info; mkdir $d; touch $d/RECORD
+echo 'def main(): print(2)' > shop.py
+printf 'Metadata-Version: 2.1\nName: shop\nVersion: 2\n' > $d/METADATA
+printf 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\n' > $d/WHEEL
+printf '[console_scripts]\nshop = shop:main\n' > $d/entry_points.txt
+python3 -m zipfile -c shop-2-py3-none-any.whl shop.py $d; rm -r shop.py $d`;
+
+test("pip leaves the node's Python unchanged [full]", async (t) => {
+  const reason = lacks('python3 -c "import pip, venv"');
+  if (reason) return t.skip(reason);
+  const node = temporaryFolder(t);
+  const [python, check] = [join(node, 'bin/python3'), join(node, 'bin/check')];
+  execFileSync('python3', ['-m', 'venv', '--without-pip', '--system-site-packages', node]);
+  const site = execFileSync(python, ['-c', 'import site; print(site.getsitepackages()[0])']);
+  writeFileSync(join(site.toString().trim(), 'shop.py'), 'def main(): print(1)');
+  writeFileSync(check, `#!${python}\nimport shop; shop.main()`, { mode: 0o755 });
+  await succeeds(
+    t,
+    { PATH: `${node}/bin:${PATH}` },
+    `test "$(python -c 'import shop; shop.main()')" = 1`,
+    `${WHEEL}; python -m pip install --no-index ./*.whl; echo /other >> "$SKEIN_PATH"`,
+    `test "$(shop)$(check)$(PYTHONPATH=. python3 -c 'import shop; shop.main()')" = 222`,
+    `python -m venv --without-pip own; [[ $(cat own/pyvenv.cfg) != */installs/* ]]`,
+  );
+  assert.equal(execFileSync(check, { encoding: 'utf8' }), '1\n');
+});
+
+test('npm installs a global package into the home directory [full]', async (t) => {
+  const reason = lacks('command -v npm');
+  if (reason) return t.skip(reason);
+  const node = temporaryFolder(t);
+  await succeeds(
+    t,
+    { PREFIX: node },
+    `echo '{ "name": "shop", "version": "1.0.0", "bin": "shop" }' > package.json
+    printf '#!/bin/sh\\necho 2' > shop
+    unset npm_config_prefix; npm install -g --offline --no-audit .`,
+    'test "$(shop)" = 2',
+  );
+  assert.equal(existsSync(join(node, 'bin')), false);
+});
+
+test("the node's variables do not lead installers out of the home directory [full]", (t) =>
+  succeeds(
+    t,
+    { GOPATH: '/go', GEM_HOME: '/gems', GEM_PATH: '', CARGO_HOME: '/cargo' },
+    'for each in "$GOPATH" "$GEM_HOME" "$CARGO_INSTALL_ROOT"; do [[ $each = ~/* && $PATH = *:$each/bin:* ]]; done',
+    'test "$GEM_PATH $CARGO_HOME" = "$GEM_HOME:/gems: /cargo"',
+  ));
