@@ -1,5 +1,5 @@
 /** Sends notifications to receivers outside the cluster. */
-import type { NotifyFormat, Occurrence } from '../core/cell/spec/types.ts';
+import type { CommitStatus, Forge, NotifyFormat, Occurrence } from '../core/cell/spec/types.ts';
 
 export interface NotifyTarget {
   /** The complete address. It is a secret, and must not appear in any error or log line. */
@@ -13,6 +13,19 @@ export interface Notification extends Occurrence {
   /** The name of the cluster. */
   readonly cluster: string;
 }
+
+export interface StatusTarget {
+  readonly forge: Forge;
+  /** It must not appear in any error or log line. */
+  readonly token: string;
+  /** The address of the web UI, or '' for a status without a link. */
+  readonly webUrl: string;
+}
+
+export type StatusReport = Pick<
+  CommitStatus,
+  'trigger' | 'event' | 'revision' | 'runId' | 'shortId' | 'state' | 'reason'
+>;
 
 export type SendResult =
   | { readonly type: 'delivered' }
@@ -32,6 +45,15 @@ export interface Notifier {
   send(
     target: NotifyTarget,
     notification: Notification,
+    done: (result: SendResult) => void,
+  ): () => void;
+  /**
+   * Sets the status of a commit, under the same rules as `send`. It writes nothing if the forge shows
+   * that status already, or if it is pending and the forge shows the result of the same run.
+   */
+  sendStatus?(
+    target: StatusTarget,
+    report: StatusReport,
     done: (result: SendResult) => void,
   ): () => void;
   /** Sends a GET request to a secret URL, under the same rules as `send`. */

@@ -4,6 +4,7 @@
  */
 import { tokenValue } from './access.ts';
 import { backfillValue, triggerTimes } from './automation/backfill.ts';
+import { COMMIT_STATUSES_MAX, commitStatus } from './automation/commit-status.ts';
 import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
@@ -390,6 +391,14 @@ export const tables = {
     /** The next run that kept the approval. */
     value: struct({ runId: text(NAME_LENGTH_MAX), requestKey: text(NAME_LENGTH_MAX) }),
     keysMax: REQUEST_FACTS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/notifications/statuses.ts`). */
+  commitStatuses: {
+    kind: 'object',
+    key: 'trigger id and digest of a commit and an event',
+    value: commitStatus,
+    keysMax: COMMIT_STATUSES_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -200,7 +200,10 @@ function undeliveredText(
     failed > 0 && `${failed} given up`,
     dropped > 0 && `${dropped} dropped because the outbox was full`,
   ].filter((part) => part !== false);
-  const who = receiver === '' ? `pipeline ${pipeline}` : receiver;
+  const who =
+    problem.trigger === undefined
+      ? receiver || `pipeline ${pipeline}`
+      : `commit statuses of trigger ${problem.trigger}`;
   return oneLine(`${who} (${address}), ${parts.join(', ')}: ${error}`);
 }
 

@@ -11,6 +11,7 @@ import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
 import { alert } from './notifications/causes.ts';
 import { notified } from './notifications/outbox.ts';
+import { statusNotified } from './notifications/statuses.ts';
 import { closeBursts } from './notifications/summaries.ts';
 import { applyAudited, audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
@@ -187,7 +188,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   watcher: reportWatcher,
   triggerAlert: recordAlert,
   triggerMark: markTrigger,
-  notified,
+  notified: (state, command) => statusNotified(state, command) ?? notified(state, command),
   closeBursts,
   alert,
   waits: advanceWaits,

@@ -10,3 +10,7 @@ export const CACHED_PAGES_MAX = 1000;
 export const RATE_LIMIT_DEFAULT_MS = 60_000;
 /** No forge counts requests over a longer period than this. */
 export const RATE_LIMIT_MS_MAX = 3_600_000;
+/** The description of a commit status, beyond which it is cut. @limit triggers */
+export const STATUS_DESCRIPTION_LENGTH_MAX = 140;
+/** GitLab refuses a status with a longer link. */
+export const GITLAB_LINK_LENGTH_MAX = 255;

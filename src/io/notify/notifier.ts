@@ -1,6 +1,7 @@
 /** The real notifier, which sends over HTTP and SMTP. */
 import { ADDRESS_FORMS, isTeamsHook, parseAddress } from '../../pipeline/text/notify-address.ts';
 import type { Notification, Notifier, NotifyTarget, SendResult } from '../../ports/notifier.ts';
+import { sendStatus } from '../forges/statuses.ts';
 import { chatBody, ntfyBody, teamsBody, webhookBody } from './bodies.ts';
 import { connectionFailure } from './connection-failure.ts';
 import { bodyOf, messageOf } from './message.ts';
@@ -9,6 +10,7 @@ import { get, post } from './post.ts';
 export const realNotifier: Notifier = {
   send: (target, notification, done) =>
     start((signal) => deliver(target, notification, signal), done),
+  sendStatus: (target, report, done) => start((signal) => sendStatus(target, report, signal), done),
   ping: (url, done) => start((signal) => get(new URL(url), signal), done),
 };
 

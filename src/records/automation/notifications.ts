@@ -183,6 +183,8 @@ export const undeliveredValue = struct({
   failed: count,
   /** The number of notifications that were dropped because the outbox was full. */
   dropped: count,
+  /** The name of the trigger, if the receiver is the forge that gets its commit statuses. */
+  trigger: added(6, name),
 });
 
 /** The number of delivery problems that the leader sends to a node without a log. */
@@ -198,4 +200,5 @@ export const deliveryProblem = struct({
   since: count,
   failed: count,
   dropped: count,
+  trigger: added(6, name),
 });

@@ -108,5 +108,7 @@ export const build = struct({
   problem: text(BUILD_PROBLEM_LENGTH_MAX),
   /** The secrets that the registration allowed this revision when the run started. */
   secrets: names,
+  /** Set if a user gave the run parameters. Its result then says nothing about the commit. */
+  hasOwnParams: added(6, flag),
 });
 export type Build = Infer<typeof build>;

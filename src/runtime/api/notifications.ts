@@ -30,6 +30,8 @@ export interface DeliveryProblem {
   readonly failed: number;
   /** The number of notifications that were dropped because the outbox was full. */
   readonly dropped: number;
+  /** The name of the trigger, if the receiver is the forge that gets its commit statuses. */
+  readonly trigger?: string;
 }
 
 export interface ReceiverView {

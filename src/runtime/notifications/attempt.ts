@@ -54,12 +54,26 @@ export function attempt(
   done: (result: SendResult) => void,
 ): () => void {
   const { notifier } = context.ports;
-  if ('error' in target || notifier === undefined) {
-    const failure: Failure =
-      'error' in target
-        ? target
-        : { type: 'refused', error: 'this node cannot send notifications' };
-    const timer = context.after(0, () => done(failure));
+  if ('error' in target) return limitedAttempt(context, target, done);
+  const cluster = context.init.clusterName;
+  const send: Send =
+    notifier === undefined
+      ? { type: 'refused', error: 'this node cannot send notifications' }
+      : (sent) => notifier.send(target, { ...notification, cluster }, sent);
+  return limitedAttempt(context, send, done);
+}
+
+/** Starts a request and returns a function that aborts it, or says why there can be none. */
+export type Send = Failure | ((done: (result: SendResult) => void) => () => void);
+
+/** Makes any request under the rules of `attempt`. */
+export function limitedAttempt(
+  context: NodeContext,
+  send: Send,
+  done: (result: SendResult) => void,
+): () => void {
+  if (typeof send !== 'function') {
+    const timer = context.after(0, () => done(send));
     return () => timer.cancel();
   }
   let isOver = false;
@@ -78,8 +92,7 @@ export function attempt(
     done({ type: 'retry', error: `no answer within ${ATTEMPT_MS_MAX / 1000} s` });
   });
   const forgetStop = context.onStop(abort);
-  const cluster = context.init.clusterName;
-  const abortSend = notifier.send(target, { ...notification, cluster }, (result) => {
+  const abortSend = send((result) => {
     if (isOver) return;
     end();
     done(result);

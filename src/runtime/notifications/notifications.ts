@@ -9,6 +9,7 @@ import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { StallWatch } from './stall-watch.ts';
+import { StatusDelivery } from './status-delivery.ts';
 import { SummaryTimer } from './summary-timer.ts';
 import { TriggerWatch } from './trigger-watch.ts';
 import { yieldsToPredecessor } from './yielding.ts';
@@ -34,6 +35,7 @@ export class Notifications {
     | {
         leader: Leader;
         delivery: Delivery;
+        statuses: StatusDelivery;
         alerts: Alerts;
         triggers: TriggerWatch;
         summaries: SummaryTimer;
@@ -57,10 +59,12 @@ export class Notifications {
     if (context.init.isRehearsal === true) return;
     if (this.#leading?.leader !== host.leader) {
       this.#leading?.delivery.stop();
+      this.#leading?.statuses.stop();
       this.#leading = host.leader &&
         replica && {
           leader: host.leader,
           delivery: new Delivery(context, replica),
+          statuses: new StatusDelivery(context, replica),
           alerts: new Alerts(context, replica, discovery),
           triggers: new TriggerWatch(context, replica),
           summaries: new SummaryTimer(context, replica),
@@ -70,6 +74,7 @@ export class Notifications {
     this.#leading?.triggers.tick();
     this.#leading?.summaries.tick();
     this.#leading?.delivery.tick();
+    this.#leading?.statuses.tick();
     this.stalls.tick();
     this.#heartbeat.tick();
   }

@@ -34,7 +34,7 @@ export function deliveryProblems(state: CellState, countMax = Infinity): Deliver
 function problemOf(state: CellState, receiver: string): DeliveryProblem | null {
   const value = read(state, 'undelivered', receiver);
   if (value === undefined) return null;
-  const { name, pipeline, display, error, isFinal, failed, dropped } = value;
+  const { name, pipeline, display, error, isFinal, failed, dropped, trigger } = value;
   return {
     receiver: name,
     pipeline,
@@ -44,5 +44,6 @@ function problemOf(state: CellState, receiver: string): DeliveryProblem | null {
     since: state.tables.undelivered.rows.get(receiver)![0]!.at,
     failed,
     dropped,
+    ...(trigger !== undefined && { trigger }),
   };
 }

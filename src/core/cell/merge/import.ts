@@ -23,6 +23,7 @@ import { settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
 import { settleProgress } from '../triggers/progress.ts';
+import { oweFinalStatus, settleStatuses } from '../notifications/statuses.ts';
 import { alignRanTimes, noteResult } from '../occasions/ran-times.ts';
 import { triggerIds } from '../occasions/rows.ts';
 import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
@@ -164,6 +165,7 @@ function takeTables(
   alignRanTimes(state, tables);
   mergeHistory(state, tables, () => events.push(...mergeTables(state, tables)));
   settleProgress(state);
+  settleStatuses(state);
   rememberWrites(state, writes);
   state.sharedRevision = state.appliedIndex;
   if (!supports(state.level, 'mergeFacts')) return;
@@ -219,6 +221,7 @@ function takeRun(
   if (own === undefined) noteReturnedRun(state, merged);
   // A source below level 6 has recorded no results.
   noteResult(state, merged);
+  oweFinalStatus(state, merged);
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);

@@ -26,6 +26,12 @@ import { displayAddress, receiverRow, type Receiver } from './receivers.ts';
 import { erase, read, valueOf, write } from './rows.ts';
 
 type Undelivered = ValueOf<'undelivered'>;
+type Change = (before: Undelivered) => Partial<Undelivered>;
+
+/** Identifies and describes a receiver that has a delivery problem. */
+export interface Problem extends Pick<Undelivered, 'name' | 'pipeline' | 'display' | 'trigger'> {
+  readonly receiver: string;
+}
 
 /** @param occasion Names what happened, in terms that are the same in every cell. */
 export function notificationId(occasion: string, receiver: string): string {
@@ -70,12 +76,13 @@ function oldestOfLongest(state: CellState): string {
 }
 
 function drop(state: CellState, key: string): void {
-  recordProblem(state, read(state, 'outbox', key)!, ({ dropped }) => ({ dropped: dropped + 1 }));
+  recordProblem(state, problemOf(state, read(state, 'outbox', key)!), countDrop);
   erase(state, 'outbox', key);
 }
 
 /** Applies the command `notified`. A notification that is no longer owed is ignored. */
-export function notified(state: CellState, { key, result, error }: CommandOf<'notified'>): Applied {
+export function notified(state: CellState, command: CommandOf<'notified'>): Applied {
+  const { key, result } = command;
   const owed = read(state, 'outbox', key);
   if (owed === undefined) return { reply: ok, events: [] };
   if (result !== 'retrying') erase(state, 'outbox', key);
@@ -85,32 +92,38 @@ export function notified(state: CellState, { key, result, error }: CommandOf<'no
     if (dropped === 0 || owedTo(state, owed.receiver).length === 0)
       erase(state, 'undelivered', owed.receiver);
   } else if (!mutant(state.hooks, 'failed-delivery-hidden'))
-    recordProblem(state, owed, ({ failed }) => ({
-      error: clip(error, NOTIFICATION_TEXT_LENGTH_MAX),
-      isFinal: result === 'failed',
-      failed: result === 'failed' ? failed + 1 : failed,
-    }));
+    recordProblem(state, problemOf(state, owed), countFailure(command));
   return { reply: ok, events: [] };
 }
 
-function recordProblem(
-  state: CellState,
-  { receiver, name, listed, occurrence }: Owed,
-  change: (before: Undelivered) => Partial<Undelivered>,
-): void {
+export const countDrop: Change = ({ dropped }) => ({ dropped: dropped + 1 });
+
+export function countFailure({ result, error }: CommandOf<'notified'>): Change {
+  return ({ failed }) => ({
+    error: clip(error, NOTIFICATION_TEXT_LENGTH_MAX),
+    isFinal: result === 'failed',
+    failed: result === 'failed' ? failed + 1 : failed,
+  });
+}
+
+function problemOf(state: CellState, { receiver, name, listed, occurrence }: Owed): Problem {
   const row = receiverRow(state, name, receiver);
-  const before: Undelivered = {
-    ...(read(state, 'undelivered', receiver) ?? {
-      error: '',
-      isFinal: false,
-      failed: 0,
-      dropped: 0,
-    }),
+  return {
+    receiver,
     name,
     pipeline:
       listed === undefined ? '' : ((occurrence.run ?? occurrence.unstarted)?.pipeline ?? ''),
     display: row ? valueOf('receivers', row).display : displayAddress(listed?.url ?? ''),
   };
+}
+
+export function recordProblem(
+  state: CellState,
+  { receiver, ...names }: Problem,
+  change: Change,
+): void {
+  const none = { error: '', isFinal: false, failed: 0, dropped: 0 };
+  const before: Undelivered = { ...(read(state, 'undelivered', receiver) ?? none), ...names };
   write(state, 'undelivered', receiver, { ...before, ...change(before) });
   const { rows } = state.tables.undelivered;
   for (const key of rows.keys()) {

@@ -99,7 +99,7 @@ export function recordResult(state: CellState, run: RunRecord): void {
 }
 
 /** Returns the best result of the duplicate runs of one occasion, or undefined if it is still open. */
-function resultOf(runs: readonly RunRecord[]): RunResult | undefined {
+export function resultOf(runs: readonly RunRecord[]): RunResult | undefined {
   if (runs.some(({ phase }) => phase === 'succeeded')) return 'succeeded';
   if (runs.some(({ phase }) => !isRunFinal(phase))) return undefined;
   if (runs.some(({ phase }) => phase === 'failed')) return 'failed';

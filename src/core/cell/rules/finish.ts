@@ -32,6 +32,7 @@ import { pauseOfRun } from '../state/requests/facts.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/groups.ts';
 import { notifyRunEnded } from '../notifications/causes.ts';
+import { oweFinalStatus } from '../notifications/statuses.ts';
 import { claimEnded } from './claim-ended.ts';
 import { recordDeferred } from './foreign-results.ts';
 import { ownFailure } from './outcome.ts';
@@ -717,7 +718,10 @@ function endRun(
   writable.reason = clip(reason, REASON_LENGTH_MAX);
   Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
   writable.waves = null;
-  if (state.merging?.number !== run.number) recordResult(state, run);
+  if (state.merging?.number !== run.number) {
+    recordResult(state, run);
+    oweFinalStatus(state, run);
+  }
   if (state.merging !== run) notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);
   run.unconfirmed.clear();

@@ -35,6 +35,7 @@ import type { CellEvent, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
+import { owePendingStatus } from '../notifications/statuses.ts';
 import { oversizedProblem } from '../state/users/slots.ts';
 import { setStarter } from '../state/users/user.ts';
 import { actor } from '../../../records/access.ts';
@@ -209,6 +210,7 @@ export function submit(
   if (command.type === 'rerun' || command.awaitsFiles !== true) supersedeUpload(state, requestKey);
   touchPipeline(state, run.spec.name);
   recordRepeat(state, run);
+  owePendingStatus(state, run);
   if (type === 'rerun') recordKeptApprovals(state, run);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },

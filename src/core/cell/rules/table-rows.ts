@@ -212,6 +212,7 @@ const LEVEL_6_TABLES = [
   'triggerAlerts',
   'triggerMarks',
   'uploads',
+  'commitStatuses',
   'historySegments',
   'historyMarks',
   'historyDeletions',

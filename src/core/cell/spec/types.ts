@@ -35,9 +35,11 @@ export type {
 export type { Reply, ResultVerdict } from './reply.ts';
 export type * from './events.ts';
 export type * from './run-types.ts';
+export type { CommitStatus } from '../../../records/automation/commit-status.ts';
 export type { NotifyFormat, Occurrence } from '../../../records/automation/notifications.ts';
 export type {
   BuildEvent,
+  Forge,
   RepositorySettings,
   Revision,
 } from '../../../records/automation/repository.ts';

@@ -4,6 +4,7 @@ import { TRIGGERS_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { settleStatuses } from '../notifications/statuses.ts';
 import { putRow, writeOf } from '../rules/table-rows.ts';
 import { describeLimit, isWithheld, secretLimitedTo } from '../secrets/limits.ts';
 import { specSecretsProblem } from '../secrets/lookup.ts';
@@ -30,6 +31,7 @@ export function writeTrigger(state: CellState, command: Write): Applied {
   if (reply === ok) {
     state.sharedRevision = state.appliedIndex;
     state.established = true;
+    settleStatuses(state);
   }
   return { reply, events: [] };
 }

@@ -1,0 +1,60 @@
+/** Declares the statuses that runs give to commits. See docs/automation/commit-statuses.md. */
+import { NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
+import { choice, flag, struct, text, values, whole, type Infer } from '../shape.ts';
+import { buildEvent, revision, type Revision } from './repository.ts';
+
+/** Commit statuses that a cluster remembers. Delivered ones are forgotten first. @limit triggers */
+export const COMMIT_STATUSES_MAX = 4000;
+export const EARLIER_REQUESTS_MAX = 8;
+
+/** The delays after which a delivered result is checked, in case a late request has replaced it. */
+export const STATUS_CHECKS_MS: readonly number[] = [30_000, 600_000];
+
+const pendingStates = ['waiting', 'approved', 'running'] as const;
+/** If two cells disagree about one run, the later state in this list wins. */
+export const statusStates = [
+  ...pendingStates,
+  'replaced',
+  'cancelled',
+  'failed',
+  'succeeded',
+] as const;
+export type StatusState = (typeof statusStates)[number];
+
+const name = text(NAME_LENGTH_MAX);
+const time = whole(0, Number.MAX_SAFE_INTEGER);
+
+/** A row of the table `commitStatuses`: what the forge should show for a commit and a context. */
+export const commitStatus = struct({
+  /** The name of the trigger. */
+  trigger: name,
+  event: buildEvent,
+  revision,
+  /** A digest of the newest run's request key. Only that run and its duplicates set the result. */
+  request: name,
+  /** The same for the runs before it. */
+  earlier: values(name, EARLIER_REQUESTS_MAX),
+  isApproval: flag,
+  submittedAt: time,
+  runId: name,
+  shortId: name,
+  state: choice(...statusStates),
+  /** Why the run failed, or ''. */
+  reason: text(NOTIFICATION_TEXT_LENGTH_MAX),
+  /** The number of deliveries and checks that are done. The status is owed while it is 0. */
+  rounds: whole(0, 255),
+  /** When the row last changed, in log time. */
+  at: time,
+});
+export type CommitStatus = Infer<typeof commitStatus>;
+
+export function isPending(state: StatusState): boolean {
+  return (pendingStates as readonly string[]).includes(state);
+}
+
+/** Returns the ref under which GitLab files a status. A fork's branch must not pass for ours. */
+export function gitLabRefOf({ ref, pullRequest }: Revision): string {
+  return pullRequest?.isFork === false
+    ? pullRequest.head
+    : ref.replace(/^refs\/(?:heads|tags)\//, '');
+}
