@@ -191,7 +191,7 @@ class NodeExecutor implements ProcessExecutor {
         ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),
         unexpandedRemark(execution.spec),
-        this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution)) ?? '',
+        this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution), execution) ?? '',
       ]
         .filter((text) => text !== '')
         .join('; ');

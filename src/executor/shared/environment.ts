@@ -120,6 +120,7 @@ export type ModuleExpressionContext = Parameters<EvaluateEnv>[1];
 export type RemarkOnEnv = (
   env: Readonly<Record<string, string>>,
   needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>,
+  execution: Execution,
 ) => string;
 
 /** The value of `item` in expressions: a JSON value, or a file with its local path. */

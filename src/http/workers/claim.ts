@@ -48,7 +48,11 @@ export function describeClaim(execution: Execution): ClaimDescription {
     item: item === undefined ? null : { index: item.index, value: path ?? item.value },
     inputs: inputsOf(execution),
     outputs: resolveOutputs(filesOf(spec).outputs, (templates) => evaluateEnv(templates, context)),
-    remark: describeUnsetOutputs(Object.fromEntries(templatesIn(written).entries()), needs),
+    remark: describeUnsetOutputs(
+      Object.fromEntries(templatesIn(written).entries()),
+      needs,
+      execution,
+    ),
   };
 }
 

@@ -31,6 +31,7 @@ import { describe, Fields } from '../text/map-reader.ts';
 import { NOWHERE, quote, type Problems } from '../text/problems.ts';
 import { checkGraph } from './graph.ts';
 import { checkModule, type ModuleDraft } from './module.ts';
+import { isMeantAsValue } from '../fields/module/files.ts';
 
 export interface CheckOptions {
   readonly file: string;
@@ -248,6 +249,11 @@ function checkExpressions(
     files: new Set(
       drafts.flatMap(({ module }) =>
         module.files.outputs.map(({ name }) => `${module.name} ${name}`),
+      ),
+    ),
+    refusedOutputs: new Set(
+      drafts.flatMap(({ module }) =>
+        module.files.outputs.filter(isMeantAsValue).map(({ name }) => `${module.name} ${name}`),
       ),
     ),
     parts: new Map(

@@ -1,7 +1,7 @@
 /**
  * Finds references such as `needs.build.outputs.x` to an output that a dependency or a step never
  * set. Output names are unknown until it has run, so validation cannot catch a typo, and the value
- * would silently be empty.
+ * would silently be empty. The same applies to the fields of the items of a computed list.
  */
 import { Grouping, FunctionCall, type Expr } from '@actions/expressions/ast';
 import {
@@ -10,14 +10,22 @@ import {
   parseStepExpression,
   parseTemplate,
   referencesOf,
+  WHOLE_ITEM,
+  type Reference,
 } from '../expressions/syntax.ts';
+import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
+
+interface Reader {
+  readonly spec: Pick<ModuleSpec, 'foreach' | 'rows'>;
+  readonly item?: { readonly value: Json } | undefined;
+}
 
 interface Need {
   readonly outputs: Readonly<Record<string, unknown>>;
   readonly result?: string;
 }
 
-type Context = 'needs' | 'steps';
+type Context = 'needs' | 'steps' | 'item';
 
 const REMARKS_MAX = 3;
 const NAMES_SHOWN_MAX = 5;
@@ -32,12 +40,34 @@ const passing: readonly string[] = ['tojson', 'fromjson', 'format', 'join'];
  * fallback.
  * @param env The module's environment variables, including those for the expressions in its
  * command.
+ * @param execution If it is for an item, the remark also covers the fields that the item lacks.
  */
 export function describeUnsetOutputs(
   env: Readonly<Record<string, string>>,
   needs: Readonly<Record<string, Need>>,
+  execution?: Reader,
 ): string {
-  return describeUnset('needs', Object.values(env), needs);
+  const templates = Object.values(env);
+  return [
+    describeUnset('needs', templates, needs),
+    execution && describeMissingFields(templates, execution),
+  ]
+    .filter(Boolean)
+    .join('; ');
+}
+
+function describeMissingFields(templates: readonly string[], { spec, item }: Reader): string {
+  const source = spec.foreach?.source;
+  // A table's columns are checked when it is read, and `include` makes a matrix's keys optional.
+  if (item === undefined || source?.type !== 'value' || source.matrix || spec.rows) return '';
+  const { value } = item;
+  const fields = typeof value === 'object' && value !== null ? Object.keys(value) : [];
+  const known = [...fields, 'index', 'value', WHOLE_ITEM];
+  const remarks = new Set<string>();
+  for (const [name] of pathsIn('item', templates))
+    if (name !== undefined && !includesName(known, name))
+      remarks.add(`item.${name} was empty: the item has ${onlyText(fields, 'fields')}`);
+  return [...remarks].slice(0, REMARKS_MAX).join('; ');
 }
 
 /** Like `describeUnsetOutputs`, for the outputs of earlier steps. */
@@ -54,47 +84,51 @@ function describeUnset(
   producers: Readonly<Record<string, Need>>,
 ): string {
   const remarks = new Set<string>();
-  for (const template of templates) {
-    if (!template.includes(context) || !hasExpression(template)) continue;
-    for (const part of parseTemplate(template))
-      if (part.kind === 'expression')
-        for (const [id, name] of valuesIn(context, parseStepExpression(part.text), part.text)) {
-          const producer = Object.hasOwn(producers, id) ? producers[id]! : undefined;
-          if (producer === undefined || producer.result === 'skipped') continue;
-          const lower = name.toLowerCase();
-          if (!Object.keys(producer.outputs).some((key) => key.toLowerCase() === lower))
-            remarks.add(`${context}.${id}.outputs.${name} was empty: ${id} ${reasonOf(producer)}`);
-        }
+  for (const [id, section, name] of pathsIn(context, templates)) {
+    if (id === undefined || section !== 'outputs' || name === undefined) continue;
+    const producer = Object.hasOwn(producers, id) ? producers[id]! : undefined;
+    if (producer === undefined || producer.result === 'skipped') continue;
+    if (!includesName(Object.keys(producer.outputs), name))
+      remarks.add(`${context}.${id}.outputs.${name} was empty: ${id} ${reasonOf(producer)}`);
   }
   return [...remarks].slice(0, REMARKS_MAX).join('; ');
 }
 
 function reasonOf({ outputs, result }: Need): string {
   if (result === 'cancelled') return 'was cancelled';
-  const given = Object.keys(outputs);
-  const shown = given.slice(0, NAMES_SHOWN_MAX).join(', ');
-  const what =
-    given.length === 0
-      ? 'no outputs'
-      : `only ${shown}${given.length > NAMES_SHOWN_MAX ? ' …' : ''}`;
-  return `set ${what}`;
+  return `set ${onlyText(Object.keys(outputs), 'outputs')}`;
+}
+
+function onlyText(names: readonly string[], noun: string): string {
+  if (names.length === 0) return `no ${noun}`;
+  return `only ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${names.length > NAMES_SHOWN_MAX ? ' …' : ''}`;
+}
+
+function includesName(names: readonly string[], name: string): boolean {
+  return names.some((each) => each.toLowerCase() === name.toLowerCase());
+}
+
+function* pathsIn(context: Context, templates: readonly string[]): Generator<Reference['path']> {
+  for (const template of templates) {
+    if (!template.includes(context) || !hasExpression(template)) continue;
+    for (const part of parseTemplate(template))
+      if (part.kind === 'expression')
+        yield* valuesIn(context, parseStepExpression(part.text), part.text);
+  }
 }
 
 /**
- * Returns the producer's name and the output name of each output whose value the expression
- * yields. Outputs used in a comparison or with `||` are skipped, because they may legitimately be
- * unset.
+ * Returns the path of each reference whose value the expression yields. Those in a comparison or
+ * with `||` are skipped, because they may legitimately be unset.
  */
-function valuesIn(wanted: Context, expression: Expr, text: string): (readonly [string, string])[] {
+function valuesIn(wanted: Context, expression: Expr, text: string): Reference['path'][] {
   if (expression instanceof Grouping) return valuesIn(wanted, expression.group, text);
   if (expression instanceof FunctionCall)
     return passing.includes(expression.functionName.lexeme.toLowerCase())
       ? expression.args.flatMap((each) => valuesIn(wanted, each, text))
       : [];
   if (!isPlainReference(expression)) return [];
-  return referencesOf(expression, text).flatMap(({ context, path: [module, section, name] }) =>
-    context === wanted && section === 'outputs' && module !== undefined && name !== undefined
-      ? [[module, name] as const]
-      : [],
+  return referencesOf(expression, text).flatMap(({ context, path }) =>
+    context === wanted ? [path] : [],
   );
 }

@@ -27,6 +27,7 @@ import { executionContexts, ownFunctions } from '../../records/expression-names.
 import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { githubContextHint } from './github-contexts.ts';
 
 export const contextNames = [
   'params',
@@ -40,8 +41,6 @@ export const contextNames = [
   'secrets',
   ...executionContexts,
 ] as const;
-/** Names that are reserved for a later version. */
-const laterNames: readonly string[] = ['inputs'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
 const statusCalls = statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 }));
@@ -264,8 +263,6 @@ function checkNames(
     if (known) return;
     const offset = offsetOf(text, token.range.start.line, token.range.start.column);
     const shown = quote(called ? `${token.lexeme}()` : token.lexeme);
-    if (laterNames.includes(token.lexeme))
-      throw new ExpressionProblem(`${shown} is not available in this version`, offset);
     if (!called && token.lexeme === 'steps')
       throw new ExpressionProblem(
         '`steps` is available only in the `steps` and `output-values` of a module',
@@ -284,7 +281,11 @@ function checkNames(
         offset,
       );
     const names = called ? [...functionNames, ...more] : contexts;
-    const meant = called ? undefined : slips.get(token.lexeme);
+    const property =
+      tokens[index + 1]?.type === TokenType.DOT ? tokens[index + 2]?.lexeme : undefined;
+    const meant = called
+      ? undefined
+      : (slips.get(token.lexeme) ?? githubContextHint(token.lexeme, property));
     const hint =
       meant ??
       didYouMean(suggest(token.lexeme, names)) ??

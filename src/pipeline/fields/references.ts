@@ -59,6 +59,8 @@ export interface Scope {
   readonly list: string;
   /** Every output that is an artifact, as `MODULE OUTPUT`. */
   readonly files: ReadonlySet<string>;
+  /** Those of `files` that were meant as values. Reading one causes no second error. */
+  readonly refusedOutputs?: ReadonlySet<string>;
   /** Whether the text is a cache key, where `hashFiles()` is available. */
   readonly isCacheKey?: true;
   /** Whether `secrets` is available, because the value is neither stored nor shown. */
@@ -442,7 +444,8 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
       offset,
       'use `item`',
     );
-  if (scope.files.has(`${name} ${path[2]}`))
+  const output = `${name} ${path[2]}`;
+  if (scope.files.has(output) && scope.refusedOutputs?.has(output) !== true)
     throw new ExpressionProblem(
       `output ${quote(path[2] ?? '')} of ${quote(name ?? '')} is an artifact and cannot be used as a value`,
       offset,

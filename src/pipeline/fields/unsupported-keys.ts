@@ -43,6 +43,8 @@ export const foreignModuleKeys: Readonly<Record<string, string>> = {
   semaphore: 'use `limit`',
   resource_group: 'use `mutex`',
   'runs-on': 'use `requires` with `os` or `labels`',
+  environment:
+    'use `env` for variables; to protect a deployment, make it need a module with `wait: approval`, and give it a `mutex`',
   image: 'use `container`',
   permissions: 'modules run with the permissions of the node; remove it',
   script: 'use `run`',
@@ -54,3 +56,22 @@ export const foreignModuleKeys: Readonly<Record<string, string>> = {
   retries: 'use `retry`',
   tags: 'use `requires` with `labels`',
 };
+
+const actionHints: readonly (readonly [RegExp, string])[] = [
+  [/^actions\/checkout(?:@|$)/, 'set `source: .` on the module'],
+  [/^actions\/upload-artifact(?:@|$)/, "list the files in the module's `outputs`"],
+  [/^actions\/download-artifact(?:@|$)/, "list the artifacts in the module's `inputs`"],
+  [/^actions\/cache(?:[@/]|$)/, 'set `cache` with `key` and `paths` on the module'],
+  [/^actions\/setup-/, "list the tool in the module's `packages`, or in `requires` with `tools`"],
+  [/^\w[\w-]*\/[^@]+@/, 'write the commands in `run`'],
+];
+
+/** Returns the equivalent of an action of GitHub Actions, or undefined if `uses` names none. */
+export function actionHint(uses: unknown): string | undefined {
+  const found =
+    typeof uses === 'string' ? actionHints.find(([name]) => name.test(uses)) : undefined;
+  return (
+    found &&
+    `Skein does not run actions: ${found[1]}, or convert the workflow with \`skein pipeline import\``
+  );
+}

@@ -11,6 +11,9 @@ import { didYouMean, NOWHERE, quote, type Problems, type Span } from './problems
 import { suggest } from './suggest.ts';
 import { DURATION_FORM, parseDuration, parseSize, SIZE_FORM } from './units.ts';
 
+/** A longer list of allowed keys would bury the hint, so it is shown only if there is none. */
+const KEYS_BESIDE_HINT_MAX = 30;
+
 /**
  * The keys of a map: valid ones (`known`), ones reserved for a later version (`later`), and hints
  * for keys from other tools (`foreign`).
@@ -215,9 +218,11 @@ export class Fields {
       );
       return;
     }
+    const hint = replacement ?? didYouMean(suggest(key, known));
+    const listed = hint !== undefined && known.length > KEYS_BESIDE_HINT_MAX ? [] : known;
     this.#problems.add(keySpan, `unknown key ${quote(key)}${inWhere}`, {
-      allowed: known.filter((word) => !word.startsWith('$')).join(', '),
-      hint: replacement ?? didYouMean(suggest(key, known)),
+      allowed: listed.filter((word) => !word.startsWith('$')).join(', '),
+      hint,
     });
   }
 }

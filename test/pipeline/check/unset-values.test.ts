@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { describeUnsetOutputs } from '../../../src/pipeline/check/unset-values.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { load } from '../helpers.ts';
 
 const needs = {
   a: { outputs: { version: 7, size: '' } },
@@ -33,5 +35,27 @@ test('does not warn about values that are set or safely left unset', () => {
       'params.needs',
     ),
     '',
+  );
+});
+
+test('warns about a field that an item of a computed list lacks, unless it has a fallback', async () => {
+  const { modules } = await compileRun(
+    await load(`modules:
+  a: { run: 'true' }
+  b:
+    needs: a
+    foreach: \${{ needs.a.outputs.list }}
+    run: echo \${{ item.NAME }} \${{ item.x || 'a' }} \${{ item.index }} \${{ item }}`),
+  );
+  const spec = modules[1]!;
+  assert.deepEqual(
+    [{ name: null }, { title: 't' }, 'text'].map((value) =>
+      describeUnsetOutputs(spec.env, {}, { spec, item: { value } }),
+    ),
+    [
+      '',
+      'item.NAME was empty: the item has only title',
+      'item.NAME was empty: the item has no fields',
+    ],
   );
 });

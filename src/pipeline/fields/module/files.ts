@@ -328,6 +328,16 @@ function readOutput(
   return { name: key, pattern, ...(optional ? { optional } : {}), ...(table && { table }), span };
 }
 
+const patternContexts: readonly string[] = ['params', 'matrix', 'item', 'git'];
+
+/** Whether an output is written like a value in GitHub Actions, which is an error of its own. */
+export function isMeantAsValue({ pattern }: PipelineOutput): boolean {
+  return (
+    hasExpression(pattern) &&
+    namesOrNone(pattern).some(({ context }) => !patternContexts.includes(context))
+  );
+}
+
 function checkOutputExpressions(
   { name, pattern, span }: OutputDraft,
   { scope, text, problems }: CheckContext,
@@ -335,7 +345,7 @@ function checkOutputExpressions(
   if (span === undefined || !hasExpression(pattern)) return;
   const label = `${scope.label}: \`outputs\`: the pattern of ${quote(name)}`;
   const names = namesOrNone(pattern);
-  const other = names.find(({ context }) => !['params', 'matrix', 'item', 'git'].includes(context));
+  const other = names.find(({ context }) => !patternContexts.includes(context));
   if (other !== undefined)
     problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {
       found: quote(pattern),

@@ -34,6 +34,7 @@ import { checkRunSettings, runKeys, runSettingKeys, shellFor, type RunSettings }
 import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
 import { dropsOutputs, readSteps, stepsKeys, type StepsDraft } from './steps.ts';
 import { checkWorkerInput, readWorker, type WorkerAction } from './worker.ts';
+import { actionHint } from '../../unsupported-keys.ts';
 
 interface UsesAction {
   readonly type: 'uses';
@@ -347,7 +348,7 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
     );
   const hint = /\.(?:[cm]?[jt]s|py)(#|$)/.test(text)
     ? `did you mean ${quote(`./${text.replace(/^\/+/, '')}`)}?`
-    : undefined;
+    : actionHint(text);
   return fields.wrong(node, 'uses', 'must be a relative path', { allowed, hint });
 }
 

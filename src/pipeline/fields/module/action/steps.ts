@@ -14,6 +14,7 @@ import { envType, readEnv } from '../read-env.ts';
 import { readCommand } from './read-command.ts';
 import type { PipelineStep } from './run-action.ts';
 import { checkRunSettings, runSettingKeys, shellFor, type RunSettings } from './shell.ts';
+import { actionHint } from '../../unsupported-keys.ts';
 
 const ID_PATTERN = /^[A-Za-z_][\w-]*$/;
 const OUTPUT_NAME_PATTERN = /^[A-Za-z_][\w.-]*$/;
@@ -144,7 +145,12 @@ function readStep(
     return undefined;
   }
   const before = problems.count;
-  const fields = new Fields(item, where, { known: stepKeys, foreign: foreignStepKeys }, problems);
+  const uses = item.entries.find(({ key }) => key === 'uses')?.value;
+  const hint = uses?.kind === 'scalar' ? actionHint(uses.value) : undefined;
+  const foreign = hint === undefined ? foreignStepKeys : { ...foreignStepKeys, uses: hint };
+  // The error for an action covers its `with`.
+  const entries = item.entries.filter(({ key }) => key !== 'with' || uses === undefined);
+  const fields = new Fields({ ...item, entries }, where, { known: stepKeys, foreign }, problems);
   if (fields.get('run') === undefined && problems.count === before)
     problems.add(item.span, `${where} has nothing to run`, { allowed: 'run: COMMAND' });
   const { shell, folder } = { ...defaults, ...checkRunSettings(fields) };

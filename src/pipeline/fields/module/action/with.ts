@@ -20,6 +20,7 @@ import {
 } from '../field.ts';
 import { filesField, type FilesDraft } from '../files.ts';
 import { isReusablePath } from './action.ts';
+import { actionHint } from '../../unsupported-keys.ts';
 
 export interface ReusableDraft {
   readonly file: string;
@@ -82,7 +83,9 @@ function checkPart(
   const node = fields.get('uses');
   const file = node?.kind === 'scalar' ? node.value : undefined;
   if (typeof file !== 'string' || !isReusablePath(file)) {
-    if (fields.get('with') !== undefined && fields.get('worker') === undefined)
+    // The error for an action covers its `with`.
+    const isAction = actionHint(file) !== undefined;
+    if (fields.get('with') !== undefined && fields.get('worker') === undefined && !isAction)
       problems.add(
         fields.keySpan('with'),
         `${fields.label('with')} can only be used with a reusable pipeline (\`uses: ./other.yaml\`) or \`worker\``,
