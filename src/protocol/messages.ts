@@ -394,6 +394,14 @@ export const workMessage = union({
     beacons: list(struct({ beacon: bytes(BEACON_BYTES_MAX), ageMs: count }), ROSTER_PAGE_MAX),
     next: name,
   }),
+  /** Makes the recipient search for tools that no run requires yet. */
+  findTools: struct({ id: count, tools: list(wantedTool, WANTED_TOOLS_MAX) }),
+  /** A tool whose probe has failed is in neither list. */
+  foundTools: struct({
+    id: count,
+    found: list(struct({ name, version: name }), WANTED_TOOLS_MAX),
+    missing: list(name, WANTED_TOOLS_MAX),
+  }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

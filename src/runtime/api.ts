@@ -4,6 +4,7 @@
  * forwarding the call to a node that does.
  */
 import type { Json, RunPhase, RunSpec } from '../core/cell/spec/types.ts';
+import type { FoundTools, WantedTool } from '../core/lib/wanted-tool.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type {
   RunSummary,
@@ -301,6 +302,8 @@ export interface NodeApi {
    * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, REQUEST_INVALID
    */
   wakeNode?(node: string): Promise<string>;
+  /** Makes the nodes with slots search for at most 64 tools. Those that do not answer are omitted. */
+  findTools?(tools: readonly WantedTool[]): Promise<readonly FoundTools[]>;
   /**
    * Declares the unreachable nodes permanently lost and continues all runs without them.
    * `vouchedBy` names who confirms that they are off, so that exclusive modules continue too.

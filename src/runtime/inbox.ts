@@ -22,6 +22,7 @@ import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
 import type { PinClient } from './pins/pin-client.ts';
 import type { ProgressBoard } from './progress/board.ts';
+import type { ToolSearches } from './worker/tool-searches.ts';
 import type { Worker } from './worker/worker.ts';
 import type { Elastic } from './elastic/elastic.ts';
 
@@ -40,6 +41,7 @@ export interface InboxParts {
   readonly receiveShare: (from: NodeId, message: ShareMessage) => void;
   readonly progress: ProgressBoard;
   readonly roster: Roster;
+  readonly toolSearches: ToolSearches;
   readonly watches: WatchClient;
   readonly watchServer: WatchServer;
   readonly worker: Worker;
@@ -130,6 +132,10 @@ export class Inbox {
       case 'rosterReply':
         parts.roster.receive(from, message);
         return;
+      case 'findTools':
+        return parts.toolSearches.answer(from, message);
+      case 'foundTools':
+        return parts.toolSearches.receive(from, message);
       case 'sessionOpen':
       case 'keepalive':
       case 'decline':

@@ -65,6 +65,7 @@ import { RunFollowers } from './client/events/run-followers.ts';
 import { WatchClient, WatchServer } from './client/events/watch.ts';
 import { UsageHistory } from './cluster/usage-history.ts';
 import { reportedConditions } from './cluster/reported-conditions.ts';
+import { ToolSearches } from './worker/tool-searches.ts';
 import { Worker } from './worker/worker.ts';
 import { SecretWatch } from './secrets/secret-watch.ts';
 import { Resealer } from './secrets/resealer.ts';
@@ -110,6 +111,7 @@ export class NodeRuntime {
   readonly images: ClusterImages;
   readonly housekeeper: Housekeeper;
   readonly logs: Logs;
+  readonly toolSearches: ToolSearches;
   readonly notifications: Notifications;
   readonly httpWorkers: HttpWorkers;
   readonly #elastic: Elastic;
@@ -148,6 +150,7 @@ export class NodeRuntime {
 
   constructor(init: NodeRuntimeInit) {
     this.context = new NodeContext(init);
+    this.toolSearches = new ToolSearches(this.context);
     this.#secretWatch = new SecretWatch(this.context);
     this.feed = new EventFeed({
       later: (callback) => void this.context.after(0, callback),
@@ -256,6 +259,7 @@ export class NodeRuntime {
       pins: this.#pins,
       progress: this.#progress,
       roster: this.#mesh.roster,
+      toolSearches: this.toolSearches,
       watches: this.watches,
       watchServer,
       worker: this.worker,
@@ -736,6 +740,7 @@ export class NodeRuntime {
     this.images.peerDown(peer);
     this.shareRequests?.peerDown(peer);
     this.logs.peerDown(peer);
+    this.toolSearches.peerDown(peer);
     this.watches.peerDown(peer);
     this.#watchServer.peerDown(peer);
   }

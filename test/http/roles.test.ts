@@ -50,7 +50,7 @@ const granted = {
     POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
     DELETE ~/triggers/{trigger}
     POST ~/runs/{run}:keep ~/runs/{run}:release
-    POST ~/uploads:report ~/shares:list
+    POST ~/uploads:report ~/shares:list ~/nodes:probe
     GET ~/uploads/{upload} ~/secrets`,
 };
 

@@ -83,7 +83,16 @@ for (const { commit, level, said } of releases) {
     const aboutImages = ['pin', 'pinReply'];
     // These are sent only to nodes of level 5.
     const ofLevel5 = level < 5 ? [...aboutImages, 'backlog', 'wake'] : [];
-    const newer = [...ofLevel5, 'messagePart', 'started', 'recall', 'roster', 'rosterReply'];
+    const newer = [
+      ...ofLevel5,
+      'messagePart',
+      'started',
+      'recall',
+      'roster',
+      'rosterReply',
+      'findTools',
+      'foundTools',
+    ];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

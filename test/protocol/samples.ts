@@ -627,6 +627,8 @@ export const workMessages: WorkMessage[] = [
   { type: 'wake', name: 'anser', address: { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' } },
   { type: 'roster', id: 3, after: 'node-1' },
   { type: 'rosterReply', id: 3, beacons: [{ beacon: Uint8Array.of(1, 2), ageMs: 40 }], next: '' },
+  { type: 'findTools', id: 4, tools: [{ name: 'php', withVersion: true }] },
+  { type: 'foundTools', id: 4, found: [{ name: 'php', version: '8.3' }], missing: ['ruby'] },
   {
     type: 'pinReply',
     id: 7,

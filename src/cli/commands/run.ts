@@ -261,8 +261,8 @@ async function preparer(
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
   const { assertSomethingRuns, skipUnplaceable } =
     await import('../../pipeline/compile/skip-unplaceable.ts');
-  const { nodes } = await client.call('GET /api/v1/nodes');
-  const placeable = skipUnplaceable(spec, nodes);
+  const { probedNodes } = await import('../client/probed-nodes.ts');
+  const placeable = skipUnplaceable(spec, await probedNodes(client, spec));
   assertSomethingRuns(placeable);
   return placeable;
 }

@@ -4,3 +4,11 @@ export interface WantedTool {
   /** Whether the version matters. Only then does a node run the program to query its version. */
   readonly withVersion: boolean;
 }
+
+/** The result of one node's search. A tool whose probe has failed is in neither list. */
+export interface FoundTools {
+  readonly nodeId: string;
+  /** The version is '' if it was not requested, or if the tool does not report one. */
+  readonly found: readonly { readonly name: string; readonly version: string }[];
+  readonly missing: readonly string[];
+}

@@ -1,5 +1,7 @@
 /** Routes for cluster status, nodes and draining. */
+import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
+import { NAME_LENGTH_MAX, WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
 import type { NodeApi, NodeView, WriteOptions } from '../../runtime/api.ts';
 import { vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';
@@ -119,6 +121,41 @@ export const clusterOperations = [
         throw notImplemented('this node does not support waking nodes');
       return { sentBy: await api.wakeNode(node) };
     },
+  }),
+  operation('POST /api/v1/nodes:probe', {
+    summary: 'Search the nodes for tools',
+    role: 'runner',
+    isAudited: false,
+    description:
+      'Each node with slots searches its PATH, as it would for a run that requires the tools. Nodes that do not answer are omitted, and so are tools whose probe fails.',
+    body: z
+      .strictObject({
+        tools: z
+          .array(
+            z.strictObject({
+              name: z
+                .string()
+                .max(NAME_LENGTH_MAX)
+                .regex(/^[\w.+-]+$/),
+              withVersion: z.boolean(),
+            }),
+          )
+          .max(WANTED_TOOLS_MAX),
+      })
+      .meta({ examples: [{ tools: [{ name: 'php', withVersion: true }] }] }),
+    answer: z
+      .strictObject({
+        nodes: z.array(
+          z.strictObject({
+            nodeId: z.string(),
+            found: z.array(z.strictObject({ name: z.string(), version: z.string() })),
+            missing: z.array(z.string()),
+          }),
+        ),
+      })
+      .meta({ id: 'FoundTools' }),
+    hasOwnRoute: true,
+    handle: async ({ api }, { body }) => ({ nodes: (await api.findTools?.(body.tools)) ?? [] }),
   }),
   operation('POST /api/v1/cluster:recover', {
     summary: 'Recover from a permanent loss of quorum',

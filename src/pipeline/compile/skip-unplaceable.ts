@@ -20,6 +20,8 @@ export interface ListedNode {
   /** It is '' for an offline node of which only the platform and the slots are remembered. */
   readonly version: string;
   readonly capabilities: Capabilities;
+  /** The tools that the node has searched for without finding them. */
+  readonly missingTools?: readonly string[];
 }
 
 const NEVER = { text: 'false', under: 0, open: false, written: '' };
@@ -140,8 +142,8 @@ export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
 
 /**
  * Returns a function that says what the closest worker lacks. It returns '' if a worker may fit, or
- * if there is none to judge by. A tool counts only if the worker has reported its version, because a
- * node looks for most tools only while a run requires them.
+ * if there is none to judge by. A tool counts only if the worker has reported its version or its
+ * absence, because a node looks for most tools only on request.
  */
 function unmetRequirements(
   workers: readonly ListedNode[],
@@ -157,10 +159,12 @@ function unmetRequirements(
       function: '',
     };
     const [closest = []] = workers
-      .map(({ version, capabilities }) => {
+      .map(({ version, capabilities, missingTools = [] }) => {
         if (version === '') return lacking(remembered, capabilities);
-        const reported = Object.entries(requires.tools).filter(
-          ([tool]) => Object.hasOwn(capabilities.tools, tool) && capabilities.tools[tool] !== '',
+        const reported = Object.entries(requires.tools).filter(([tool]) =>
+          Object.hasOwn(capabilities.tools, tool)
+            ? capabilities.tools[tool] !== ''
+            : missingTools.includes(tool),
         );
         const tools = Object.fromEntries(reported);
         return lacking(requirementOf({ action, requires: { ...requires, tools } }), capabilities);

@@ -96,6 +96,24 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
       return requestWake(runtime.context, target, address, nodes);
     },
 
+    findTools(tools) {
+      const workers = nodeViews(runtime).filter(
+        (node) => node.capabilities.slots > 0 && !isOffline(runtime, node),
+      );
+      return new Promise((resolve) => {
+        if (runtime.context.stopped) return resolve([]);
+        const forget = runtime.context.onStop(() => resolve([]));
+        runtime.toolSearches.ask(
+          workers.map(({ nodeId }) => nodeId),
+          tools,
+          (answers) => {
+            forget();
+            resolve(answers);
+          },
+        );
+      });
+    },
+
     leave(options = {}) {
       const { context } = runtime;
       return new Promise((resolve) => {

@@ -90,4 +90,19 @@ scenario('each execution runs in its own environment', { size: 1 }, async (clust
       assert.match(view.stdout, /other, test \(win32\).*no node can run it.*item 1/s);
     },
   );
+
+  await step('--skip-unplaceable searches for tools that no run has required yet', async () => {
+    const needing = (tools: object): object => ({ requires: { tools }, run: 'true' });
+    const modules = {
+      fits: needing({ bash: '>=3' }),
+      old: needing({ bash: '1' }),
+      absent: needing({ 'no-such-tool': '*' }),
+    };
+    const { code, stdout, stderr } = await user.run(
+      `echo '${JSON.stringify({ modules })}' > tools.json; skein run tools.json --skip-unplaceable -o json`,
+    );
+    assert.equal(code, 0, stderr);
+    const { unplaceable = [] } = JSON.parse(stdout) as RunJson;
+    assert.deepEqual(unplaceable.map(({ name }) => name).sort(), ['absent', 'old']);
+  });
 });

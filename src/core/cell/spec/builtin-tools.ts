@@ -122,3 +122,8 @@ export const ownTools: Readonly<Record<string, string>> = {
 export function isOwnTool(name: string): boolean {
   return [MUSL_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) || Object.hasOwn(ownTools, name);
 }
+
+/** Whether a tool is a program on the PATH, unlike the built-in tools and shares. */
+export function isProgramTool(name: string): boolean {
+  return /^[\w.+-]+$/.test(name) && ![ENGINE_TOOL, SANDBOX_TOOL, PACKAGES_TOOL].includes(name);
+}

@@ -95,6 +95,7 @@
  *      `recall`.
  *    - Small blobs are made durable by a journal, and travel in the message `push`.
  *    - Members of a large cell report its `nodes`, and answer the message `roster`.
+ *    - Nodes answer the message `findTools`.
  *    - Runs have `retention`, with the tables `retention`, `keptRuns` and `retentionOverrides`, and
  *      the command `keep`. The command `retire` has `overrides` and `uncached`.
  *    - Results report `cpuMs` and `memoryExact`, and their logs may have a `summary`.
@@ -222,6 +223,8 @@ export const featureLevels = {
   unreadOfItems: 6,
   /** Outcomes keep their CPU time, and whether their peak memory is exact. */
   exactUsage: 6,
+  /** Nodes search for tools on request. */
+  toolSearches: 6,
   /** The key `failed-values`, its default and its warning. */
   alignedValues: 6,
   /** A finished run keeps the legacy names of its items. */

@@ -1,0 +1,57 @@
+/** Asks nodes which tools they have before a run requires them, and answers such requests. */
+import { isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
+import type { WorkMessage } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
+
+/** This is enough for a tool that lets two probes of its version time out. */
+const ANSWER_MS = 12_000;
+
+export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: 'foundTools' }>> {
+  constructor(context: NodeContext) {
+    super(context, { timeoutMs: ANSWER_MS });
+  }
+
+  /** @param done Gets no answer for a node that is unreachable, too slow or too old. */
+  ask(
+    nodes: readonly NodeId[],
+    tools: readonly WantedTool[],
+    done: (answers: readonly FoundTools[]) => void,
+  ): void {
+    const { self, level, ports } = this.context;
+    const answers: FoundTools[] = [];
+    this.start({
+      to: nodes,
+      send: (id, node) =>
+        supports(
+          node === self ? level : Math.min(level, ports.transport.levelOf(node)),
+          'toolSearches',
+        ) && this.context.sendWork(node, { type: 'findTools', id, tools }),
+      onReply: ({ found, missing }, nodeId) => {
+        answers.push({ nodeId, found, missing });
+        return 'final';
+      },
+      done: () => done(answers),
+    });
+  }
+
+  answer(from: NodeId, { id, tools }: Extract<WorkMessage, { type: 'findTools' }>): void {
+    const { context } = this;
+    const { toolFinder } = context.ports;
+    if (toolFinder === undefined)
+      return void context.sendWork(from, { type: 'foundTools', id, found: [], missing: [] });
+    const programs = tools.filter(({ name }) => isProgramTool(name));
+    toolFinder.find(programs, (versions, failures) => {
+      if (context.stopped) return;
+      const names = programs.map(({ name }) => name).filter((name) => failures?.has(name) !== true);
+      const found = names.flatMap((name) =>
+        versions.has(name) ? [{ name, version: versions.get(name)! }] : [],
+      );
+      const missing = names.filter((name) => !versions.has(name));
+      context.sendWork(from, { type: 'foundTools', id, found, missing });
+    });
+  }
+}
