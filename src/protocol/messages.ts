@@ -400,7 +400,7 @@ export const workMessage = union({
   foundTools: struct({
     id: count,
     found: list(struct({ name, version: name }), WANTED_TOOLS_MAX),
-    missing: list(name, WANTED_TOOLS_MAX),
+    missing: values(name, WANTED_TOOLS_MAX),
   }),
 });
 

@@ -6,6 +6,7 @@ import { NOTE } from './ledger.ts';
 
 interface ModuleText {
   readonly run?: string;
+  readonly steps?: readonly { readonly run: string }[];
   readonly wait?: { readonly message: string };
   readonly needs?: readonly string[];
   readonly if?: string;
