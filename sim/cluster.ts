@@ -2,6 +2,8 @@
  * The simulated cluster: nodes that run the production runtime on simulated ports, observed by the
  * checkers. It can boot, kill and pause nodes; callers decide when.
  */
+import type { Clock } from '../src/ports/clock.ts';
+import type { Repositories } from '../src/ports/repositories.ts';
 import { evaluateCondition } from '../src/pipeline/expressions/condition.ts';
 import { simTriggerCompiler } from './ports/trigger-compiler.ts';
 import { COMPUTING_FUNCTION } from './workload/bundles.ts';
@@ -131,6 +133,8 @@ export class Cluster {
   onNote: ((node: SimNode, note: Note) => void) | undefined;
   /** Optional listener for Wake-on-LAN packets. */
   onWakePacket: ((from: SimNode, mac: string) => void) | undefined;
+  /** Gives a node its access to followed repositories. It is asked at each call. */
+  repositories: ((node: SimNode, clock: Clock) => Repositories) | undefined;
   readonly #byId: ReadonlyMap<NodeId, SimNode>;
   readonly #beacons = new Map<string, Beacon>();
   /** All receivers of a gossiped beacon get the same array, which is faster to look up. */
@@ -267,6 +271,10 @@ export class Cluster {
         packages: node.packages.port(process),
         notifier: this.receivers.notifier(node.name, process),
         compileTrigger: simTriggerCompiler(node, process),
+        repositories: {
+          list: (repository, done) => this.repositories!(node, process).list(repository, done),
+          prepare: (request, done) => this.repositories!(node, process).prepare(request, done),
+        },
         nextTime: simulatedNextTime,
         sendWakePacket: ({ mac }, done) => {
           this.onWakePacket?.(node, mac);

@@ -30,6 +30,7 @@ const layers = {
     'packs',
     'answers',
     'triggers',
+    'repositories',
     'snapshot',
     'merge',
     // No rule may import these, or a change of cache keys would change how a log replays.

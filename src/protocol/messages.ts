@@ -555,7 +555,7 @@ export type { ClientRequest };
  */
 export type WriteRequest = Exclude<
   ClientRequest,
-  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' }
+  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' | 'revisions' | 'build' }
 >;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;

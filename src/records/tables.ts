@@ -5,6 +5,7 @@
 import { tokenValue } from './access.ts';
 import { backfillValue, triggerTimes } from './automation/backfill.ts';
 import { COMMIT_STATUSES_MAX, commitStatus } from './automation/commit-status.ts';
+import { knownRefs, REF_ROWS, repositoryState } from './automation/build-queue.ts';
 import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
@@ -399,6 +400,21 @@ export const tables = {
     key: 'trigger id and digest of a commit and an event',
     value: commitStatus,
     keysMax: COMMIT_STATUSES_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes the next two, from level 6 on (`core/cell/repositories`). */
+  repositories: {
+    kind: 'object',
+    key: 'trigger id',
+    value: repositoryState,
+    keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  repositoryRefs: {
+    kind: 'object',
+    key: 'digest of a trigger id and a URL, and a row number',
+    value: knownRefs,
+    keysMax: REF_ROWS * TRIGGERS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -42,6 +42,8 @@ import { applyOnce } from './state/writes.ts';
 import { stepBackfill } from './triggers/backfill/step.ts';
 import { addBackfill, cancelBackfills } from './triggers/backfill/write.ts';
 import { fire } from './triggers/fire.ts';
+import { reportRevisions } from './repositories/report.ts';
+import { settleBuild } from './repositories/settle.ts';
 import { forgetFiles } from './triggers/seen-files.ts';
 import { recordAlert } from './triggers/alerts.ts';
 import { markTrigger } from './triggers/marks.ts';
@@ -181,6 +183,8 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   audit: (state, { changes }) => audit(state, changes),
   trigger: writeTrigger,
   fire,
+  revisions: reportRevisions,
+  build: settleBuild,
   backfill: addBackfill,
   backfillCancel: cancelBackfills,
   backfillStep: stepBackfill,

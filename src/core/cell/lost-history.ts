@@ -42,7 +42,10 @@ export function holdEffects(
     for (const { id, versions } of rows) {
       const { on, spec } = triggerValueOf(versions[0]);
       if (on.webhook !== undefined && hasEffects(decodeStoredRun(spec))) webhooks.add(name);
-      if (on.schedule.length === 0 && on.files === undefined) continue;
+      // Any commit of a repository may have effects.
+      if (on.repository !== undefined) triggers.add(name);
+      if (on.repository?.webhookSecret) webhooks.add(name);
+      if (on.schedule.length === 0 && (on.files ?? on.repository) === undefined) continue;
       // A missed time fires before the leader would raise the level.
       if (!supports(state.level, 'mergeFacts'))
         apply(state, state.appliedIndex + 1, {

@@ -18,8 +18,9 @@ import {
   whole,
   type Infer,
 } from '../shape.ts';
+import { APPROVERS_MAX } from './wait-limits.ts';
 
-/** Secrets, patterns per secret, and approvers of a followed repository. @limit triggers */
+/** Secrets, and patterns per secret, of a followed repository. @limit triggers */
 export const REPOSITORY_ENTRIES_MAX = 64;
 /** Shortest interval at which a repository is polled. @limit triggers */
 export const REPOSITORY_POLL_MS_MIN = 1000;
@@ -62,7 +63,7 @@ export const repositorySettings = struct({
   /** Runs get no secrets but these. */
   grants: list(secretGrant, REPOSITORY_ENTRIES_MAX),
   /** Who may approve a fork's commit. If it is empty, anyone who may answer approvals can. */
-  approvers: names,
+  approvers: values(name, APPROVERS_MAX),
   /** The parameters of every run, as they are written after `-p`. */
   params: textMap(text(ENV_VALUE_LENGTH_MAX), ENTRIES_PER_RECORD_MAX),
   /** The address of the web UI, to which commit statuses link. */

@@ -25,6 +25,7 @@ export const problemCodes = [
   'secret-unavailable',
   'overdue',
   'elsewhere',
+  'poll-failed',
 ] as const;
 export type ProblemCode = (typeof problemCodes)[number];
 

@@ -104,6 +104,7 @@ export const triggerPause = struct({ reason: text(OCCASION_LENGTH_MAX), by: who 
  * - `refused`: the cluster refused the run, for example because of one of its limits.
  * - `fetching`: a node was fetching the source files, and has reported nothing since.
  * - `failed`: a node could not prepare the run.
+ * - `ignored`: a commit of a followed repository was filtered out or superseded.
  */
 export const skipReasons = [
   'overlap',
@@ -115,6 +116,7 @@ export const skipReasons = [
   'refused',
   'fetching',
   'failed',
+  'ignored',
 ] as const;
 export type SkipReason = (typeof skipReasons)[number];
 
@@ -127,6 +129,8 @@ export const pushedRef = struct({
   commit,
   /** The name of the repository, such as `team/app`, unless the trigger's `source` decides it. */
   repository: added(6, name),
+  /** The number of a pull request. `branch` and `tag` are then ''. */
+  pullRequest: added(6, whole(1, Number.MAX_SAFE_INTEGER)),
 });
 export type PushedRef = Infer<typeof pushedRef>;
 

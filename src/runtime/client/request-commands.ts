@@ -16,6 +16,9 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
   const request = requestAtLevel(given, leader.level);
   const now = leader.stamp();
   switch (request.type) {
+    case 'build':
+      return [{ ...request, now, wall: leader.wall(), ...keyScheme(leader) }];
+    case 'revisions':
     case 'trigger':
     case 'triggerMark':
       return [{ ...request, now, wall: leader.wall() }];

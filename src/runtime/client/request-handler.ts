@@ -193,7 +193,13 @@ export class RequestHandler {
             message: `run ${reply.runId} must be sent with its values`,
           }),
         );
-      if (reply?.type !== 'run' || !reply.duplicate || request.type === 'fire') return done(reply);
+      if (
+        reply?.type !== 'run' ||
+        !reply.duplicate ||
+        request.type === 'fire' ||
+        request.type === 'build'
+      )
+        return done(reply);
       const run = leader.run(reply.run);
       inTurns(
         this.#context,
@@ -286,6 +292,7 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   const value = decodeValue('triggers', request.value);
   if (value === undefined) return request;
   if (value.on.expectMs !== undefined && level < featureLevels.triggerProblems) return undefined;
+  if (value.on.repository !== undefined && level < featureLevels.repositories) return undefined;
   if (needsCompiledTriggers(value) && level < featureLevels.compiledTriggers) return undefined;
   const spec = storedRunAt(level, value.spec);
   if (spec === undefined) return undefined;

@@ -13,6 +13,7 @@ const subjects = {
   triggerProblems: '`expect` and the problems of triggers',
   compiledTriggers: 'watched shares and schedules with a remote `source`',
   history: 'summaries of expired runs',
+  repositories: 'triggers that follow a repository',
   backfills: 'backfills',
   placement: 'placement policies',
   retention: 'retention settings and kept runs',

@@ -11,6 +11,7 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { CellEvent, Command, Reply, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import type { Contact, LeaderHint, StopReason, WorkMessage } from '../../protocol/messages.ts';
+import { Followers } from '../repositories/followers.ts';
 import { Compilations } from '../triggers/compilations.ts';
 import { Assigner } from './assigner.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -103,6 +104,7 @@ export class Leader {
   readonly #pauseReplies: PauseReplies;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
+  readonly #followers: Followers | undefined;
   readonly #compilations: Compilations;
   readonly #backfills: BackfillDriver;
   readonly workers: WorkerDesk;
@@ -264,6 +266,18 @@ export class Leader {
           done,
         ),
     });
+    const port = context.init.isRehearsal === true ? undefined : context.ports.repositories;
+    this.#followers =
+      port &&
+      new Followers({
+        context,
+        port,
+        state: () => replica.state,
+        propose: (command, done) => {
+          const keys = command.type === 'build' && this.hasOlderWorker && { legacyKeys: true };
+          replica.propose({ ...command, now: replica.stamp(), wall: replica.wall, ...keys }, done);
+        },
+      });
     this.#scaler = new Scaler({
       context,
       replica,
@@ -297,6 +311,7 @@ export class Leader {
     this.#tickTimer.cancel();
     this.#results.stop();
     this.#compilations.stop();
+    this.#followers?.stop();
     this.#pauseReplies.stop();
     this.workers.stop();
     this.#conditions.stop();
@@ -680,6 +695,7 @@ export class Leader {
     this.#compilations.sweep();
     this.scheduler.tick();
     this.#backfills.tick();
+    if (!this.planning.isDelayed) this.#followers?.tick();
     this.#repair.tick(now);
     if (!this.planning.isDelayed) this.#scaler.tick(now);
   }

@@ -1,4 +1,5 @@
 /** Starts, lists and cancels backfills, on any node. `trigger` is a name or an ID. */
+import { noBackfills } from '../../core/cell/triggers/backfill/write.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { actionFor, type TimeStatus } from '../../core/cell/triggers/backfill/action.ts';
 import { seriesOf } from '../../core/cell/occasions/series.ts';
@@ -128,6 +129,7 @@ export class BackfillApi {
     { name, id, on }: TriggerView,
     { from, to }: { from: number; to: number },
   ): Promise<ScheduledTime[]> {
+    if (on.repository !== undefined) throw invalid(noBackfills(name));
     if (on.schedule.length === 0) throw invalid(`trigger ${name} has no schedule`);
     const { context } = this.#runtime;
     const next = context.ports.nextTime ?? nextTime;

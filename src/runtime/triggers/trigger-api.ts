@@ -24,7 +24,11 @@ import type { ReadOptions, WriteOptions } from '../api/requests.ts';
 import type {
   FireAnswer,
   FireRequest,
+  FollowDefinition,
+  ManualBuild,
   PutTriggerOptions,
+  ReportAnswer,
+  ReportRequest,
   TriggerApi,
   TriggerDefinition,
   TriggerSummary,
@@ -37,6 +41,7 @@ import { promised } from '../client/promised.ts';
 import { unavailable } from '../client/unavailable.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { RepositoryApi } from '../repositories/repository-api.ts';
 import { encodeRun, tooLarge } from './encode-run.ts';
 import { skipMessage } from './views.ts';
 
@@ -45,10 +50,12 @@ type Write = Extract<ClientRequest, { type: 'trigger' }>;
 export class RuntimeTriggerApi implements TriggerApi {
   readonly #runtime: NodeRuntime;
   readonly #client: ClusterClient;
+  readonly #repositories: RepositoryApi;
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
     this.#client = new ClusterClient(runtime);
+    this.#repositories = new RepositoryApi(runtime, this);
   }
 
   async put(
@@ -79,6 +86,8 @@ export class RuntimeTriggerApi implements TriggerApi {
       options,
       definition.spec,
     ).catch((error: unknown) => {
+      if (definition.on.repository && isSkeinError(error, 'VERSION_MISMATCH'))
+        throw unavailable('repositories');
       if (needsCompiledTriggers(definition) && isSkeinError(error, 'VERSION_MISMATCH'))
         throw unavailable('compiledTriggers');
       const needsExpect = definition.on.expectMs !== undefined;
@@ -164,15 +173,7 @@ export class RuntimeTriggerApi implements TriggerApi {
 
   async fire(request: FireRequest): Promise<FireAnswer> {
     const { trigger, version, occasion, spec, file, fileTimes, withheld, push, by } = request;
-    if (occasion.kind !== 'manual' && this.#runtime.context.init.isRehearsal === true)
-      throw new SkeinError(
-        'REQUEST_INVALID',
-        'this node rehearses a restore, and fires no triggers',
-        {
-          status: 409,
-          hint: 'Start the trigger by hand with `skein trigger run`.',
-        },
-      );
+    if (occasion.kind !== 'manual') this.#refuseInRehearsal();
     const lengthMax = supports(this.#runtime.cellLevel, 'compiledTriggers')
       ? FIRED_SPEC_LENGTH_MAX
       : TRIGGER_SPEC_LENGTH_MAX;
@@ -194,13 +195,37 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(fileTimes && { fileTimes }),
       ...(push && { push }),
     };
-    const reply = await this.#request(fire, request, spec);
-    if (reply.type === 'run')
-      return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
-    if (reply.type !== 'skipped')
-      throw new SkeinError('REQUEST_INVALID', `unexpected reply ${reply.type} to a trigger`);
-    const { reason, detail } = reply;
-    return { outcome: 'skipped', reason, message: skipMessage(reason, detail) };
+    return answerOf(await this.#request(fire, request, spec));
+  }
+
+  follow(
+    name: string,
+    definition: FollowDefinition,
+    options: PutTriggerOptions = {},
+  ): Promise<TriggerView> {
+    return this.#repositories.follow(name, definition, options);
+  }
+
+  async report(request: ReportRequest): Promise<ReportAnswer> {
+    this.#refuseInRehearsal();
+    return this.#repositories.report(request);
+  }
+
+  async build(request: ManualBuild): Promise<FireAnswer> {
+    const occasion = occasionId(request.requestKey ?? this.#runtime.context.newWriteId());
+    return answerOf(await this.#repositories.build(request, occasion));
+  }
+
+  #refuseInRehearsal(): void {
+    if (this.#runtime.context.init.isRehearsal === true)
+      throw new SkeinError(
+        'REQUEST_INVALID',
+        'this node rehearses a restore, and fires no triggers',
+        {
+          status: 409,
+          hint: 'Start the trigger by hand with `skein trigger run`.',
+        },
+      );
   }
 
   #writeId({ requestKey }: WriteOptions, operation: readonly string[]): string {
@@ -231,6 +256,15 @@ export class RuntimeTriggerApi implements TriggerApi {
       throw isSkeinError(error, 'VERSION_MISMATCH') ? unsupported(spec) : error;
     });
   }
+}
+
+function answerOf(reply: Reply): FireAnswer {
+  if (reply.type === 'run')
+    return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
+  if (reply.type !== 'skipped')
+    throw new SkeinError('REQUEST_INVALID', `unexpected reply ${reply.type} to a trigger`);
+  const { reason, detail } = reply;
+  return { outcome: 'skipped', reason, message: skipMessage(reason, detail) };
 }
 
 /** Makes `node` watch the directory of a file trigger that names no node, labels or share. */

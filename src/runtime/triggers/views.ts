@@ -11,6 +11,7 @@ import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
+import { repositoryView } from '../repositories/views.ts';
 import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
 
@@ -37,6 +38,7 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
     case 'fetching':
       return `no run yet: ${detail}; if that node has stopped since, deliver it again`;
     case 'failed':
+    case 'ignored':
       return detail;
     case 'changed':
       return 'the trigger was edited in the meantime';
@@ -102,6 +104,7 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
     ...(succeededAt !== undefined && { succeededAt }),
     liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
+    ...(value.on.repository && { repository: repositoryView(state, row) }),
     ...problemView(state, row.id),
   };
 }

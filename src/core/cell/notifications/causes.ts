@@ -7,7 +7,7 @@ import { ok, type Applied } from '../spec/reply.ts';
 import { moduleName } from '../state/accessors.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { isFired } from '../state/trigger-runs.ts';
+import { isApprovalRun, isFired } from '../state/trigger-runs.ts';
 import { occasionText, subjectOf } from '../occasions/subject.ts';
 import { describe, failureDetails, type Details } from './occurrences.ts';
 import { owe } from './outbox.ts';
@@ -29,6 +29,7 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  * trigger has replaced it and its work is lost.
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
+  if (isApprovalRun(run)) return;
   if (state.tables.undelivered.rows.size > 0) forgetUnlisted(state, run);
   if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);

@@ -7,7 +7,8 @@ import { supports } from '../spec/level.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { isFired, occasionKey, triggerIdOf } from '../state/trigger-runs.ts';
+import { isApprovalRun, isFired, occasionKey, triggerIdOf } from '../state/trigger-runs.ts';
+import { queueIfApproved } from './build-queue.ts';
 import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';
 import { noteResult } from './ran-times.ts';
 import { overlapOf, triggerRow, triggerValueOf } from './rows.ts';
@@ -40,7 +41,10 @@ export function withOccasion(
     ...(repeated
       ? workOfRepeat(spec, repeated.spec)
       : workOfChanges(spec, decodeStoredRun(stored))),
-    queued: overlapOf(on, spec.trigger.kind) !== 'allow',
+    // The `overlap` of a build comes from its commit.
+    queued: repeated?.spec.occasion?.build
+      ? repeated.spec.occasion.queued
+      : overlapOf(on, spec.trigger.kind) !== 'allow',
     rerunOf: before?.runId ?? '',
   };
   return { ...spec, occasion };
@@ -85,7 +89,9 @@ export function recordResult(state: CellState, run: RunRecord): void {
   const trigger = triggerIdOf(run);
   if (trigger === '' || !supports(state.level, 'triggerResults')) return;
   const { name, time } = run.spec.trigger!;
-  if (triggerRow(state, name, trigger) === undefined) return;
+  const row = triggerRow(state, name, trigger);
+  if (row === undefined) return;
+  if (isApprovalRun(run)) return queueIfApproved(state, row, run);
   // A backfill does not show that the schedule works.
   if (run.phase === 'succeeded' && run.spec.trigger!.backfill !== true)
     recordSuccess(state, trigger, Math.min(Math.max(run.finishedAt, time), TRIGGER_TIME_MAX));

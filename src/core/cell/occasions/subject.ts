@@ -36,9 +36,22 @@ export function subjectOf({ occasion, git }: Pick<RunSpec, 'occasion' | 'git'>):
 }
 
 /** Returns a phrase such as `branch main, commit 0123456789ab`, or '' if the subject is empty. */
-export function subjectText({ file, branch, tag, commit, repository = '' }: Subject): string {
+export function subjectText({
+  file,
+  branch,
+  tag,
+  commit,
+  repository = '',
+  pullRequest,
+}: Subject): string {
   if (file !== '') return `file ${file}`;
-  return Object.entries({ branch, tag, commit: commit.slice(0, COMMIT_LENGTH_SHOWN), repository })
+  return Object.entries({
+    branch,
+    tag,
+    'pull request': pullRequest ?? '',
+    commit: commit.slice(0, COMMIT_LENGTH_SHOWN),
+    repository,
+  })
     .flatMap(([label, value]) => (value === '' ? [] : `${label} ${value}`))
     .join(', ');
 }
@@ -96,6 +109,9 @@ export function workOfOccasion(
     const work = digestOf([
       ...(push.tag === '' ? [] : ['tag', push.tag]),
       ...repositoryParts(push),
+      ...(push.pullRequest === undefined ? [] : ['pull request', String(push.pullRequest)]),
+      // A manual build of a followed repository may have other parameters.
+      ...(kind === 'manual' && given?.git?.event ? changedParams(given, undefined) : []),
     ]);
     return { subject: { ...none, ...push, commit }, work };
   }

@@ -6,7 +6,7 @@ import { addPart, lastPartOf } from '../state/requests.ts';
 import type { CellState } from '../state/state.ts';
 
 type Part = CommandOf<'commandPart'>;
-const divisible = ['results', 'unpack', 'fire', 'backfillStep'] as const;
+const divisible = ['results', 'unpack', 'fire', 'backfillStep', 'revisions', 'build'] as const;
 type Divisible = CommandOf<(typeof divisible)[number]>;
 
 export function isDivisible(command: Command): command is Divisible {

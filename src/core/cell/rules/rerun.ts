@@ -2,6 +2,7 @@
  * Reruns a finished run as a new run with the same spec, optionally reusing the results of
  * succeeded modules.
  */
+import { repeatProblem } from '../occasions/stand-ins.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { storedLength } from '../state/execution-log.ts';
@@ -70,6 +71,8 @@ export function* prepareRerun(
       code: 'RUN_LIVE',
       message: `run ${before.shortId} has not finished yet; only finished runs can be rerun`,
     };
+  const unrepeatable = repeatProblem(before);
+  if (unrepeatable !== undefined) return unrepeatable;
   if (unfinishedLists(state, before).length > 0)
     return {
       code: 'PARAM_INVALID',

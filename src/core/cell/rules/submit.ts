@@ -53,6 +53,7 @@ import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../occasions/results.ts';
+import { repeatProblem } from '../occasions/stand-ins.ts';
 import { runsOnEveryNode } from '../spec/foreach-spec.ts';
 import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 
@@ -119,6 +120,8 @@ function* prepareSpec(
   if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
     return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
   const before = spec.trigger && spec.resumes && findRun(state, spec.resumes.run);
+  const unrepeatable = before && repeatProblem(before);
+  if (unrepeatable !== undefined) return unrepeatable;
   if (!supports(state.level, 'everyNode') && spec.modules.some(runsOnEveryNode))
     return { code: 'REQUEST_INVALID', message: needsNewer(EVERY_NODE_FEATURE).message };
   return yield* newRunInSlices(

@@ -8,6 +8,7 @@
  */
 import { actor, change } from '../../../records/access.ts';
 import { backfillFields } from '../../../records/automation/backfill.ts';
+import { buildFields, revisionsFields } from '../../../records/automation/build-queue.ts';
 import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
 import { secretTriggers } from '../../../records/automation/secret.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
@@ -812,6 +813,20 @@ export const commands = {
       audit,
     },
     request: { position: 25 },
+  },
+  /** Queues the revisions of a followed repository, or records its baseline. */
+  revisions: {
+    since: 6,
+    ...unlessClosed,
+    fields: { now, wall, ...revisionsFields },
+    request: { position: 26 },
+  },
+  /** Starts the run for a revision, or records why there is none. */
+  build: {
+    since: 6,
+    ...newWork,
+    fields: { now, wall, ...buildFields, legacyKeys, by },
+    request: { position: 27 },
   },
 } as const satisfies Record<string, CommandRow>;
 

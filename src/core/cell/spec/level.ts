@@ -105,6 +105,8 @@
  *    - Secrets may have `triggers`, with the command `limitSecret` and the query `triggerSecret`.
  *      Triggers have `byAdmin`, their command has `isAdmin`, and an occasion has `trustedVersion`.
  *      Deleting a secret leaves a tombstone for each of its versions.
+ *    - Triggers may follow a `repository`: the tables `repositories` and `repositoryRefs`, the
+ *      commands `revisions` and `build`, and the query `handledCommit`. An occasion has a `build`.
  */
 export const LEVEL = 6;
 
@@ -263,6 +265,8 @@ export const featureLevels = {
   auditedWrites: 6,
   /** A secret can be limited to triggers. */
   limitedSecrets: 6,
+  /** A trigger can follow a repository. */
+  repositories: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

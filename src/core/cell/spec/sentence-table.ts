@@ -165,6 +165,9 @@ export const notes = {
 export const reasons = {
   cancelled: { stored: 'cancelled' },
   replaced: { stored: 'replaced by run {run} of group {group}' },
+  approvalReplaced: { stored: 'a newer run asks for the approval of this pull request' },
+  pullRequestClosed: { stored: 'the pull request was closed' },
+  repositoryUnfollowed: { stored: 'the repository is no longer followed' },
   replacedByTrigger: { stored: 'replaced by run {run} of the same trigger' },
   overtaken: {
     stored: 'replaced by run {run} of group {group}, which is newer and started during a partition',

@@ -63,8 +63,22 @@ export function holdCapacity(state: CellState, id: string): number {
 /** Returns the unfinished runs of a trigger that count for `overlap`, oldest first. */
 export function liveRunsOf(state: CellState, id: string): RunRecord[] {
   return unfinishedRunsOf(state, id).filter(
-    (run) => !isHeldByRestore(state, run) && !isBackfilled(run),
+    (run) => !isHeldByRestore(state, run) && !isBackfilled(run) && !isApprovalRun(run),
   );
+}
+
+/** Whether a run only asks if a fork's commit may run. Strangers cause these, so they block nothing. */
+export function isApprovalRun({ spec }: RunRecord): boolean {
+  return spec.occasion?.build?.role === 'approval';
+}
+
+export function approvalRunsOf(state: CellState, id: string): RunRecord[] {
+  return unfinishedRunsOf(state, id).filter(isApprovalRun);
+}
+
+/** Returns the ref that a run of a followed repository builds. `overlap` applies within one ref. */
+export function refOf({ spec }: RunRecord): string | undefined {
+  return spec.occasion?.build?.revision.ref;
 }
 
 function unfinishedRunsOf({ runs }: CellState, id: string): RunRecord[] {
@@ -93,6 +107,7 @@ export function queuedBehind(state: CellState, run: RunRecord): RunRecord | unde
   const ahead = liveRunsOf(state, id).findLast(
     (other) =>
       blocks(other) &&
+      refOf(other) === refOf(run) &&
       (other.number < run.number || other.startedAt !== 0 || (hasHold && !isQueued(other))) &&
       (run.group === null || other.group !== run.group),
   );

@@ -3,6 +3,7 @@
  * none. See docs/internals/triggers.md.
  */
 import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
+import type { Build } from '../../../records/automation/repository.ts';
 import {
   CATCH_UP_DEFAULT_MS,
   FETCHING_PER_TRIGGER_MAX,
@@ -36,12 +37,13 @@ import { answerForKey } from '../state/requests.ts';
 import { earlierRunsOf } from '../state/requests/facts.ts';
 import { findTombstone } from '../state/tombstones.ts';
 import { newRun } from '../state/run-record.ts';
-import { isRunFinal, type CellState } from '../state/state.ts';
-import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { holdCapacity, liveRunsOf, occasionKey, refOf } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from '../occasions/progress.ts';
 import { dropsFields, keepsStandIn } from '../occasions/older-node.ts';
+import { enqueue, queuedBuild, repositoryStateOf, spaceIn } from '../occasions/build-queue.ts';
 import { outlineOf } from './outline.ts';
 import { advance, record } from './progress.ts';
 import {
@@ -64,6 +66,12 @@ const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrig
 export interface Fire extends CommandOf<'fire'> {
   /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
   readonly isBackfill?: true;
+  /** Set for a revision of a followed repository. `since` is that of its entry in the queue. */
+  readonly repository?: {
+    readonly build: Build;
+    readonly overlap: ReturnType<typeof overlapOf>;
+    readonly since: number;
+  };
 }
 
 export function fire(state: CellState, command: Fire): Applied {
@@ -113,7 +121,7 @@ function timeOf({ kind, occasion, wall }: Fire): number {
 }
 
 /** Returns the reply for an occasion that already has a run. The history outlasts request keys. */
-function earlierRun(state: CellState, { row, kind, occasion }: Fire): Reply | undefined {
+export function earlierRun(state: CellState, { row, kind, occasion }: Fire): Reply | undefined {
   const known = answerForKey(state, occasionKey(row, kind, occasion));
   if (known !== undefined) return known;
   const fired = firedEntry(state, row, { kind, occasion });
@@ -213,19 +221,23 @@ function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
 function entryOf(state: CellState, command: Fire, known?: Subject): Occasion {
   const { kind, occasion: id, push } = command;
   const time = timeOf(command);
-  const hasSubject = kind === 'webhook' && supports(state.level, 'triggerResults');
+  const hasSubject =
+    (kind === 'webhook' || command.repository !== undefined) &&
+    supports(state.level, 'triggerResults');
   const subject = hasSubject ? (known ?? (push && { file: '', ...push })) : undefined;
   const entry = { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' } as const;
   return { ...entry, ...(subject && { subject }), ...(command.isBackfill && { backfill: true }) };
 }
 
-function skip(
+export function skip(
   state: CellState,
   command: Fire,
   reason: SkipReason,
   { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
 ): Applied {
-  recordSkip(state, command, { ...entryOf(state, command), outcome: reason, run, detail });
+  // The refusal of a commit's pipeline gets a run of its own.
+  if (reason !== 'refused' || command.repository?.build.role !== 'pipeline')
+    recordSkip(state, command, { ...entryOf(state, command), outcome: reason, run, detail });
   return only({ type: 'skipped', reason, detail: run || detail });
 }
 
@@ -243,23 +255,45 @@ function canFetch(state: CellState, { row, occasion }: Fire): boolean {
   return others.length < FETCHING_PER_TRIGGER_MAX;
 }
 
+/** Queues a scheduled time of a followed repository. Its stored run never starts. */
+function queueTime(state: CellState, row: Row, command: Fire): Applied {
+  if (command.kind !== 'schedule' || command.isBackfill === true)
+    return skip(state, command, 'refused', {
+      detail: 'the trigger follows a repository; use `skein trigger run` on an up-to-date node',
+    });
+  if (spaceIn(repositoryStateOf(state, row).queue).build <= 0)
+    return skip(state, command, 'refused', { detail: 'too many commits wait to be built' });
+  enqueue(state, row, queuedBuild({ ref: 'HEAD', commit: '' }, timeOf(command), command.occasion));
+  return only(ok);
+}
+
+/** Whether `overlap` applies to a run. A schedule and a push neither skip nor replace each other. */
+function overlaps({ repository, kind }: Fire, run: RunRecord): boolean {
+  if (repository === undefined) return true;
+  const isAlike = (kind === 'schedule') === (run.spec.trigger!.kind === 'schedule');
+  return isAlike && refOf(run) === repository.build.revision.ref;
+}
+
 export function start(state: CellState, row: Row, command: Fire): Applied {
   const { name, kind, occasion, legacyKeys, by, isBackfill = false } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
-  const overlap = isBackfill ? 'allow' : overlapOf(on, kind);
+  const build = command.repository?.build;
+  if (on.repository !== undefined && (build === undefined || command.spec === ''))
+    return queueTime(state, row, command);
+  const overlap = isBackfill ? 'allow' : (command.repository?.overlap ?? overlapOf(on, kind));
   const given = decodeStoredRun(command.spec || stored);
   const held = isBackfill ? undefined : holdReason(state, command, given);
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
   // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
-  const isAlone = isBackfill || held !== undefined;
+  const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
   const live = isAlone ? [] : liveRunsOf(state, row.id);
-  const earlier = live.find((run) => !isInTransit(state, run.number));
+  const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier.runId });
-  const current = live.filter((run) => cancelledFor(run) === undefined);
+  const current = live.filter((run) => overlaps(command, run) && cancelledFor(run) === undefined);
   const staying = overlap === 'replace' ? live.length - current.length : live.length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
@@ -300,7 +334,14 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const made = {
     ...own,
     ...(supports(state.level, 'triggerResults') && {
-      occasion: { trigger: row.id, id: occasion, ...work, queued, rerunOf: '' },
+      occasion: {
+        trigger: row.id,
+        id: occasion,
+        ...work,
+        queued,
+        rerunOf: '',
+        ...(build && { build }),
+      },
     }),
     ...(hasNames && { given: names }),
     trigger: { name, kind, time: timeOf(command), queued, ...(isBackfill && { backfill: true }) },
@@ -328,9 +369,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     setOrigins(state, number, []);
     return skip(state, command, 'refused', { detail: reply.message });
   }
-  record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
+  if (build?.role !== 'approval')
+    record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
   // A pause that was ended by a clock far ahead must not cover the times that fire after it.
-  if (kind === 'schedule' && !isBackfill) endPauses(state, row.id, timeOf(command) - 1);
+  if (kind === 'schedule' && !isBackfill && !build) endPauses(state, row.id, timeOf(command) - 1);
   if (held !== undefined) {
     const pause = { now: state.now, run: number, on: true, reason: held };
     events.push(...runPause(state, { type: 'runPause', ...pause }).events);
@@ -358,6 +400,8 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
 function sharedOrigin(state: CellState, command: Fire): Origin | undefined {
   const { row, version, kind, occasion, spec, name } = command;
   if (kind === 'manual' || mutant(state.hooks, 'trigger-origin-local')) return undefined;
+  // A problem is not part of the run's text, and two cells may have found different ones.
+  if (command.repository?.build.role === 'problem') return undefined;
   // A removed run of this occasion had that origin, and its tombstone and cancel still name it.
   const key = occasionKey(row, kind, occasion);
   if (findTombstone(state, key) !== undefined || earlierRunsOf(state, key).length > 0)

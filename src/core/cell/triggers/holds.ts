@@ -20,7 +20,7 @@ const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   recovery: 'recovered from a damaged log: its trigger may have run it before the recovery',
 };
 
-type Fire = CommandOf<'fire'>;
+type Fire = CommandOf<'fire'> & { readonly repository?: { readonly since: number } };
 
 function holdOf({ tables }: CellState, id: string): TriggerHold | undefined {
   const version = tables.triggerHolds.rows.get(id)?.[0]?.versions[0];
@@ -58,7 +58,8 @@ export function holdReason(
 }
 
 /** Returns the earliest time at which the original cluster could have acted on an occasion. */
-function dueSince({ kind, occasion, wall, fileTimes }: Fire): number {
+function dueSince({ kind, occasion, wall, fileTimes, repository }: Fire): number {
+  if (repository !== undefined) return repository.since;
   if (kind === 'schedule') return Number(occasion);
   if (kind !== 'files') return Infinity;
   // A watcher of an older version reports no times, so its file may be of any age.

@@ -33,7 +33,7 @@ export function outlineOf({ versions: [version] }: Row): Outline {
     const ofReceivers = (spec?.notify ?? []).flatMap(({ url }) =>
       Array.from(url.matchAll(SECRET_REFERENCE), ([, name]) => name),
     );
-    for (const name of [on.webhook?.secret, sourceSecret, ...ofReceivers])
+    for (const name of [...secretsOfSettings(on), sourceSecret, ...ofReceivers])
       if (name !== undefined && name !== '') secrets.set(name, true);
     return {
       spec: { name: spec?.name ?? '', ...(spec?.notify && { notify: spec.notify }) },
@@ -42,6 +42,12 @@ export function outlineOf({ versions: [version] }: Row): Outline {
         spec !== undefined && (placeholders.some(isSourceParam) || usesShares(spec)),
     };
   });
+}
+
+export function secretsOfSettings({ webhook, repository }: TriggerValue['on']): string[] {
+  return [webhook?.secret, repository?.tokenSecret, repository?.webhookSecret].flatMap(
+    (name) => name || [],
+  );
 }
 
 /** Whether a trigger's settings need the feature `compiledTriggers`, whatever its run contains. */

@@ -9,6 +9,7 @@ import {
 } from '../occasions/progress.ts';
 import type { CellState } from '../state/state.ts';
 import { noteOccasion, settleRanTimes } from '../occasions/ran-times.ts';
+import { settleRepositories } from '../occasions/build-queue.ts';
 import { settleBackfills } from './backfill/rows.ts';
 import { settleSeenFiles } from './seen-files.ts';
 import { settleWatchers } from './watchers.ts';
@@ -36,5 +37,6 @@ export function settleProgress(state: CellState): void {
   settleWatchers(state, ids);
   settleRanTimes(state, ids);
   settleBackfills(state, ids);
+  settleRepositories(state);
   combineCopies(state);
 }

@@ -17,6 +17,11 @@ import type { CellState } from '../state/state.ts';
 import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 import { closeAlerts } from './alerts.ts';
+import { cancelApprovals } from './approvals.ts';
+import { secretsOfSettings } from './outline.ts';
+import { repositoryStateOf, settleRepositories } from '../occasions/build-queue.ts';
+import { repositoryOf } from '../occasions/known-refs.ts';
+import { isStandIn } from '../occasions/stand-ins.ts';
 import { dismiss } from './marks.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, triggerValueOf } from '../occasions/rows.ts';
@@ -27,13 +32,20 @@ import { endPauses, withdrawFrom } from './withdrawals.ts';
 type Write = CommandOf<'trigger'>;
 
 export function writeTrigger(state: CellState, command: Write): Applied {
+  const followed = (): string[] =>
+    (state.tables.triggers.rows.get(command.name) ?? []).filter(repositoryOf).map(({ id }) => id);
+  const before = followed();
   const reply = perform(state, command);
   if (reply === ok) {
     state.sharedRevision = state.appliedIndex;
     state.established = true;
     settleStatuses(state);
   }
-  return { reply, events: [] };
+  const ended = before.filter((id) => !followed().includes(id));
+  return {
+    reply,
+    events: ended.flatMap((id) => cancelApprovals(state, id, 'repositoryUnfollowed')),
+  };
 }
 
 function perform(state: CellState, command: Write): Reply {
@@ -115,10 +127,13 @@ function put(state: CellState, command: Write): Reply {
   if (isUnchanged && !isAdopted && before!.versions.length === 1) return ok;
   if (value.on.files && !old?.on.files && fileTriggers(state).length >= FILE_TRIGGERS_MAX)
     return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
+  const misfit = repositoryProblem(state, value, spec, before);
+  if (misfit !== undefined) return refuse('REQUEST_INVALID', `trigger ${name} ${misfit}`);
   const row = { key: name, row: id, value: text, write: writeOf(state, command) };
   const reply = putRow(table, tables.triggers, row, state.now);
   const [after] = named();
   if (reply !== ok || after === undefined) return reply;
+  if (old?.on.repository !== undefined) settleRepositories(state);
   // A new schedule starts now. An unchanged one keeps the times that are still due.
   const isNew = JSON.stringify(old?.on.schedule) !== JSON.stringify(value.on.schedule);
   if (isNew && !(old && mutant(state.hooks, 'edit-fires-the-past')))
@@ -130,6 +145,24 @@ function put(state: CellState, command: Write): Reply {
   return ok;
 }
 
+function repositoryProblem(
+  state: CellState,
+  { on }: TriggerValue,
+  spec: RunSpec,
+  before: Row | undefined,
+): string | undefined {
+  if (on.repository !== undefined)
+    return (on.webhook ?? on.files ?? on.jobs) !== undefined || !isStandIn(spec)
+      ? 'follows a repository, so it cannot have a stored pipeline, `webhook`, `files` or `jobs`'
+      : undefined;
+  // An older node drops `repository` if it stores a trigger again.
+  if (isStandIn(spec))
+    return 'has no pipeline of its own; change it with `skein trigger add --repo`';
+  return before && repositoryOf(before) && repositoryStateOf(state, before).queue.length > 0
+    ? 'has commits that wait to be built; wait for them, or remove the trigger first'
+    : undefined;
+}
+
 function triggerSecretsProblem(
   state: CellState,
   name: string,
@@ -137,7 +170,7 @@ function triggerSecretsProblem(
   spec: RunSpec,
 ): string | undefined {
   const trusted = byAdmin === true ? name : undefined;
-  for (const secret of [on.webhook?.secret, sourceSecret])
+  for (const secret of [...secretsOfSettings(on), sourceSecret])
     if (secret !== undefined && isWithheld(state, secret, trusted))
       return describeLimit(state, secret);
   return specSecretsProblem(state, spec, trusted);

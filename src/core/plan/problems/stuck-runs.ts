@@ -6,7 +6,7 @@ import {
 import type { Occasion, TriggerSettings } from '../../../records/automation/trigger.ts';
 import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../cell/state/state.ts';
-import { isHeldByRestore, isQueued } from '../../cell/state/trigger-runs.ts';
+import { isHeldByRestore, isQueued, refOf } from '../../cell/state/trigger-runs.ts';
 import { isApproval, openWaitsOf } from '../../cell/waits/status.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 
@@ -54,7 +54,9 @@ function whyHeldUp(
 ): string | undefined {
   const ageMs = now - (first.startedAt || first.submittedAt);
   if (ageMs < HOLD_UP_MS_MAX) return undefined;
-  const queued = runs.slice(1).filter((run) => isQueued(run) && run.startedAt === 0);
+  const queued = runs
+    .slice(1)
+    .filter((run) => isQueued(run) && run.startedAt === 0 && refOf(run) === refOf(first));
   const hasSkipped = history.some(
     ({ outcome, run }) => outcome === 'overlap' && run === first.runId,
   );

@@ -14,10 +14,16 @@ import { absentNodes } from '../../cell/rules/diverged-cells.ts';
 import { isUnlisted, joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { clip } from '../../cell/state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../cell/state/state.ts';
-import { isBackfilled, isHeldByRestore, triggerIdOf } from '../../cell/state/trigger-runs.ts';
+import {
+  isApprovalRun,
+  isBackfilled,
+  isHeldByRestore,
+  triggerIdOf,
+} from '../../cell/state/trigger-runs.ts';
 import type { Row } from '../../cell/tables/table.ts';
 import { openAlertsOf } from '../../cell/triggers/alerts.ts';
 import { blockedOccasions } from '../../cell/occasions/blocked.ts';
+import { repositoryStateOf } from '../../cell/occasions/build-queue.ts';
 import { dismissedAt, rejectionsOf } from '../../cell/triggers/marks.ts';
 import { outlineOf } from '../../cell/triggers/outline.ts';
 import { isTrusted, progressOf } from '../../cell/occasions/progress.ts';
@@ -80,6 +86,7 @@ const checks: readonly Check[] = [
   badSignatures,
   secretUnavailable,
   overdue,
+  pollFailed,
 ];
 
 /** Returns every trigger with its current problems. A paused trigger has none. */
@@ -87,7 +94,7 @@ export function triggerProblems(state: CellState, facts: ProblemFacts): Problems
   const placement = new PlacementCheck(state);
   const unfinished: RunRecord[] = [];
   for (const run of state.runs.values())
-    if (!isRunFinal(run.phase) && !isBackfilled(run)) unfinished.push(run);
+    if (!isRunFinal(run.phase) && !isBackfilled(run) && !isApprovalRun(run)) unfinished.push(run);
   unfinished.sort((a, b) => a.number - b.number);
   const runs = Map.groupBy(unfinished, triggerIdOf);
   const problemsOf = (name: string, row: Row): Problem[] => {
@@ -157,7 +164,7 @@ function missed({ state, row, history, quoted, dismissedAt: after }: Subject): P
   );
 }
 
-function blocked({ state, on, history, runs }: Subject): Problem | undefined {
+function blocked({ state, row, on, history, runs }: Subject): Problem | undefined {
   const live = runs.filter((run) => !isHeldByRestore(state, run) && !isBackfilled(run));
   const [skipped] = blockedOccasions(history, 'schedule');
   const blocker = live.find(({ runId }) => skipped?.outcome === 'overlap' && runId === skipped.run);
@@ -171,10 +178,13 @@ function blocked({ state, on, history, runs }: Subject): Problem | undefined {
     ({ kind, outcome }) => outcome === 'fired' || (outcome === 'full' && kind !== 'files'),
   );
   const runsMax = (last?.kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
-  if (last?.outcome !== 'full' || live.length < runsMax) return undefined;
+  const hasQueue = on.repository !== undefined && repositoryStateOf(state, row).queue.length > 0;
+  if ((last?.outcome !== 'full' && !hasQueue) || live.length < runsMax) return undefined;
   return problem(
     'blocked',
     `it starts no runs, because it has reached its limit of ${runsMax} unfinished ones`,
+    // Queued commits are not lost, so a burst of them may take an hour.
+    hasQueue ? 240 : 0,
   );
 }
 
@@ -211,6 +221,13 @@ function watchFailed({ state, row, on: { files } }: Subject): Problem | undefine
   return first === undefined ? undefined : problem('watch-failed', first, 1);
 }
 
+function pollFailed({ state, row, on: { repository } }: Subject): Problem | undefined {
+  const reason = repository?.pollMs ? repositoryStateOf(state, row).pollProblem : '';
+  return reason === ''
+    ? undefined
+    : problem('poll-failed', `its repository cannot be polled: ${reason}`, 8);
+}
+
 function unwatched({ state, row, on: { files } }: Subject): Problem | undefined {
   if (files === undefined) return undefined;
   const { watching, absences } = watchersOf(state, row.id, files);
@@ -223,12 +240,13 @@ function unwatched({ state, row, on: { files } }: Subject): Problem | undefined 
   return problem('unwatched', `${files.path} is not watched: ${absences[0]}`, hasLeft ? 0 : 4);
 }
 
-function badSignatures({ state, row, on: { webhook }, quoted }: Subject): Problem | undefined {
-  if (webhook === undefined || (rejectionsOf(state, row.id)?.count ?? 0) < REJECTIONS_MAX)
+function badSignatures({ state, row, on, quoted }: Subject): Problem | undefined {
+  const secret = on.repository?.webhookSecret || on.webhook?.secret;
+  if (secret === undefined || (rejectionsOf(state, row.id)?.count ?? 0) < REJECTIONS_MAX)
     return undefined;
   return problem(
     'bad-signatures',
-    `the last ${REJECTIONS_MAX} deliveries had a bad signature; give the sender the value of the secret ${webhook.secret} and deliver again, or run \`skein trigger dismiss ${quoted}\``,
+    `the last ${REJECTIONS_MAX} deliveries had a bad signature; give the sender the value of the secret ${secret} and deliver again, or run \`skein trigger dismiss ${quoted}\``,
   );
 }
 

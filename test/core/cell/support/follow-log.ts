@@ -149,6 +149,8 @@ function compare(
     case 'limitSecret':
     case 'trigger':
     case 'fire':
+    case 'revisions':
+    case 'build':
     case 'forgetFiles':
     case 'watcher':
     case 'triggerAlert':

@@ -11,10 +11,15 @@ import type { CellState } from '../../state/state.ts';
 import { deleteRows } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { heldUntil } from '../holds.ts';
+import { repositoryOf } from '../../occasions/known-refs.ts';
 import { beginRound } from '../../occasions/ran-times.ts';
 import { triggerRow } from '../../occasions/rows.ts';
 import { backfillsOf, isUnfinished, nextTimeOf, storeBackfill } from './rows.ts';
 import { lastOf, seriesOf, timesOf } from '../../occasions/series.ts';
+
+export function noBackfills(name: string): string {
+  return `trigger ${name} follows a repository, so it has no pipeline for a past time; build a branch or a tag with \`skein trigger run\``;
+}
 
 export function addBackfill(state: CellState, command: CommandOf<'backfill'>): Applied {
   const { name, row, id, request } = command;
@@ -22,8 +27,9 @@ export function addBackfill(state: CellState, command: CommandOf<'backfill'>): A
   if (!supports(state.level, 'backfills'))
     return rejected('VERSION_MISMATCH', `backfills need protocol level ${featureLevels.backfills}`);
   if (table.rows.has(id) || table.tombstones.has(id)) return { reply: ok, events: [] };
-  if (triggerRow(state, name, row) === undefined)
-    return rejected('REQUEST_INVALID', `trigger ${name} was removed`);
+  const trigger = triggerRow(state, name, row);
+  if (trigger === undefined) return rejected('REQUEST_INVALID', `trigger ${name} was removed`);
+  if (repositoryOf(trigger) !== undefined) return rejected('REQUEST_INVALID', noBackfills(name));
   const backfill = {
     name,
     row,

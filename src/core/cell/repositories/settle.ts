@@ -1,0 +1,195 @@
+/** The log command `build`, which decides what becomes of a queued revision or a manual request. */
+import {
+  buildFields,
+  OPEN_APPROVALS_MAX,
+  type KnownRef,
+  type QueuedBuild,
+} from '../../../records/automation/build-queue.ts';
+import type { Revision } from '../../../records/automation/repository.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
+import { struct } from '../../../records/shape.ts';
+import { Hasher } from '../../lib/hash.ts';
+import {
+  enqueue,
+  hasRun,
+  laneOf,
+  queuedBuild,
+  repositoryStateOf,
+  updateRepository,
+} from '../occasions/build-queue.ts';
+import { knownRef, moveRef, repositoryOf } from '../occasions/known-refs.ts';
+import { progressOf } from '../occasions/progress.ts';
+import { isTriggerPaused, leavesSchedules, triggerRow } from '../occasions/rows.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { fitOf } from '../spec/record-check.ts';
+import { ok, rejected, type Applied } from '../spec/reply.ts';
+import type { CellState } from '../state/state.ts';
+import { approvalRunsOf, liveRunsOf, refOf } from '../state/trigger-runs.ts';
+import type { Row } from '../tables/table.ts';
+import { cancelApprovals } from '../triggers/approvals.ts';
+import { earlierRun, skip } from '../triggers/fire.ts';
+import { isRevision, skipped } from './report.ts';
+import { fireOf, problemOccasion, startBuild } from './start-build.ts';
+
+type Settle = CommandOf<'build'>;
+
+const fits = fitOf(struct(buildFields));
+const REF_LENGTH_SHOWN = 100;
+
+/** Returns a test for whether an entry can be settled now. The others stay in the queue. */
+export function admissionOf(state: CellState, row: Row): (entry: QueuedBuild) => boolean {
+  if (isTriggerPaused(state, row.id) || leavesSchedules(state)) return () => false;
+  const hasCapacity = liveRunsOf(state, row.id).length < LIVE_RUNS_PER_TRIGGER_MAX;
+  const asking = new Set(approvalRunsOf(state, row.id).map(refOf));
+  return (entry) =>
+    laneOf(entry) === 'fork'
+      ? asking.size < OPEN_APPROVALS_MAX || asking.has(entry.revision.ref)
+      : hasCapacity || laneOf(entry) === 'gone';
+}
+
+export function settleBuild(state: CellState, command: Settle): Applied {
+  const { revision, head, entry: wanted, file } = command;
+  const row = triggerRow(state, command.name, command.row);
+  if (row === undefined) return skipped('removed');
+  const earlier = wanted
+    ? undefined
+    : earlierRun(state, fireOf(command, 'manual', command.occasion));
+  if (earlier !== undefined) return { reply: earlier, events: [] };
+  if (row.versions[0].id !== command.version || repositoryOf(row) === undefined)
+    return skipped('changed');
+  const { queue } = repositoryStateOf(state, row);
+  const entry = queue.find(({ id, repeats }) => id === wanted?.id && repeats === wanted.repeats);
+  if (wanted !== undefined && !(entry && admissionOf(state, row)(entry))) return skipped('changed');
+  if (!fits(command) || !isConsistent(command, entry))
+    return rejected('REQUEST_INVALID', 'the build is not valid');
+  const known = knownRef(state, row, revision.ref);
+  // Another commit was handled in the meantime, which may be newer.
+  if (known.commit !== command.previous && known.commit !== revision.commit)
+    return skipped('changed');
+  updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
+  if (entry === undefined) {
+    const event = revision.pullRequest ? 'pull-request' : 'manual';
+    return startBuild(state, row, command, {
+      kind: 'manual',
+      id: command.occasion,
+      event,
+      since: Infinity,
+    });
+  }
+  if (entry.event === 'schedule') return settleTime(state, row, command, entry);
+  const applied = (entry.occasion === '' ? settleReported : settleApproved)(
+    state,
+    row,
+    command,
+    entry,
+    known,
+  );
+  // The latest commit may never be reported, if its delivery is lost and polling is off.
+  if (
+    head !== undefined &&
+    head.commit !== knownRef(state, row, revision.ref).commit &&
+    head.commit !== revision.commit
+  )
+    enqueue(state, row, queuedBuild(head, entry.since));
+  return applied;
+}
+
+/** Above all, the pipeline of a fork runs only for the very commit that was approved. */
+function isConsistent(
+  { revision, head, outcome, occasion }: Settle,
+  entry: QueuedBuild | undefined,
+): boolean {
+  if (head !== undefined && !isRevision(head)) return false;
+  if (entry === undefined)
+    return (
+      occasion !== '' &&
+      isRevision(revision) &&
+      (outcome === 'listed') === (revision.pullRequest?.isFork === true)
+    );
+  if (laneOf(entry) === 'build' ? outcome === 'listed' : outcome === 'run') return false;
+  if (entry.event === 'schedule') return revision.pullRequest === undefined;
+  const { ref, commit, pullRequest } = entry.revision;
+  return (
+    revision.ref === ref &&
+    revision.commit === commit &&
+    revision.pullRequest?.isFork === pullRequest?.isFork
+  );
+}
+
+function dropped(): Applied {
+  return { reply: ok, events: [] };
+}
+
+/** A merge can bring back an entry that this cell has settled. */
+function settleTime(state: CellState, row: Row, command: Settle, entry: QueuedBuild): Applied {
+  const id = entry.occasion;
+  const isSettled = progressOf(state, row.id).history.some(
+    (one) => one.kind === 'schedule' && one.id === id && one.outcome !== 'elsewhere',
+  );
+  if (isSettled || hasRun(state, row, 'schedule', id)) return dropped();
+  return startBuild(state, row, command, { ...entry, kind: 'schedule', id });
+}
+
+function settleApproved(state: CellState, row: Row, command: Settle, entry: QueuedBuild): Applied {
+  const { revision, head = revision } = command;
+  const id = entry.occasion;
+  if (isUsed(state, row, id)) return dropped();
+  if (head.commit !== revision.commit) return supersede(state, command, id);
+  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+function settleReported(
+  state: CellState,
+  row: Row,
+  command: Settle,
+  entry: QueuedBuild,
+  known: KnownRef,
+): Applied {
+  const { revision, head, outcome, detail } = command;
+  const { ref, commit, pullRequest } = revision;
+  if (commit === '') {
+    if ((head?.commit ?? '') !== '') return dropped();
+    if (known.commit !== '') moveRef(state, row, known, '', head !== undefined);
+    return { reply: ok, events: cancelApprovals(state, row.id, 'pullRequestClosed', ref) };
+  }
+  const isHead = head?.commit === commit;
+  let round = 0;
+  while (isUsed(state, row, occasionOf(revision, round))) round++;
+  const id = occasionOf(revision, round);
+  const wasSeen = round > 0 || known.earlier.includes(commit);
+  if (known.commit === commit && known.at > 0) return dropped();
+  // The ref of a pull request outlasts it, so a late delivery looks like a reopening.
+  const isReopened = known.commit === '' && pullRequest?.isFork === false && wasSeen;
+  if (isReopened || known.unordered.includes(commit)) {
+    if (isHead) moveRef(state, row, known, commit);
+    return dropped();
+  }
+  if (wasSeen && !isHead)
+    // Without the server, a redelivery looks like a force-push. The commit keeps its status.
+    return head === undefined && outcome === 'problem'
+      ? skip(state, fireOf(command, 'webhook', id), 'failed', { detail })
+      : dropped();
+  const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
+  const isOnTheWay =
+    follows && outcome !== 'listed' && head?.commit !== '' && head?.commit !== known.commit;
+  if (head !== undefined && !isHead && !isOnTheWay) return supersede(state, command, id);
+  moveRef(state, row, known, commit, isHead || follows);
+  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+/** Both sides of a partition get the same ID. A ref that returns to a commit begins a new round. */
+function occasionOf({ ref, commit }: Revision, round: number): string {
+  const name = ref.length > REF_LENGTH_SHOWN ? new Hasher().text(ref).hex() : ref;
+  return `${name}@${commit}${round === 0 ? '' : `#${round + 1}`}`;
+}
+
+function isUsed(state: CellState, row: Row, id: string): boolean {
+  return [id, problemOccasion(id)].some((one) => hasRun(state, row, 'webhook', one));
+}
+
+function supersede(state: CellState, command: Settle, id: string): Applied {
+  const { commit } = command.head!;
+  const gone = command.revision.pullRequest ? 'the pull request was closed' : 'the ref was deleted';
+  const detail = commit === '' ? gone : `superseded by commit ${commit.slice(0, 12)}`;
+  return skip(state, fireOf(command, 'webhook', id), 'ignored', { detail });
+}

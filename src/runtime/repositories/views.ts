@@ -1,0 +1,29 @@
+/** Answers the queries about followed repositories. */
+import { repositoryStateOf } from '../../core/cell/occasions/build-queue.ts';
+import { knownRef, repositoryOf } from '../../core/cell/occasions/known-refs.ts';
+import { triggerRow } from '../../core/cell/occasions/rows.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { Row } from '../../core/cell/tables/table.ts';
+import type { RepositoryView } from '../api/triggers.ts';
+
+const QUEUE_SHOWN_MAX = 20;
+
+export function repositoryView(state: CellState, row: Row): RepositoryView {
+  const { baselines, queue, pollProblem, warnings } = repositoryStateOf(state, row);
+  return {
+    hasBaseline: baselines.includes('refs'),
+    queued: queue.length,
+    queue: queue.slice(0, QUEUE_SHOWN_MAX).map(({ event, revision }) => ({ event, revision })),
+    pollProblem: repositoryOf(row)!.pollMs === 0 ? '' : pollProblem,
+    warnings,
+  };
+}
+
+/** Returns the last handled commit of a ref, or ''. */
+export function handledCommit(
+  state: CellState,
+  { name, id, ref }: Readonly<Record<'name' | 'id' | 'ref', string>>,
+): string {
+  const row = triggerRow(state, name, id);
+  return row && repositoryOf(row) ? knownRef(state, row, ref).commit : '';
+}
