@@ -1,0 +1,293 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { holdEffects } from '../../../src/core/cell/lost-history.ts';
+import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
+import { queuedBehind } from '../../../src/core/cell/state/trigger-runs.ts';
+import { triggerProblems } from '../../../src/core/plan/problems/trigger-problems.ts';
+import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
+import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, handOver } from '../../core/cell/support/halves.ts';
+import { byTier } from '../../support/tiers.ts';
+import { cron, HOUR } from '../triggers/schedules.ts';
+import { branch, Following, pipeline, pull, settings } from './following.ts';
+
+const polled = (): Following => new Following().follow();
+const unpolled = (): Following => new Following().follow({ pollMs: 0 });
+
+test('the first listing builds nothing, and idle polls write nothing', () => {
+  const ci = polled();
+  const { index } = ci.cell;
+  ci.work().hasRuns();
+  assert.equal(ci.cell.index, index);
+  ci.server.push(branch('b'));
+  ci.work().hasRuns('b');
+  assert.equal(ci.server.prepared[0]!.previous, 'a');
+});
+
+test('a commit that is polled, delivered and redelivered runs once', () => {
+  const ci = polled();
+  ci.stalled = 'prepare';
+  ci.push(branch('b')).work().push(branch('b'));
+  ci.stalled = undefined;
+  assert.equal(ci.work().deliver(branch('b')).type, 'skipped');
+  ci.work().hasRuns('b');
+});
+
+test('a delivery is built even if the baseline has overtaken it', () => {
+  polled().push(branch('a')).work().hasRuns('a');
+});
+
+test('two quick pushes both run, and a force-push back runs again', () => {
+  const ci = polled().push(branch('b'), 'a').push(branch('c'), 'b').work();
+  ci.deliver(branch('b'), 'a');
+  ci.work().hasRuns('b', 'c');
+  ci.push(branch('b'), 'c').work().deliver(branch('c'), 'b');
+  ci.work().hasRuns('b', 'c', 'b');
+});
+
+test('a late delivery is superseded, and leads to the latest commit', () => {
+  const ci = unpolled().push(branch('c'), 'b').work();
+  ci.server.push(branch('d'));
+  ci.deliver(branch('b'), 'a');
+  ci.work().hasRuns('c', 'd');
+  assert.equal(ci.view().history[1]!.message, 'superseded by commit d');
+});
+
+test('a stale listing undoes no delivery', () => {
+  const ci = polled();
+  ci.stalled = 'list';
+  ci.server.push(branch('b'));
+  ci.work().push(branch('c'), 'b').push(branch('n', 'new'), '').work();
+  ci.stalled = undefined;
+  ci.work().hasRuns('c', 'n');
+});
+
+test('a recreated ref runs again, but not after a late report of its deletion', () => {
+  const ci = polled().push(branch('b', 'x')).work();
+  ci.server.push(branch('', 'x'));
+  ci.work().push(branch('b', 'x')).work().deliver(branch('', 'x'));
+  ci.work().hasRuns('b', 'b');
+});
+
+test('overlap applies within one ref', () => {
+  for (const overlap of ['replace', 'queue'] as const) {
+    const ci = polled();
+    ci.server.outcome = () => pipeline(overlap);
+    for (const one of [branch('b'), branch('x', 'other'), branch('c')]) ci.push(one).work();
+    ci.hasRuns(overlap === 'replace' ? 'b cancelled' : 'b', 'x', 'c');
+    assert.deepEqual(
+      ci.runs.map((run) => queuedBehind(ci.cell.state, run) !== undefined),
+      [false, false, overlap === 'queue'],
+    );
+  }
+});
+
+test('an invalid file and a refused pipeline give failed runs that cannot be rerun', () => {
+  const ci = polled();
+  ci.server.outcome = () => ({ type: 'invalid', problem: 'skein.yaml:3: unknown key\nmore' });
+  ci.push(branch('b')).work();
+  assert.equal(ci.runs[0]!.reason, 'PIPELINE_INVALID: skein.yaml:3: unknown key');
+  assert.match(JSON.stringify(ci.rerun(ci.runs[0]!.number)), /skein trigger run t --ref .*main/);
+  ci.follow({ grants: [{ secret: 'KEY', branches: ['main'], tags: [] }] });
+  ci.server.outcome = () => ({
+    type: 'run',
+    spec: spec([module('a', [], { secrets: ['KEY'] })]),
+    overlap: 'default',
+  });
+  ci.push(branch('c')).work().hasRuns('b problem failed', 'c problem failed');
+  assert.match(ci.runs[1]!.reason, /KEY/);
+  assert.deepEqual(
+    ci.view().history.map(({ result }) => result),
+    ['failed', 'failed'],
+  );
+});
+
+test('a fetch that keeps failing blocks no other ref, and ends in a failed run', () => {
+  const ci = polled();
+  ci.server.outcome = ({ revision }) => (revision.commit === 'b' ? new Error('down') : pipeline());
+  ci.push(branch('b')).push(branch('x', 'other')).work().hasRuns('x');
+  ci.work(400, 10).hasRuns('x', 'b problem failed');
+});
+
+test('a queued commit outlasts a new leader and an edit', () => {
+  const ci = unpolled();
+  ci.stalled = 'prepare';
+  ci.push(branch('b')).work().newLeader();
+  assert.match(JSON.stringify(ci.work().put({})), /commits that wait/);
+  ci.stalled = undefined;
+  ci.follow({ pollMs: 0, file: 'ci.yaml' }).work().hasRuns('b');
+  assert.equal(ci.server.prepared.at(-1)!.settings.file, 'ci.yaml');
+});
+
+test('a new URL gets a new baseline, and keeps the queue', () => {
+  const ci = polled().push(branch('b'));
+  ci.server.push(branch('x', 'other'));
+  ci.follow({ url: 'https://example.org/moved.git' }).work().hasRuns('b');
+});
+
+test('a pause holds commits, and a resume builds the latest of each ref', () => {
+  const ci = unpolled();
+  ci.change('pause');
+  ci.push(branch('b'), '').push(branch('c'), 'b').work().hasRuns();
+  ci.change('resume');
+  ci.work().hasRuns('c');
+});
+
+test('nothing of a fork is fetched until that very commit is approved', () => {
+  const ci = polled().push(pull('f')).work().push(pull('g')).work();
+  ci.deliver(pull('e'));
+  ci.work().hasRuns('f approval cancelled', 'g approval');
+  assert.deepEqual(ci.server.prepared, []);
+  ci.answer('approve').work().hasRuns('f approval cancelled', 'g approval succeeded', 'g');
+  assert.equal(ci.view().succeededAt, undefined);
+  assert.match(JSON.stringify(ci.rerun(ci.runs[1]!.number)), /--ref pull\/7/);
+});
+
+test('a commit that is pushed after the approval needs its own', () => {
+  const ci = unpolled().push(pull('f')).work().answer('approve');
+  ci.server.push(pull('g'));
+  ci.work().answer('reject').work().hasRuns('f approval succeeded', 'g approval failed');
+});
+
+test('closing a pull request or removing the trigger cancels its approval', () => {
+  const ci = polled().push(pull('f')).work().push(pull('')).work();
+  ci.push(pull('f')).work().hasRuns('f approval cancelled', 'f approval');
+  ci.change('remove');
+  ci.work().hasRuns('f approval cancelled', 'f approval cancelled');
+  const { repositories, repositoryRefs } = ci.cell.state.tables;
+  assert.equal(repositories.rows.size + repositoryRefs.rows.size, 0);
+});
+
+test('a pull request is built if its ref moves only after the delivery', () => {
+  const ci = unpolled();
+  ci.deliver(pull('p', false));
+  ci.work(3).server.push(pull('p', false));
+  ci.work().hasRuns('p');
+});
+
+test('forks use up neither the queue nor the limit of runs [full]', () => {
+  const ci = polled();
+  for (let number = 1; number <= 700; number++) ci.server.push(pull('f', true, number));
+  assert.equal(ci.work(15).runs.length, 100);
+  assert.match(JSON.stringify(ci.deliver(pull('f', true, 701))), /LIMIT_EXCEEDED/);
+  assert.equal(ci.push(branch('b')).work(2).runs.length, 101);
+});
+
+test('every one of many new tags runs once, within the limit of runs [both]', () => {
+  const ci = new Following();
+  const count = byTier(105, 520);
+  for (let at = 0; at < byTier(600, 5000); at++) ci.server.push(branch('a', `old${at}`));
+  ci.follow({ pollMs: 20_000 });
+  for (let at = 0; at < count; at++) ci.server.push({ ref: `refs/tags/v${at}`, commit: 'a' });
+  for (let built = 100; built < count + 100; built += 100) {
+    assert.equal(ci.work(50).runs.length, Math.min(built, count));
+    for (const { number: run } of ci.runs) ci.cell.apply({ type: 'cancel', run, reason: '' });
+  }
+  assert.equal(new Set(ci.runs.map((run) => run.spec.occasion!.subject.tag)).size, count);
+});
+
+test('a schedule builds the default branch, and only its own run makes it skip', () => {
+  const ci = new Following().follow({}, cron('0 * * * *')).push(branch('b')).work();
+  for (const outcome of ['fired', 'overlap']) {
+    ci.pass(HOUR);
+    ci.work().hasRuns('b', 'b');
+    assert.equal(ci.view().last!.outcome, outcome);
+  }
+  assert.equal(ci.runs[1]!.spec.occasion!.build!.event, 'schedule');
+});
+
+test('a failing poll is a problem until one works, and is written once', () => {
+  const ci = polled();
+  const facts = { now: 0, wall: 0, unreadableSecrets: new Set<string>() };
+  const codes = (): string[] =>
+    triggerProblems(ci.cell.state, facts)[0]!.problems.map(({ code }) => code);
+  ci.server.listError = new Error('no answer after 3 ms');
+  const { index } = ci.work().cell;
+  ci.server.listError = new Error('no answer after 14 ms');
+  assert.equal(ci.work().cell.index, index);
+  assert.deepEqual(codes(), ['poll-failed']);
+  ci.server.listError = undefined;
+  ci.work();
+  assert.deepEqual(codes(), []);
+});
+
+test('pull requests that could not be listed count neither as new nor as closed', () => {
+  const ci = new Following();
+  ci.server.push(pull('old', true, 1));
+  ci.server.pullsError = new Error('rate limit');
+  ci.follow().server.pullsError = undefined;
+  ci.work().push(pull('f')).work().server.pullsError = new Error('rate limit');
+  ci.work().hasRuns('f approval');
+});
+
+test('after a restore, effectful runs of the commits that the first poll finds start paused', () => {
+  const ci = polled();
+  ci.server.outcome = () => pipeline('default', true);
+  ci.server.push(branch('b'));
+  assert.deepEqual(holdEffects(ci.cell.state, 'restore', ci.wall).triggers, ['t']);
+  ci.work().server.push(branch('c'));
+  ci.work().hasRuns('b paused', 'c');
+});
+
+test('an older node or cluster cannot start or store the stand-in', () => {
+  const ci = polled();
+  assert.match(JSON.stringify(ci.fire('x', { kind: 'manual' })), /refused/);
+  assert.match(JSON.stringify(ci.put({}, standInRun('t'))), /no pipeline of its own/);
+  ci.hasRuns();
+  const value = encodeDefinition('t', {
+    on: { ...ci.view().on, repository: settings },
+    spec: standInRun('t'),
+    by: '',
+  });
+  assert.equal(
+    supportedAt(5, { type: 'trigger', action: 'put', name: 't', row: '', value }),
+    undefined,
+  );
+});
+
+/** What happens during a partition, and the runs after the merge. */
+const partitions: Record<string, [(a: Following, b: Following) => unknown, string[]]> = {
+  'both sides build a commit': [(a, b) => [a.push(branch('b')).work(), b.work()], ['b']],
+  'one side has only queued it': [
+    (a, b) => [b.push(branch('b')), a.work().push(branch('c')).work()],
+    ['b', 'c'],
+  ],
+  'the side with the older commit has a fast clock': [
+    (a, b) => {
+      a.cell.now += HOUR;
+      a.push(branch('b')).work();
+      b.push(branch('c')).work();
+    },
+    ['b', 'c'],
+  ],
+  'a ref returns to the commit that the other side still has': [
+    (a) => a.push(branch('b')).work().server.push(branch('a')),
+    ['a', 'b'],
+  ],
+  'both sides ask for an approval, and one gets it': [
+    (a, b) => [a.push(pull('f')).work().answer('approve').work(), b.work()],
+    ['f'],
+  ],
+};
+
+for (const [title, [act, commits]] of Object.entries(partitions))
+  test(`a merge leaves one run per commit if ${title}`, () => {
+    const a = polled();
+    const b = new Following(a.server, copyOf(a.cell));
+    goOn(b.cell, ['a'], { agreed: a.cell.index });
+    act(a, b);
+    for (const [target, source] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      const merged = new Following(a.server, copyOf(target.cell));
+      handOver(source.cell.state, merged.cell);
+      const builds = merged.work().runs.map((run) => run.spec.occasion!.build!);
+      assert.deepEqual(
+        builds.flatMap(({ role, revision }) => (role === 'approval' ? [] : revision.commit)).sort(),
+        commits,
+      );
+      assert.equal(merged.view().repository!.queued, 0);
+    }
+  });
