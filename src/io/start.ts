@@ -16,6 +16,7 @@ import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
+import type { Repositories } from '../ports/repositories.ts';
 import type { CompileTrigger } from '../ports/trigger-compiler.ts';
 import { AuditOutbox } from '../runtime/audit/outbox.ts';
 import { ClusterAccess } from '../runtime/client/cluster-access.ts';
@@ -70,6 +71,7 @@ import { compileTextWith } from './submissions/compile-text.ts';
 import { submissionStore } from './submissions/store.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
 import { openPackages } from './packages/conda-packages.ts';
+import { GitRepositories } from './repositories/git-repositories.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 import { traceSettings, type TraceSettings } from './tracing/settings.ts';
@@ -199,7 +201,12 @@ async function assemble(
   const { transport, blobStore } = ports;
   const compileTrigger: CompileTrigger = (trigger, done) =>
     triggerCompiler(blobs, secretOf)(trigger, done);
-  const runtime = createRuntime(basis, ports, compileTrigger, exit.resolve);
+  // The implementation is created below, because it needs the runtime.
+  const followed: Repositories = {
+    list: (repository, done) => repositories.port.list(repository, done),
+    prepare: (request, done) => repositories.port.prepare(request, done),
+  };
+  const runtime = createRuntime(basis, ports, compileTrigger, followed, exit.resolve);
   opened.push(() => runtime.stop());
   blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
   const api = createNodeApi(runtime);
@@ -236,6 +243,10 @@ async function assemble(
   const submissions = new SubmissionThreads({ place });
   opened.push(() => submissions.close());
   const secretOf = secretReader(runtime);
+  const directory = join(dataDir.path, 'repositories');
+  const repositories: GitRepositories = new GitRepositories({ directory, place, secretOf });
+  repositories.start();
+  runtime.context.onStop(() => repositories.close());
   const receiving = { triggers: api.triggers, blobs, observer, node: name, secretOf };
   const webhooks = await startWebhooks(receiving, options, basis.certificate);
   opened.push(() => webhooks.close());
@@ -553,6 +564,7 @@ function createRuntime(
   }: Basis,
   { transport, blobStore, executor }: Ports,
   compileTrigger: CompileTrigger,
+  repositories: Repositories,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
   const logDir = openLogDirectory(dataDir.path);
@@ -568,6 +580,7 @@ function createRuntime(
     ports: {
       evaluateCondition,
       compileTrigger,
+      repositories,
       evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),
       imageNames: imageNamesWith(evaluateEnv, name),
       packageRequest: packageRequestWith(evaluateEnv, name),

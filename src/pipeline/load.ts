@@ -1,5 +1,4 @@
 /** Loads a pipeline from a file, a directory, text, or the result of `definePipeline`. */
-import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { errorMessage, SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
@@ -18,6 +17,7 @@ import { decodeText } from './text/decode-text.ts';
 import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
 import { NOWHERE, Problems, refuseFile } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
+import { baseDirectory, currentBoundary, readFile, stat } from './files/disk.ts';
 
 export interface PipelineText {
   /** The pipeline in YAML or JSON. */
@@ -116,7 +116,9 @@ interface Place {
 
 async function loadFile(name: string): Promise<Pipeline> {
   const file = await findFile(name);
-  const place = { file, directory: path.dirname(path.resolve(file)) };
+  const place = { file, directory: path.dirname(path.resolve(baseDirectory(), file)) };
+  if (scriptPattern.test(file) && currentBoundary() !== undefined)
+    refuseFile(file, 'the pipeline of a followed repository must be YAML or JSON');
   if (scriptPattern.test(file)) return fromDefinition(await importPipelineScript(file), place);
   return fromText(await readPipelineText(file), place);
 }
@@ -188,7 +190,7 @@ async function checked(
 ): Promise<Pipeline> {
   const loader = new Loader(source.file);
   await checkModuleCount(root, source.directory, (file) => loader.rootOf(file), problems);
-  return loader.check(root, source, [path.resolve(source.file)], problems);
+  return loader.check(root, source, [path.resolve(baseDirectory(), source.file)], problems);
 }
 
 /**
@@ -248,7 +250,7 @@ class Loader {
     const known = this.#loaded.get(file);
     if (known !== undefined) return known;
     const { root, text, problems } = await this.#parse(file);
-    const shown = path.relative('', file);
+    const shown = path.relative(baseDirectory(), file);
     const source = {
       file: shown,
       directory: path.dirname(file),
@@ -269,7 +271,7 @@ class Loader {
         this.#file,
         `the pipeline uses more than ${REUSABLE_FILES_MAX} reusable pipeline files`,
       );
-    const shown = path.relative('', file);
+    const shown = path.relative(baseDirectory(), file);
     parsed = readPipelineText(shown).then((text) => parse(text, shown));
     this.#parsed.set(file, parsed);
     return parsed;
@@ -329,6 +331,7 @@ function guarded<T>(file: string, read: () => T): T {
  */
 function nameOf(file: string): string {
   const base = path.basename(file).replace(/\.[^.]+$/, '');
-  const name = base === 'pipeline' ? path.basename(path.dirname(path.resolve(file))) : base;
+  const name =
+    base === 'pipeline' ? path.basename(path.dirname(path.resolve(baseDirectory(), file))) : base;
   return name === '' || name.startsWith('<') ? 'pipeline' : name.slice(0, 128);
 }

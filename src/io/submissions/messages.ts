@@ -4,10 +4,11 @@ import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../erro
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
+import type { CompiledCommit } from '../repositories/compile-commit.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =
-  | { readonly type: 'read' | 'trigger'; readonly body: Uint8Array }
+  | { readonly type: 'read' | 'trigger' | 'commit'; readonly body: Uint8Array }
   /**
    * A request to validate a pipeline without submitting it. `nodes` lists the nodes that could run
    * its modules.
@@ -18,7 +19,7 @@ export type ToThread =
 export type FromThread =
   | {
       readonly type: 'done';
-      readonly result: Result<EncodedSpec | PipelineCheckJson | Registration>;
+      readonly result: Result<EncodedSpec | PipelineCheckJson | Registration | CompiledCommit>;
     }
   /** A request to the main thread, which owns the blob store. */
   | {

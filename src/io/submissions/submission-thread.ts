@@ -4,6 +4,7 @@
  */
 import { parentPort } from 'node:worker_threads';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
+import { compileCommit, type CommitTask } from '../repositories/compile-commit.ts';
 import { checkPipelineText } from './check.ts';
 import { compileTextWith, type SubmissionStore } from './compile-text.ts';
 import { compileTriggerText } from './compile-trigger.ts';
@@ -58,6 +59,11 @@ async function compileTrigger(body: Uint8Array): Promise<void> {
   tell({ type: 'done', result: { ok: true, value: await compileTriggerText(body, place) } });
 }
 
+async function commit(body: Uint8Array): Promise<void> {
+  const task = JSON.parse(new TextDecoder().decode(body)) as CommitTask;
+  tell({ type: 'done', result: { ok: true, value: await compileCommit(task, place) } });
+}
+
 function tell(message: FromThread, transfer: readonly ArrayBuffer[] = []): void {
   port.postMessage(message, transfer);
 }
@@ -71,6 +77,6 @@ port.on('message', (message: ToThread) => {
   const done =
     message.type === 'check'
       ? check(message.body, message.nodes)
-      : { read, trigger: compileTrigger }[message.type](message.body);
+      : { read, commit, trigger: compileTrigger }[message.type](message.body);
   done.catch((error: unknown) => tell({ type: 'done', result: failed(error) }));
 });

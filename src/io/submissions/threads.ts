@@ -9,6 +9,7 @@ import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
+import type { CommitTask, CompiledCommit } from '../repositories/compile-commit.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
 import type { SubmissionStore } from './compile-text.ts';
 import {
@@ -31,7 +32,7 @@ import {
 const IDLE_MS = 300_000;
 
 type Task = Exclude<ToThread, { type: 'placed' }> & { readonly body: Uint8Array<ArrayBuffer> };
-type Answer = EncodedSpec | PipelineCheckJson | Registration;
+type Answer = EncodedSpec | PipelineCheckJson | Registration | CompiledCommit;
 
 interface Job {
   readonly task: Task;
@@ -81,6 +82,12 @@ export class SubmissionThreads {
    */
   compileTrigger(body: Uint8Array<ArrayBuffer>): Promise<Registration> {
     return this.#perform({ type: 'trigger', body }) as Promise<Registration>;
+  }
+
+  /** @throws SkeinError as `compileCommit` and `read` do */
+  compileCommit(task: CommitTask): Promise<CompiledCommit> {
+    const body = new TextEncoder().encode(JSON.stringify(task));
+    return this.#perform({ type: 'commit', body }) as Promise<CompiledCommit>;
   }
 
   async #perform(task: Task): Promise<Answer> {

@@ -3,7 +3,6 @@
  * it iterates over, which of its source files is the pipeline file, and which facts about the run
  * its code mentions. See `core/cell/cache/scope.ts`.
  */
-import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { digestsOfFiles, filesOfParam } from '../../core/cell/spec/files.ts';
 import type { BlobFile, FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
@@ -22,6 +21,7 @@ import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
 import { filesIn } from '../files/selected-files.ts';
+import { createReadStream } from '../files/disk.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;

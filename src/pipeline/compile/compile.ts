@@ -142,13 +142,13 @@ export async function compileRun(
 /** @param checkout The checkout into which the remote `source` was fetched. */
 export function gitReaderOf(
   { origin }: Pipeline,
-  { git, beside, out, onDoubt }: CompileOptions,
+  { git, readGitDetail, beside, out, onDoubt }: CompileOptions,
   checkout?: Checkout,
 ): GitReader {
   return new GitReader({
     directory: origin.directory,
     known: checkout?.git ?? git ?? beside?.git,
-    readDetail: checkout?.readDetail,
+    readDetail: checkout?.readDetail ?? readGitDetail,
     out,
     warn: onDoubt,
   });

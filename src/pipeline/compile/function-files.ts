@@ -11,6 +11,7 @@ import { isFile } from '../reusable/load.ts';
 import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { currentBoundary } from '../files/disk.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
 
 export interface FunctionFileOptions {
@@ -54,7 +55,8 @@ export async function bundleFiles(
       const made = isPythonPath(file)
         ? await pythonBundle(file, action.file, sent?.files ?? filesOnDisk, report)
         : await scriptBundle(file, action.file, name, report);
-      if (made !== undefined && isPython(made) && sent === undefined)
+      // A node does not ask its own Python, whose version says nothing about the workers.
+      if (made !== undefined && isPython(made) && (sent ?? currentBoundary()) === undefined)
         await checkSyntax(made, action.file, pipeline, warn);
       byFile.set(file, made);
     }

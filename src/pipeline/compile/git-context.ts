@@ -12,7 +12,7 @@ import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
 import { NO_CHECKOUT } from '../git/facts.ts';
 import type { GitReader } from '../git/reader.ts';
-import { gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
+import { eventNames, gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
 import { GitFailure } from '../git/run-git.ts';
 import { renamedLiteral } from '../fields/share-literal.ts';
 
@@ -22,6 +22,8 @@ export interface GitContextOptions {
    * @default read from the checkout of the pipeline file
    */
   readonly git?: GitFacts;
+  /** Reads the details that `git` lacks, if the pipeline needs them. */
+  readonly readGitDetail?: (detail: 'defaultBranch' | 'repository' | 'message') => Promise<string>;
   /**
    * Whether to record the facts of the checkout even if no expression reads them.
    * @default true if the run has source files
@@ -55,21 +57,23 @@ export async function resolveGit(
   const unknown = [...read].find((name) => !gitNames.includes(name));
   if (unknown !== undefined)
     throw refusal(`${quote(unknown)} is not one of ${gitNames.join(', ')}`);
-  if (read.size > 0 || recordsGit)
+  const needsCheckout = [...read].some((name) => !eventNames.includes(name));
+  if (needsCheckout || recordsGit)
     try {
       await reader.read(read);
     } catch (error) {
       if (!(error instanceof GitFailure)) throw error;
-      if (read.size > 0) throw refusal(error.message);
+      if (needsCheckout) throw refusal(error.message);
       if (!error.isMissing) warn(`the run's commit is not recorded, because ${error.message}`);
     }
   if (read.size === 0) return { pipeline, git: reader.facts };
+  const git = reader.facts ?? NO_CHECKOUT;
+  if (!needsCheckout) return { pipeline: rewritten(pipeline, gitLiterals(git)), git: reader.facts };
   if (reader.facts === undefined && isRepeated)
     throw refusal('the earlier run did not record them; submit it again with `skein run FILE`');
   // Text that arrives over HTTP has no checkout, and its sender would not see a warning.
   if (reader.facts === undefined && directory === null)
     throw refusal('it was submitted as text; submit it from its checkout with `skein run FILE`');
-  const git = reader.facts ?? NO_CHECKOUT;
   refuseUnknownDefaultBranch(pipeline, git);
   const warning = emptyValuesWarning(file, usedProperties(pipeline, read), git);
   if (warning !== undefined) warn(warning + unknownBranchClause(pipeline, git));

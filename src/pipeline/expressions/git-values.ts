@@ -12,7 +12,13 @@ export const gitDetails = {
 export type GitDetail = (typeof gitDetails)[keyof typeof gitDetails];
 
 /** These are known to be empty unless a followed repository has started the run. */
-const eventNames = ['event', 'pull-request', 'head-branch', 'base-branch'];
+export const eventNames: readonly string[] = [
+  'event',
+  'pull-request',
+  'head-branch',
+  'base-branch',
+  'fork',
+];
 
 export const gitNames: readonly string[] = [
   'branch',
@@ -40,6 +46,7 @@ export function gitValues(facts: GitFacts): Readonly<Record<string, string | num
     'pull-request': pullRequest?.number ?? '',
     'head-branch': pullRequest?.head ?? '',
     'base-branch': pullRequest?.base ?? '',
+    fork: pullRequest?.isFork ?? false,
   };
 }
 

@@ -1,6 +1,5 @@
 /** Bundles a TypeScript module file and its imports into one script that is sent with the run. */
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { BuildFailure, Message, Plugin } from 'esbuild';
 import { firstLines } from '../../core/text/list.ts';
@@ -9,6 +8,8 @@ import { errorMessage, SkeinError } from '../../errors.ts';
 import { decodeText } from '../text/decode-text.ts';
 import { BUNDLE_BYTES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
+import { boundaryPlugins, refuseOutsideErrors } from './confined-bundler.ts';
+import { readFile } from './disk.ts';
 
 export interface Bundle {
   /** The SHA-256 of `source`, in hex. */
@@ -106,7 +107,7 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
       absWorkingDir: path.dirname(file),
       // Nothing is written to this directory. It only makes the paths in the source map relative.
       outdir: path.dirname(file),
-      plugins: [builderStubPlugin],
+      plugins: [builderStubPlugin, ...boundaryPlugins()],
     });
     const textOf = (ending: string): string =>
       result.outputFiles.find((output) => output.path.endsWith(ending))?.text ?? '';
@@ -121,6 +122,7 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
     return { code, map: textOf('.map'), exports: exports.toSorted() };
   } catch (error) {
     if (error instanceof SkeinError) throw error;
+    refuseOutsideErrors(file, error as Partial<BuildFailure>);
     const places = ((error as Partial<BuildFailure>).errors ?? []).flatMap(
       ({ location }) => location?.file ?? [],
     );

@@ -3,12 +3,13 @@
  * not ask git. They read `.gitignore`, `.skeinignore` and the top checkout's `.git/info/exclude`,
  * sent the `--out` directory, and gave `../` and `{a,b}` no meaning in a `!` pattern.
  */
-import { existsSync, lstatSync, readdirSync, type Dirent } from 'node:fs';
+import type { Dirent } from 'node:fs';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { rebased } from './ignore-patterns.ts';
 import { IgnoreRules, matcherOf, patternFrom, splitGlob } from './ignore-rules.ts';
 import { toSlashes } from './source-filter.ts';
+import { existsSync, lstatSync, readdirSync } from './disk.ts';
 
 const ENTRIES_PER_TURN = 500;
 /**

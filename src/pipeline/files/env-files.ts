@@ -2,7 +2,6 @@
  * Loads the files that `env-file` and `packages` name, relative to the pipeline file, before
  * validation starts.
  */
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseEnv } from 'node:util';
 import type { EnvFiles } from '../fields/module/field.ts';
@@ -17,6 +16,7 @@ import {
   isEnvironmentPath,
   parseEnvironment,
 } from '../fields/module/action/read-packages.ts';
+import { readFile } from './disk.ts';
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 

@@ -1,8 +1,7 @@
 /**
  * Finds the local files that a parameter names, and their paths in a module's working directory.
  */
-import { lstatSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import type { BigIntStats } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -15,6 +14,15 @@ import { globOf, GlobSearch } from './glob.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
 import { listOfChanges } from './source-warnings.ts';
+import { tryOr } from '../../errors.ts';
+import {
+  allowedPath,
+  currentBoundary,
+  lstatSync,
+  readdir,
+  realpathSync,
+  statSync,
+} from './disk.ts';
 
 /**
  * A local file and its metadata at the time it was found. The upload fails if the file changes
@@ -64,7 +72,11 @@ export async function findFiles(
   const found = new Collection();
   const hiddenChecks: (() => Promise<string>)[] = [];
   for (const given of paths) {
-    const isLiteral = (await statOf(path.resolve(directory, given))) !== undefined;
+    if (!tryOr(() => allowedPath(path.resolve(directory, given), 'metadata'), ''))
+      throw new FilesProblem(`refers to ${quote(given)}, which is outside the repository`);
+    const isLiteral =
+      currentBoundary() !== undefined ||
+      (await statOf(path.resolve(directory, given))) !== undefined;
     const text = isLiteral ? given : expandHome(given, homedir());
     const place = path.resolve(directory, text);
     const there = await statOf(place);
@@ -160,7 +172,7 @@ class Collection {
 }
 
 export function systemFilesChoice(): 'send' | 'skip' | '' {
-  const choice = process.env['SKEIN_SYSTEM_FILES'] ?? '';
+  const choice = currentBoundary() ? '' : (process.env['SKEIN_SYSTEM_FILES'] ?? '');
   if (choice === 'send' || choice === 'skip' || choice === '') return choice;
   throw new FilesProblem(
     `cannot be read, because SKEIN_SYSTEM_FILES is ${quote(choice)} instead of \`send\` or \`skip\``,
@@ -326,7 +338,7 @@ function statOf(file: string): Promise<BigIntStats | undefined> {
 }
 
 function realpath(file: string): Promise<string> {
-  return briefly(() => realpathSync.native(file));
+  return briefly(() => realpathSync(file));
 }
 
 /** Synchronous calls yield to the event loop after this long. */

@@ -1,5 +1,5 @@
 /** Finds the files that a pipeline's `source` selects, applying ignore files. */
-import { accessSync, constants, lstatSync, readlinkSync } from 'node:fs';
+import { constants } from 'node:fs';
 import type { Dirent } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -19,6 +19,7 @@ import { selectionNotices } from './selection-notices.ts';
 import { BY_OUT, SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
 import { contentWarnings, isLfsPointer, listOfPaths } from './source-warnings.ts';
+import { accessSync, allowedPath, lstatSync, readlinkSync } from './disk.ts';
 
 /** A local source file and its metadata at the time it was found. */
 export interface LocalFile {
@@ -100,7 +101,7 @@ export async function findSource(
   const climb = '../'.repeat(
     Math.max(0, ...wanted.map((each) => splitClimb(each).climb.length / 3)),
   );
-  const written = path.resolve(directory, climb);
+  const written = allowedPath(path.resolve(directory, climb), 'metadata');
   const root = realOf(written) ?? written;
   const base = path.join(root, path.relative(written, directory));
   const filter = await SourceFilter.of(root, base, excluded);

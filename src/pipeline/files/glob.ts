@@ -3,7 +3,6 @@
  * hidden files as a shell's do, and the search for their matches on disk.
  */
 import type { Dirent } from 'node:fs';
-import { lstat, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { isSkeinError } from '../../errors.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
@@ -15,6 +14,7 @@ import {
   type Alternative,
   type PathMatcher,
 } from '../../core/patterns/pattern.ts';
+import { lstat, readdir } from './disk.ts';
 
 export type FileKind = Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>;
 

@@ -3,12 +3,12 @@
  * parent directories of the repository, and `.skeinignore` files override them. Paths are relative
  * to the top directory and separated by `/`.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
 import { IGNORES_CASE } from './glob.ts';
 import { IGNORED_BY_DEFAULT, patternsIn, rebased } from './ignore-patterns.ts';
+import { existsSync, readFileSync, statSync } from './disk.ts';
 
 const options = { ignorecase: IGNORES_CASE };
 

@@ -3,7 +3,6 @@
  * the source files. Only the first command is examined, because later ones may read files that
  * earlier ones created.
  */
-import { lstatSync } from 'node:fs';
 import path from 'node:path';
 import { hasExpression } from '../expressions/syntax.ts';
 import { commandOf, type PipelineAction } from '../fields/module/action/action.ts';
@@ -14,6 +13,7 @@ import { scanShell } from '../shell/scanner.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
+import { existsSync, lstatSync } from './disk.ts';
 
 /** Programs that run the file named by their first non-option argument. */
 const interpreters = new RegExp(`^(?:${interpreterPattern('missing-sources')}|source|[.])$`);
@@ -88,7 +88,7 @@ function hintFor(
 }
 
 function isFile(file: string): boolean {
-  return lstatSync(file, { throwIfNoEntry: false })?.isFile() === true;
+  return existsSync(file) && lstatSync(file, { throwIfNoEntry: false })?.isFile() === true;
 }
 
 /** Returns the relative paths that a command reads before it does anything else. */

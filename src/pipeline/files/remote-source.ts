@@ -47,8 +47,9 @@ export async function withRemoteSource<T>(
 export async function findInCheckout(
   patterns: readonly string[],
   checkout: string,
+  directory = checkout,
 ): Promise<FoundSource> {
-  const found = await findSource(patterns, checkout, { isFetched: true });
+  const found = await findSource(patterns, directory, { isFetched: true });
   const folders = new Set(Array.from(found.files.values(), ({ file }) => path.dirname(file)));
   for (const folder of folders)
     if (!isWithin(realOf(folder) ?? folder, checkout))
@@ -60,8 +61,11 @@ export async function findInCheckout(
 }
 
 /** git checks out only one of two files that the disk cannot tell apart, and still succeeds. */
-async function refuseMergedNames({ files, links }: FoundSource, checkout: string): Promise<void> {
-  const tracked = recordsOf(await runGit(checkout, ['ls-files', '-z']), '\0');
+async function refuseMergedNames(
+  { root, files, links }: FoundSource,
+  checkout: string,
+): Promise<void> {
+  const tracked = recordsOf(await runGit(root, ['ls-files', '-z']), '\0');
   const clashes = await findClashes(path.join(checkout, '.git'), tracked);
   if (clashes.length === 0) return;
   const sent = new Set(Array.from(withParents([...files.keys(), ...links.keys()]), foldedPath));

@@ -1,5 +1,4 @@
 /** Lists the files of a parameter that is given as `share:NAME/PATH`. */
-import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../core/cell/spec/shares/share-path.ts';
@@ -8,6 +7,7 @@ import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
 import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
+import { existsSync } from './disk.ts';
 
 interface Wanted {
   /** With `any`, the result is a tree unless the path names one file. */

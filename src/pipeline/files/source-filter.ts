@@ -3,13 +3,14 @@
  * the ignore files do. `.skeinignore` files and the `!` patterns of `source` override both. Paths
  * are relative to `top` and separated by `/`.
  */
-import { readdirSync, type Dirent } from 'node:fs';
+import type { Dirent } from 'node:fs';
 import path from 'node:path';
 import { checkoutOf, GitFailure, isCheckout, isWithin, realOf } from '../git/run-git.ts';
 import { globalIgnoreFile, VisibleFiles } from '../git/visible-files.ts';
 import { quote } from '../text/problems.ts';
 import { exclusionsFrom, IgnoreRules, type GitView } from './ignore-rules.ts';
 import { SourceProblem } from './source-problem.ts';
+import { readdirSync } from './disk.ts';
 
 /** What excludes an entry, if it is not an ignore file. */
 export const BY_SOURCE = '`source`';

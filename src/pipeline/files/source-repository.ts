@@ -6,6 +6,7 @@ import { sizeText } from '../../core/text/size.ts';
 import { writeRepository } from '../git/portable-repository.ts';
 import { checkoutOf, GitFailure } from '../git/run-git.ts';
 import { SOURCE_BYTES_MAX } from '../limits.ts';
+import { currentBoundary } from './disk.ts';
 import type { FoundSource } from './find-source.ts';
 import { toSlashes } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
@@ -30,9 +31,11 @@ export async function withRepository<T>(
     files.has(where) || links.has(where) || folders.has(where);
   if (isSent('.git') || [...files.keys()].some((where) => where.startsWith('.git/')))
     throw new SourceProblem('has `git: true` and also includes `.git`', 'remove one of them');
-  const target = mkdtempSync(path.join(tmpdir(), 'skein-git-'));
+  const checkout = currentBoundary()?.root;
+  const parent = checkout === undefined ? tmpdir() : path.join(checkout, '.git');
+  const target = mkdtempSync(path.join(parent, 'skein-git-'));
   try {
-    await writeRepository(target, { root, depth, isSent });
+    await writeRepository(target, { root, depth, isSent, isFetched: checkout !== undefined });
     return await use(withFilesOf(target, found));
   } catch (error) {
     if (error instanceof GitFailure)

@@ -2,8 +2,7 @@
  * Finds the local files of a run's file parameters, uploads them, and replaces them with references
  * to their content.
  */
-import { accessSync, constants } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { constants } from 'node:fs';
 import path from 'node:path';
 import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -25,6 +24,7 @@ import {
 import type { BlobPlace } from './param-files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { listGiven, type Lister } from './share-files.ts';
+import { accessSync, open } from './disk.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {

@@ -4,6 +4,7 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
+import { currentBoundary } from './disk.ts';
 import { findSource, type FoundSource, type LocalFile, type SourceOptions } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { findInCheckout } from './remote-source.ts';
@@ -28,11 +29,15 @@ export async function foundSource(
   const { source, origin, modules, generate } = pipeline;
   const isTaken = generate !== undefined || modules.some((module) => module.source !== null);
   if (source.length === 0 || !isTaken) return undefined;
+  const root = currentBoundary()?.root;
   try {
+    if (root !== undefined) return await findInCheckout(source, root, origin.directory!);
     if (checkout !== undefined) return await findInCheckout(source, checkout);
     return await findSource(source, origin.directory ?? '.', options);
   } catch (error) {
     if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
+    if (root !== undefined && isSkeinError(error, 'PIPELINE_INVALID'))
+      return refuse(pipeline, `cannot be read: ${error.message}`);
     throw error;
   }
 }

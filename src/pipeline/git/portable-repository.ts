@@ -20,6 +20,8 @@ export interface RepositoryRequest {
   readonly depth: number;
   /** Whether a file, relative to `root`, is among the source files. */
   readonly isSent: (where: string) => boolean;
+  /** Whether a node made the checkout, so that the result should not depend on its packs. */
+  readonly isFetched?: boolean;
 }
 
 /**
@@ -56,7 +58,7 @@ export async function writeRepository(target: string, request: RepositoryRequest
   write('refs/.keep', []);
   if (history.shallow.length > 0) write('shallow', history.shallow);
   const index = recordsOf(await git(['ls-files', '-z', '--stage', '-t']), '\0').map(indexEntryOf);
-  await writePacks(git, root, target, head, history, index);
+  await writePacks(git, request, target, head, history, index);
   await writeIndex(target, index, request);
 }
 
@@ -101,7 +103,7 @@ function indexEntryOf(record: string): IndexEntry {
 /** Packs the history and the staged files separately, so that `git add` changes only a small pack. */
 async function writePacks(
   git: Git,
-  root: string,
+  { root, depth, isFetched }: RepositoryRequest,
   target: string,
   head: string,
   { shallow, tags }: History,
@@ -111,6 +113,8 @@ async function writePacks(
   mkdirSync(folder, { recursive: true });
   // Several threads would choose different deltas each time.
   const options = ['-q', '--threads=1', '--delta-base-offset', '--no-use-bitmap-index'];
+  // Each node's packs depend on its earlier fetches. Compressing all history again is too slow.
+  if (isFetched && depth > 0) options.push('--no-reuse-object');
   const pack = async (name: string, lines: readonly string[], ...more: string[]): Promise<void> => {
     // Given a file name, git writes the pack in the checkout and renames it, which fails if the
     // checkout is read-only or on another file system.

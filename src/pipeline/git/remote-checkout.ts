@@ -28,7 +28,10 @@ export interface Checkout {
   readonly readDetail: ReadDetail;
 }
 
-type Git = (...args: string[]) => Promise<string>;
+type Server = Pick<CheckoutRequest, 'url' | 'credentials' | 'signal'>;
+type Environment = Readonly<Record<string, string | undefined>>;
+
+export type Git = (...args: string[]) => Promise<string>;
 
 /** An HTTP transfer that makes no progress for this long is aborted. */
 const STALL_SECONDS_MAX = 60;
@@ -41,25 +44,13 @@ export async function withCheckout<T>(
   request: CheckoutRequest,
   use: (checkout: Checkout) => Promise<T>,
 ): Promise<T> {
-  const { ref, commit, signal } = request;
+  const { ref, commit } = request;
   if (!isRefName(ref) || (commit !== undefined && !isObjectId(commit)))
     throw new GitFailure('the ref or the commit is not valid');
-  if (!allowsLocalRepositories() && /^(?:\/|file:)/.test(request.url))
-    throw new GitFailure(
-      'a node with --module-user does not read repositories on its own host; use an HTTP or SSH URL',
-    );
-  const route = await gitRouteTo(request.url, signal);
   const directory = await realpath(await mkdtemp(path.join(tmpdir(), 'skein-fetch-')));
-  const env = { ...environmentOf(request, directory), ...route.env };
-  const git: Git = (...args) => runGit(directory, args, { env, signal });
   try {
-    const facts = await checkOut(git, request).catch((error: unknown) => {
-      if (!(error instanceof GitFailure) || error.isMissing) throw error;
-      const message = error.message.replace(`git failed in ${directory}: `, '');
-      throw new GitFailure(
-        message + route.via + credentialsHint(message, request) + redirectHint(message, request),
-      );
-    });
+    const git = await remoteGit(request, directory);
+    const facts = await checkOut(git, request);
     const readDetail: ReadDetail = async (detail) => {
       if (detail === 'message') return messageOf(directory);
       if (detail === 'repository') return repositoryOf(request.url);
@@ -70,6 +61,33 @@ export async function withCheckout<T>(
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/**
+ * Returns a git that runs in `directory` and can reach a server.
+ * @param changes Applied to this process's environment first.
+ * @throws GitFailure
+ */
+export async function remoteGit(
+  request: Server,
+  directory: string,
+  changes: Environment = {},
+): Promise<Git> {
+  const { signal } = request;
+  if (!allowsLocalRepositories() && /^(?:\/|file:)/.test(request.url))
+    throw new GitFailure(
+      'a node with --module-user does not read repositories on its own host; use an HTTP or SSH URL',
+    );
+  const route = await gitRouteTo(request.url, signal);
+  const env = { ...environmentOf(request, directory, changes), ...route.env };
+  return (...args) =>
+    runGit(directory, args, { env, signal }).catch((error: unknown) => {
+      if (!(error instanceof GitFailure) || error.isMissing) throw error;
+      const message = error.message.replace(`git failed in ${directory}: `, '');
+      throw new GitFailure(
+        message + route.via + credentialsHint(message, request) + redirectHint(message, request),
+      );
+    });
 }
 
 async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
@@ -117,9 +135,10 @@ async function lookUp(
 
 /** Settings are passed in the environment, so that they reach neither argv nor any file. */
 function environmentOf(
-  { url, credentials }: CheckoutRequest,
+  { url, credentials }: Server,
   directory: string,
-): Record<string, string | undefined> {
+  changes: Environment,
+): Environment {
   const settings: (readonly [string, string])[] = [
     ['core.hooksPath', path.join(directory, '.git', 'hooks')],
     // The files must not depend on which machine fetched them.
@@ -131,7 +150,7 @@ function environmentOf(
     ['http.lowSpeedLimit', '1'],
     ['http.lowSpeedTime', String(STALL_SECONDS_MAX)],
   ];
-  if (credentials !== undefined) {
+  if (credentials !== undefined && /^https?:/.test(url)) {
     const pair = credentials.includes(':') ? credentials : `x-access-token:${credentials}`;
     settings.push(
       [`http.${url}.extraHeader`, `Authorization: Basic ${Buffer.from(pair).toString('base64')}`],
@@ -140,12 +159,13 @@ function environmentOf(
       ['credential.helper', ''],
     );
   }
-  const first = Number(process.env['GIT_CONFIG_COUNT']) || 0;
+  const first = Number(changes['GIT_CONFIG_COUNT'] ?? process.env['GIT_CONFIG_COUNT']) || 0;
   // Traces can contain the header, and would end up in error messages.
   const traces = Object.keys(process.env).filter((name) =>
     /^GIT_(?:TRACE|CURL_VERBOSE)/.test(name),
   );
   return {
+    ...changes,
     ...Object.fromEntries(traces.map((name) => [name, undefined])),
     GIT_ALLOW_PROTOCOL: `https:http:ssh:git${allowsLocalRepositories() ? ':file' : ''}`,
     GIT_TERMINAL_PROMPT: '0',
@@ -161,7 +181,7 @@ function environmentOf(
 }
 
 /** git reports a rejected or missing login as a failure to prompt for one. */
-function credentialsHint(message: string, { credentials }: CheckoutRequest): string {
+function credentialsHint(message: string, { credentials }: Server): string {
   if (!message.includes('terminal prompts disabled')) return '';
   return credentials === undefined
     ? ' (the server requires credentials)'
@@ -169,7 +189,7 @@ function credentialsHint(message: string, { credentials }: CheckoutRequest): str
 }
 
 /** GitLab redirects a URL without `.git`. */
-function redirectHint(message: string, { url, credentials }: CheckoutRequest): string {
+function redirectHint(message: string, { url, credentials }: Server): string {
   if (credentials === undefined || !/error: 30[1278]\b/.test(message)) return '';
   const suffix = /\.git\/?$/.test(url) ? '' : ', which on GitLab ends with .git';
   return ` (redirects are not followed with credentials, so use the final URL${suffix})`;

@@ -1,9 +1,11 @@
 /** Finds git checkouts and runs the user's git in them, without changing them. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
+import { devNull } from 'node:os';
 import path from 'node:path';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
 import { tryOr } from '../../errors.ts';
 import { failureText, runProgram } from '../../process/run-program.ts';
+import { allowedPath, currentBoundary } from '../files/disk.ts';
 
 /** git is stopped if it prints more than this, or runs for longer. */
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
@@ -47,7 +49,7 @@ export async function runGit(
   const result = await runProgram({
     ...options,
     argv: ['git', '-C', directory, ...args],
-    env: { ...gitEnvironment(), ...options.env },
+    env: { ...gitEnvironment(), ...pinnedRepository(directory), ...options.env },
     // ssh may prompt for a passphrase, and Ctrl-C must end a long fetch.
     mode: 'foreground',
     stdoutLengthMax: OUTPUT_BYTES_MAX,
@@ -64,6 +66,21 @@ function gitEnvironment(): NodeJS.ProcessEnv {
     ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
   );
   return { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0' };
+}
+
+/**
+ * A commit can contain a directory that looks like a bare repository, with settings that run
+ * programs. While a commit is compiled, git is therefore not left to find the repository itself.
+ */
+function pinnedRepository(directory: string): NodeJS.ProcessEnv {
+  if (currentBoundary() === undefined) return {};
+  const top = checkoutOf(allowedPath(directory, 'metadata'))!;
+  return {
+    GIT_DIR: path.join(top, '.git'),
+    GIT_WORK_TREE: top,
+    GIT_CONFIG_GLOBAL: devNull,
+    GIT_CONFIG_NOSYSTEM: '1',
+  };
 }
 
 /** Splits git's output into its records, each of which ends with `end`. */

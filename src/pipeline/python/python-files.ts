@@ -1,7 +1,7 @@
 /** Where the Python bundler reads from: the local disk, or files that arrived with a request. */
-import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { isPythonPath } from '../fields/module/action/action.ts';
+import { readFile, readdir, stat } from '../files/disk.ts';
 
 /** Paths are absolute. */
 export interface PythonFiles {

@@ -2,7 +2,6 @@
  * Finds and loads the reusable pipelines that modules name with `uses: ./other.yaml`, before
  * validation starts.
  */
-import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { isReusablePath } from '../fields/module/action/action.ts';
 import type { CommonSource } from '../fields/pipeline/field.ts';
@@ -11,6 +10,7 @@ import type { Pipeline } from '../model.ts';
 import { entryOf, type InputMap, type InputNode } from '../text/input.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 import { suggestFile } from './suggest-file.ts';
+import { stat } from '../files/disk.ts';
 
 /** The reusable pipelines, by their path as written in `uses`. */
 export type ReusablePipelines = ReadonlyMap<string, Pipeline>;

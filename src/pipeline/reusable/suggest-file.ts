@@ -1,8 +1,8 @@
 /** Suggests a similarly named file when the one in `uses` does not exist. */
-import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { didYouMean } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { readdir } from '../files/disk.ts';
 
 /**
  * Returns a "did you mean" hint with a similarly named file in the same directory, or undefined if

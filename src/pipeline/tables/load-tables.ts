@@ -1,6 +1,5 @@
 /** Reads the table parameters that a run's modules iterate over. It is imported only if there are any. */
 import { hash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
@@ -21,6 +20,7 @@ import { readTable } from './read/read-table.ts';
 import { TABLE_BYTES_MAX, TableProblem } from './read/table.ts';
 import { withRowFiles } from './row-files.ts';
 import { usedColumns } from './used-columns.ts';
+import { readFile } from '../files/disk.ts';
 
 export interface TableSources extends GivenParams {
   readonly wanted: readonly ParamFiles[];

@@ -1,6 +1,6 @@
 /** Finds the files that the cells of a table name, and uploads the local ones. */
 import { hash } from 'node:crypto';
-import { accessSync, constants, statSync } from 'node:fs';
+import { constants } from 'node:fs';
 import path from 'node:path';
 import { ROW_FILES, storedFile } from '../../core/cell/spec/lists/rows.ts';
 import {
@@ -17,6 +17,7 @@ import { readGivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { fileColumnsOf, type TableSpec } from '../params/table-spec.ts';
 import { TableProblem, type Table } from './read/table.ts';
+import { accessSync, statSync } from '../files/disk.ts';
 
 /** What the paths in a table are resolved against. */
 export interface TableSite {

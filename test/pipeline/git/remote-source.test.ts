@@ -1,18 +1,16 @@
 /** Goal: a remote `source` gives a run exactly one commit of the pipeline's URL, and leaks nothing. */
 import assert from 'node:assert/strict';
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import test, { type TestContext } from 'node:test';
+import test from 'node:test';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
 import { isRefName } from '../../../src/pipeline/text/ref-names.ts';
 import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { checkout, commit, git, home, skip, write } from './checkout.ts';
+import { serve } from './server.ts';
 
 async function compiled(source: object, directory: string, options: CompileOptions = {}) {
   const text = JSON.stringify({ source, modules: { a: { run: 'true' } } });
@@ -66,36 +64,6 @@ test(
       await assert.rejects(compiled({ git: url, paths }, folder), /outside/, paths);
   },
 );
-
-/** Serves the repositories in a directory with git's own CGI program, to clients with a password. */
-async function serve(t: TestContext, root: string, login: string): Promise<string> {
-  const server = createServer((request, response) => {
-    const { pathname, search } = new URL(request.url!, 'http://127.0.0.1');
-    if (pathname.startsWith('/moved'))
-      return void response.writeHead(301, { location: `/remote/info/refs${search}` }).end();
-    if (request.headers.authorization !== `Basic ${btoa(login)}`)
-      return void response.writeHead(401, { 'www-authenticate': 'Basic realm="git"' }).end();
-    const env = {
-      ...process.env,
-      GIT_PROJECT_ROOT: root,
-      GIT_HTTP_EXPORT_ALL: '1',
-      GIT_PROTOCOL: String(request.headers['git-protocol']),
-      PATH_INFO: pathname,
-      QUERY_STRING: search.slice(1),
-      REQUEST_METHOD: request.method,
-      CONTENT_TYPE: request.headers['content-type'],
-    };
-    const cgi = execFile('git', ['http-backend'], { env, encoding: 'latin1' }, (_error, output) => {
-      const type = /^Content-Type: (.*)/m.exec(output)![1];
-      response.writeHead(200, { 'content-type': type });
-      response.end(output.slice(output.indexOf('\r\n\r\n') + 4), 'latin1');
-    });
-    request.pipe(cgi.stdin!.on('error', () => undefined));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
 
 test(
   'git credentials reach the server without leaking into arguments, files or messages [full]',
