@@ -8,7 +8,7 @@ import { errorMessage, SkeinError } from '../../errors.ts';
 import { decodeText } from '../text/decode-text.ts';
 import { BUNDLE_BYTES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
-import { boundaryPlugins, refuseOutsideErrors } from './confined-bundler.ts';
+import { boundaryPlugins, confinedFailure } from './confined-bundler.ts';
 import { readFile } from './disk.ts';
 
 export interface Bundle {
@@ -122,12 +122,11 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
     return { code, map: textOf('.map'), exports: exports.toSorted() };
   } catch (error) {
     if (error instanceof SkeinError) throw error;
-    refuseOutsideErrors(file, error as Partial<BuildFailure>);
     const places = ((error as Partial<BuildFailure>).errors ?? []).flatMap(
       ({ location }) => location?.file ?? [],
     );
     await refuseOldText(places, path.dirname(file));
-    throw bundleFailed(path.basename(file), error);
+    throw bundleFailed(path.basename(file), confinedFailure(file, error));
   }
 }
 

@@ -27,11 +27,18 @@ export function boundaryPlugins(): Plugin[] {
 }
 
 /**
- * The bundler quotes a file that it cannot parse, such as the one that a tsconfig.json extends.
- * @throws SkeinError BUNDLE_FAILED without that text, if the file is outside the checkout.
+ * Returns the bundler's error with its files named from the top of the checkout.
+ * @throws SkeinError BUNDLE_FAILED if it quotes another file, such as one that tsconfig.json extends.
  */
-export function refuseOutsideErrors(entry: string, { errors = [] }: Partial<BuildFailure>): void {
-  const isOutside = (file: string): boolean => !existsSync(path.resolve(path.dirname(entry), file));
-  if (currentBoundary() && errors.some(({ location }) => location && isOutside(location.file)))
-    throw new SkeinError('BUNDLE_FAILED', `${entry} depends on a file outside the repository`);
+export function confinedFailure(entry: string, error: unknown): unknown {
+  const root = currentBoundary()?.root;
+  const { errors } = error as Partial<BuildFailure>;
+  if (root === undefined || errors === undefined) return error;
+  const placed = errors.map(({ text, location }) => {
+    const file = path.resolve(path.dirname(entry), location?.file ?? entry);
+    if (!existsSync(file))
+      throw new SkeinError('BUNDLE_FAILED', `${entry} depends on a file outside the repository`);
+    return { text, location: location && { ...location, file: path.relative(root, file) } };
+  });
+  return { errors: placed };
 }

@@ -230,7 +230,7 @@ test(
       [param('files', `{${up},x}/*`), /outside the|matches no files/],
       [uses(`${up}/p.yaml`), /does not exist/],
       [uses(`${up}/f.py#f`), /does not exist/],
-      [uses('./import.ts'), outside],
+      [uses('./ci/import.ts'), /^ci\/import.ts:1:\d+ .*outside the/m],
       [uses('./map.ts'), outside],
       [uses('./config/f.ts'), outside],
       [uses('./ci/bad.yaml'), /^invalid: ci\/bad.yaml:2:/],
@@ -240,7 +240,7 @@ test(
     ];
     const app = checkout(folder, 'app', {
       ...Object.fromEntries(cases.map(([text], at) => [`${at}.yaml`, text])),
-      'import.ts': `export { default } from "${out}/k.json";`,
+      'ci/import.ts': `export { default } from "${out}/k.json";`,
       'map.ts': `export default 1;\n//# ${'sourceMappingURL'}=${up}/k.json`,
       'config/f.ts': 'export default 1;',
       'config/tsconfig.json': JSON.stringify({ extends: `${out}/key` }),

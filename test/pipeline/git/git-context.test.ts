@@ -84,6 +84,12 @@ modules:
     'default-branch': '',
     repository: '',
     message: '',
+    ref: "refs/heads/it's/${{x}}",
+    event: '',
+    'pull-request': '',
+    'head-branch': '',
+    'base-branch': '',
+    fork: false,
   });
   assert.deepEqual(values(a!.env).slice(1), [facts.branch, 'v1', facts.branch]);
   assert.deepEqual(a!.condition, { text: '(false)', under: 0, open: false, written: 'git.dirty' });
