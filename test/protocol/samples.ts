@@ -504,7 +504,7 @@ export const commands: Command[] = [
     row: 'r',
     version: 'v',
     entry: { id: 'e', repeats: 1 },
-    occasion: '',
+
     revision: { ref: 'refs/heads/main', commit: 'b' },
     previous: 'a',
     outcome: 'run',

@@ -1,6 +1,6 @@
 /** Declares what a cell remembers of a followed repository. See docs/internals/repositories.md. */
 import { GIT_NAME_LENGTH_MAX, NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, list, optional, struct, text, values, whole, type Infer } from '../shape.ts';
+import { choice, flag, list, optional, struct, text, values, whole, type Infer } from '../shape.ts';
 import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, revision } from './repository.ts';
 import { OCCASION_LENGTH_MAX, TRIGGER_TIME_MAX } from './trigger-limits.ts';
 import { fireFields, triggerSettings } from './trigger.ts';
@@ -91,8 +91,8 @@ export const buildFields = {
   ...trigger,
   /** The entry of the queue, as it was when the work began. It is absent for a manual build. */
   entry: optional(struct({ id: name, repeats: queuedBuild.fields.repeats })),
-  /** The ID of the occasion of a manual build, and otherwise ''. */
-  occasion: text(OCCASION_LENGTH_MAX),
+  /** Present for a manual build. `id` is that of its occasion. */
+  manual: optional(struct({ id: fireFields.occasion, event: buildEvent, hasOwnParams: flag })),
   revision,
   /** The ref's last handled commit when the work began. */
   previous: commit,

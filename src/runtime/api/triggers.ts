@@ -156,7 +156,10 @@ export interface ManualBuild extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly trigger: string;
   /** The version that the trigger must have. By default, any will do. */
   readonly version?: string;
-  /** A branch, a tag, `pull/NUMBER` or a full ref. By default, it is the default branch. */
+  /**
+   * A branch, a tag, `pull/NUMBER` or a full ref. By default, it is the default branch. With the
+   * prefix `push:`, the run has the event, the filters and the status of a push.
+   */
   readonly ref?: string;
   readonly params?: RepositorySettings['params'];
   readonly requestKey?: string;

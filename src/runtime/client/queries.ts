@@ -26,7 +26,7 @@ import { listSecrets } from '../secrets/list-secrets.ts';
 import { triggerSecret, unlimitedSecret } from '../secrets/trigger-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { listBackfills, statusesOfTimes } from '../triggers/backfill-views.ts';
-import { handledCommit } from '../repositories/views.ts';
+import { findKnownRef } from '../repositories/views.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
 import { fileAdmission, watchedTriggers } from '../triggers/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
@@ -114,7 +114,7 @@ const queries = {
 
   triggers: query(nothing, listTriggers, { since: 'triggers' }),
   trigger: query(text, findTriggers, { since: 'triggers' }),
-  handledCommit: query(fields({ name: text, id: text, ref: text }), handledCommit, {
+  knownRef: query(fields({ name: text, id: text, ref: text }), findKnownRef, {
     since: 'repositories',
   }),
   backfills: query(text, listBackfills, { since: 'backfills' }),

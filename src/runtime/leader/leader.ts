@@ -12,6 +12,7 @@ import type { CellEvent, Command, Reply, RunningClaim } from '../../core/cell/sp
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import type { Contact, LeaderHint, StopReason, WorkMessage } from '../../protocol/messages.ts';
 import { Followers } from '../repositories/followers.ts';
+import { withSecondCopy } from '../repositories/second-copy.ts';
 import { Compilations } from '../triggers/compilations.ts';
 import { Assigner } from './assigner.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -271,7 +272,7 @@ export class Leader {
       port &&
       new Followers({
         context,
-        port,
+        port: withSecondCopy(port, context, hooks.requests, () => replica.state),
         state: () => replica.state,
         propose: (command, done) => {
           const keys = command.type === 'build' && this.hasOlderWorker && { legacyKeys: true };

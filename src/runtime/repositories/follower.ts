@@ -192,7 +192,10 @@ export class Follower {
     if (hasFailed && this.#retries(attempt, listed.problem)) return;
     const head = listed.revisions.get(ref) ?? { ref, commit: '' };
     const isListed = listed.parts.includes(partOf(ref));
-    this.#settle(attempt, known, { ...finding(revision, 'listed'), ...(isListed && { head }) });
+    this.#settle(attempt, known, {
+      ...finding(revision, 'listed', listed.problem),
+      ...(isListed && { head }),
+    });
   }
 
   #prepare(attempt: Attempt): void {
@@ -247,7 +250,7 @@ export class Follower {
     const mayLag = isPullRef(revision.ref) && head.commit !== revision.commit && isUnmoved;
     if (mayLag && job.retries < LAG_RETRIES) return this.#postpone(job);
     job.dueAt = Infinity;
-    const basis = { entry: { id: entry.id, repeats: entry.repeats }, occasion: '', previous };
+    const basis = { entry: { id: entry.id, repeats: entry.repeats }, previous };
     this.#init.propose({ type: 'build', ...this.#target, ...basis, ...found }, () => {
       job.dueAt = this.#init.context.now() + PAUSE_MS;
     });

@@ -1,4 +1,5 @@
 /** Implements the methods of `TriggerApi` for followed repositories, on any node. */
+import { eventOf } from '../../core/cell/occasions/build-queue.ts';
 import { standInRun } from '../../core/cell/occasions/stand-ins.ts';
 import { isRevision } from '../../core/cell/repositories/report.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
@@ -112,31 +113,34 @@ export class RepositoryApi {
     if (on.repository === undefined) throw invalid(`trigger ${name} follows no repository`);
     const repository = { trigger, settings: on.repository };
     const listing = await this.#list(repository);
-    const listed = findRevision(listing, request.ref);
+    const wanted = request.ref?.replace(/^push:/, '');
+    const listed = findRevision(listing, wanted);
     const { ref, pullRequest } = listed;
-    const previous = await new ClusterClient(this.#runtime).read(
-      'handledCommit',
+    const known = await new ClusterClient(this.#runtime).read(
+      'knownRef',
       { name, id, ref },
       STRONG,
     );
+    const event = pullRequest || wanted !== request.ref ? eventOf(listed) : 'manual';
+    const manual = { id: occasion, event, hasOwnParams: Object.keys(params).length > 0 };
     let found = finding(listed, 'listed');
     if (pullRequest?.isFork !== true) {
-      const event = pullRequest ? 'pull-request' : 'manual';
-      // The listing is older than `previous`, so the fetch finds the commit.
+      const previous = known.commit === listed.commit ? (known.earlier[0] ?? '') : known.commit;
+      // The listing is older than `known`, so the fetch finds the commit.
       const revision = { ...listed, commit: '' };
       const prepared = await this.#call<PreparedBuild>((port, done) =>
         port.prepare(
-          { ...repository, event, revision, previous: '', params, schedules: on.schedule },
+          { ...repository, event, revision, previous, params, schedules: on.schedule },
           done,
         ),
       );
-      // The parameters may be at fault, which must not mark the commit as failed.
-      if (prepared.outcome.type === 'invalid' && Object.keys(params).length > 0)
+      // The parameters may be at fault, so only the user gets the error.
+      if (prepared.outcome.type === 'invalid' && manual.hasOwnParams)
         throw new SkeinError('PIPELINE_INVALID', prepared.outcome.problem);
       found = findingOfBuild(prepared, ref === `refs/heads/${listing.defaultBranch}`);
-    } else if (Object.keys(params).length > 0)
+    } else if (manual.hasOwnParams)
       throw invalid('a pull request from a fork runs only with the registered parameters');
-    const basis = { name, row: id, version, occasion, previous };
+    const basis = { name, row: id, version, manual, previous: known.commit };
     return this.#send({ type: 'build', ...basis, ...found, ...(by && { by }) }, request);
   }
 

@@ -1,9 +1,10 @@
 /** Answers the queries about followed repositories. */
 import { repositoryStateOf } from '../../core/cell/occasions/build-queue.ts';
-import { knownRef, repositoryOf } from '../../core/cell/occasions/known-refs.ts';
+import { baselineRef, knownRef, repositoryOf } from '../../core/cell/occasions/known-refs.ts';
 import { triggerRow } from '../../core/cell/occasions/rows.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
+import type { KnownRef } from '../../records/automation/build-queue.ts';
 import type { RepositoryView } from '../api/triggers.ts';
 
 const QUEUE_SHOWN_MAX = 20;
@@ -19,11 +20,10 @@ export function repositoryView(state: CellState, row: Row): RepositoryView {
   };
 }
 
-/** Returns the last handled commit of a ref, or ''. */
-export function handledCommit(
+export function findKnownRef(
   state: CellState,
   { name, id, ref }: Readonly<Record<'name' | 'id' | 'ref', string>>,
-): string {
+): KnownRef {
   const row = triggerRow(state, name, id);
-  return row && repositoryOf(row) ? knownRef(state, row, ref).commit : '';
+  return row && repositoryOf(row) ? knownRef(state, row, ref) : baselineRef(ref, '');
 }

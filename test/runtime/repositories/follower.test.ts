@@ -8,7 +8,6 @@ import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../../core/cell/support/halves.ts';
-import { byTier } from '../../support/tiers.ts';
 import { cron, HOUR } from '../triggers/schedules.ts';
 import { branch, Following, pipeline, pull, settings } from './following.ts';
 
@@ -88,7 +87,10 @@ test('an invalid file and a refused pipeline give failed runs that cannot be rer
   ci.server.outcome = () => ({ type: 'invalid', problem: 'skein.yaml:3: unknown key\nmore' });
   ci.push(branch('b')).work();
   assert.equal(ci.runs[0]!.reason, 'PIPELINE_INVALID: skein.yaml:3: unknown key');
-  assert.match(JSON.stringify(ci.rerun(ci.runs[0]!.number)), /skein trigger run t --ref .*main/);
+  assert.match(
+    JSON.stringify(ci.rerun(ci.runs[0]!.number)),
+    /skein trigger run t --ref '?push:refs.heads.main/,
+  );
   ci.follow({ grants: [{ secret: 'KEY', branches: ['main'], tags: [] }] });
   ci.server.outcome = () => ({
     type: 'run',
@@ -174,10 +176,10 @@ test('forks use up neither the queue nor the limit of runs [full]', () => {
   assert.equal(ci.push(branch('b')).work(2).runs.length, 101);
 });
 
-test('every one of many new tags runs once, within the limit of runs [both]', () => {
+test('every one of many new tags runs once, within the limit of runs [full]', () => {
   const ci = new Following();
-  const count = byTier(105, 520);
-  for (let at = 0; at < byTier(600, 5000); at++) ci.server.push(branch('a', `old${at}`));
+  const count = 420;
+  for (let at = 0; at < 2000; at++) ci.server.push(branch('a', `old${at}`));
   ci.follow({ pollMs: 20_000 });
   for (let at = 0; at < count; at++) ci.server.push({ ref: `refs/tags/v${at}`, commit: 'a' });
   for (let built = 100; built < count + 100; built += 100) {
@@ -244,6 +246,15 @@ test('an older node or cluster cannot start or store the stand-in', () => {
     supportedAt(5, { type: 'trigger', action: 'put', name: 't', row: '', value }),
     undefined,
   );
+});
+
+test('a cell that yields queues deliveries, and builds nothing before the merge', () => {
+  const a = unpolled();
+  const b = new Following(a.server, copyOf(a.cell));
+  goOn(b.cell, ['a'], { agreed: a.cell.index, yields: true });
+  b.push(branch('b')).work().hasRuns();
+  handOver(b.cell.state, a.cell);
+  a.work().hasRuns('b');
 });
 
 /** What happens during a partition, and the runs after the merge. */

@@ -73,7 +73,8 @@ export function repeatProblem({ spec, shortId }: RunRecord): SpecProblem | undef
   const build = spec.occasion?.build;
   if (build === undefined || build.role === 'pipeline') return undefined;
   const { ref, pullRequest } = build.revision;
-  const wanted = pullRequest ? `pull/${pullRequest.number}` : ref;
+  const prefix = build.event === 'push' || build.event === 'tag' ? 'push:' : '';
+  const wanted = pullRequest ? `pull/${pullRequest.number}` : prefix + ref;
   const option = ref === 'HEAD' ? '' : ` --ref ${shellQuote(wanted)}`;
   const what =
     build.role === 'approval'

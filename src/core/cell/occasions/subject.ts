@@ -2,6 +2,7 @@
  * Says what a run works on. The subject names it for people, and the digest `work` decides whether
  * one run repeats the work of another.
  */
+import type { Build } from '../../../records/automation/repository.ts';
 import type { Occasion, RunOccasion, Subject } from '../../../records/automation/trigger.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../lib/hash.ts';
@@ -16,6 +17,7 @@ import { clip } from '../state/mutate.ts';
 
 type Fire = Pick<CommandOf<'fire'>, 'kind' | 'occasion' | 'push' | 'withheld'> & {
   readonly isBackfill?: boolean;
+  readonly repository?: { readonly build: Build };
 };
 
 /** Two runs of a pipeline do the same work if they have the same `work` and the same branch. */
@@ -93,7 +95,7 @@ function execCommand({ name, modules }: RunSpec): string[] {
  * @param given The run of the occasion, if it can be decoded.
  */
 export function workOfOccasion(
-  { kind, occasion, push, withheld, isBackfill }: Fire,
+  { kind, occasion, push, withheld, isBackfill, repository }: Fire,
   given: RunSpec | undefined,
   stored: RunSpec | undefined,
 ): Work {
@@ -111,7 +113,7 @@ export function workOfOccasion(
       ...repositoryParts(push),
       ...(push.pullRequest === undefined ? [] : ['pull request', String(push.pullRequest)]),
       // A manual build of a followed repository may have other parameters.
-      ...(kind === 'manual' && given?.git?.event ? changedParams(given, undefined) : []),
+      ...(given && repository?.build.hasOwnParams ? changedParams(given, undefined) : []),
     ]);
     return { subject: { ...none, ...push, commit }, work };
   }

@@ -17,14 +17,14 @@ import {
   repositoryStateOf,
   updateRepository,
 } from '../occasions/build-queue.ts';
-import { knownRef, moveRef, repositoryOf } from '../occasions/known-refs.ts';
+import { isPullRef, knownRef, moveRef, repositoryOf } from '../occasions/known-refs.ts';
 import { progressOf } from '../occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../occasions/rows.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, rejected, type Applied } from '../spec/reply.ts';
 import type { CellState } from '../state/state.ts';
-import { approvalRunsOf, liveRunsOf, refOf } from '../state/trigger-runs.ts';
+import { approvalRunsOf, liveRunsOf, refOf, triggerIdOf } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
 import { cancelApprovals } from '../triggers/approvals.ts';
 import { earlierRun, skip } from '../triggers/fire.ts';
@@ -48,12 +48,10 @@ export function admissionOf(state: CellState, row: Row): (entry: QueuedBuild) =>
 }
 
 export function settleBuild(state: CellState, command: Settle): Applied {
-  const { revision, head, entry: wanted, file } = command;
+  const { revision, head, entry: wanted, manual, file } = command;
   const row = triggerRow(state, command.name, command.row);
   if (row === undefined) return skipped('removed');
-  const earlier = wanted
-    ? undefined
-    : earlierRun(state, fireOf(command, 'manual', command.occasion));
+  const earlier = manual && earlierRun(state, fireOf(command, 'manual', manual.id));
   if (earlier !== undefined) return { reply: earlier, events: [] };
   if (row.versions[0].id !== command.version || repositoryOf(row) === undefined)
     return skipped('changed');
@@ -67,15 +65,8 @@ export function settleBuild(state: CellState, command: Settle): Applied {
   if (known.commit !== command.previous && known.commit !== revision.commit)
     return skipped('changed');
   updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
-  if (entry === undefined) {
-    const event = revision.pullRequest ? 'pull-request' : 'manual';
-    return startBuild(state, row, command, {
-      kind: 'manual',
-      id: command.occasion,
-      event,
-      since: Infinity,
-    });
-  }
+  if (entry === undefined)
+    return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
   if (entry.event === 'schedule') return settleTime(state, row, command, entry);
   const applied = (entry.occasion === '' ? settleReported : settleApproved)(
     state,
@@ -96,13 +87,13 @@ export function settleBuild(state: CellState, command: Settle): Applied {
 
 /** Above all, the pipeline of a fork runs only for the very commit that was approved. */
 function isConsistent(
-  { revision, head, outcome, occasion }: Settle,
+  { revision, head, outcome, manual }: Settle,
   entry: QueuedBuild | undefined,
 ): boolean {
   if (head !== undefined && !isRevision(head)) return false;
   if (entry === undefined)
     return (
-      occasion !== '' &&
+      manual !== undefined &&
       isRevision(revision) &&
       (outcome === 'listed') === (revision.pullRequest?.isFork === true)
     );
@@ -147,8 +138,13 @@ function settleReported(
 ): Applied {
   const { revision, head, outcome, detail } = command;
   const { ref, commit, pullRequest } = revision;
+  const fail = (id: string): Applied =>
+    skip(state, fireOf(command, 'webhook', id), 'failed', { detail });
   if (commit === '') {
     if ((head?.commit ?? '') !== '') return dropped();
+    // The delivery may have left out the commit of a new ref.
+    if (head === undefined && known.commit === '' && !isPullRef(ref))
+      return fail(occasionOf(revision, 0));
     if (known.commit !== '') moveRef(state, row, known, '', head !== undefined);
     return { reply: ok, events: cancelApprovals(state, row.id, 'pullRequestClosed', ref) };
   }
@@ -157,24 +153,35 @@ function settleReported(
   while (isUsed(state, row, occasionOf(revision, round))) round++;
   const id = occasionOf(revision, round);
   const wasSeen = round > 0 || known.earlier.includes(commit);
-  if (known.commit === commit && known.at > 0) return dropped();
+  const isHandled = known.commit === commit && known.at > 0;
+  // Without the server, a redelivery looks like a force-push. The commit keeps its status.
+  if ((isHandled || wasSeen) && head === undefined && outcome === 'problem') return fail(id);
+  if (isHandled) return dropped();
   // The ref of a pull request outlasts it, so a late delivery looks like a reopening.
   const isReopened = known.commit === '' && pullRequest?.isFork === false && wasSeen;
   if (isReopened || known.unordered.includes(commit)) {
     if (isHead) moveRef(state, row, known, commit);
     return dropped();
   }
-  if (wasSeen && !isHead)
-    // Without the server, a redelivery looks like a force-push. The commit keeps its status.
-    return head === undefined && outcome === 'problem'
-      ? skip(state, fireOf(command, 'webhook', id), 'failed', { detail })
-      : dropped();
+  if (wasSeen && !isHead) return dropped();
   const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
-  const isOnTheWay =
-    follows && outcome !== 'listed' && head?.commit !== '' && head?.commit !== known.commit;
-  if (head !== undefined && !isHead && !isOnTheWay) return supersede(state, command, id);
+  if (head !== undefined && !isHead && !(follows && isInTime(state, command, known)))
+    return supersede(state, command, id);
   moveRef(state, row, known, commit, isHead || follows);
   return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+/** Whether a commit that is no longer the latest of its ref can still run before that one. */
+function isInTime({ runs }: CellState, { row, head, outcome }: Settle, known: KnownRef): boolean {
+  const { ref, commit } = head!;
+  if (outcome === 'listed' || commit === '' || commit === known.commit) return false;
+  // A schedule or a user may have built the latest commit.
+  return ![...runs.values()].some(
+    (run) =>
+      refOf(run) === ref &&
+      triggerIdOf(run) === row &&
+      run.spec.occasion!.subject.commit === commit,
+  );
 }
 
 /** Both sides of a partition get the same ID. A ref that returns to a commit begins a new round. */

@@ -59,8 +59,9 @@ export function startBuild(
   const { name, revision, outcome, detail } = command;
   const settings = repositoryOf(row)!;
   const fire = fireOf(command, kind, id);
+  const facts = { event, revision, ...(command.manual?.hasOwnParams && { hasOwnParams: true }) };
   const startStandIn = (spec: RunSpec, role: Build['role'], problem = ''): Applied => {
-    const build = { event, revision, role, problem, secrets: [] };
+    const build = { ...facts, role, problem, secrets: [] };
     return start(state, row, {
       ...fire,
       occasion: role === 'problem' && kind === 'webhook' ? problemOccasion(id) : id,
@@ -84,7 +85,7 @@ export function startBuild(
     }
     case 'run': {
       const secrets = grantedSecrets(settings, revision);
-      const build = { event, revision, role: 'pipeline', problem: '', secrets } as const;
+      const build = { ...facts, role: 'pipeline', problem: '', secrets } as const;
       const overlap =
         command.overlap === 'default'
           ? overlapOf(triggerValueOf(row.versions[0]).on, kind)

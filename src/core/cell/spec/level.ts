@@ -106,7 +106,7 @@
  *      Triggers have `byAdmin`, their command has `isAdmin`, and an occasion has `trustedVersion`.
  *      Deleting a secret leaves a tombstone for each of its versions.
  *    - Triggers may follow a `repository`: the tables `repositories` and `repositoryRefs`, the
- *      commands `revisions` and `build`, and the query `handledCommit`. An occasion has a `build`.
+ *      commands `revisions` and `build`, and the query `knownRef`. An occasion has a `build`.
  */
 export const LEVEL = 6;
 
