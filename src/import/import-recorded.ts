@@ -4,7 +4,6 @@ import { formatDuration } from '../core/text/duration.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { PIPELINE_FILE_BYTES_MAX, TIMEOUT_MS_MAX } from '../pipeline/limits.ts';
 import { quote } from '../pipeline/text/problems.ts';
-import { JsonFields } from './json-fields.ts';
 import { SCALE_MAX, SCALE_MIN, WORKFLOW_FILE_BYTES_MAX } from './limits.ts';
 import { readWfFormat, type RecordedWorkflow } from './wf-format.ts';
 import { writePipeline, type ImportOptions } from './write-pipeline.ts';
@@ -58,7 +57,7 @@ export function importWorkflow(
 
 function read(file: string, text: string): RecordedWorkflow {
   try {
-    return readWfFormat(new JsonFields(file, text));
+    return readWfFormat(file, text);
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     throw new SkeinError(error.code, error.message, {

@@ -1,133 +1,92 @@
-/**
- * Reads typed values from a parsed JSON document and collects validation problems with their paths.
- */
+/** Reads typed values from a JSON document, and reports problems at their place in its text. */
 import { PROBLEMS_MAX } from '../pipeline/limits.ts';
 import { NOWHERE, Problems, quote, type ProblemDetail } from '../pipeline/text/problems.ts';
 import { isRecord } from '../records/json.ts';
 import { pathText, placesIn, syntaxErrorAt, type JsonPath } from './json-place.ts';
 
-export type JsonMap = Readonly<Record<string, unknown>>;
+type Report = (path: JsonPath, message: string, detail: ProblemDetail) => void;
 
-export interface NumberBounds {
-  readonly max: number;
-  /** Describes the number in messages, for example "a number of seconds". */
-  readonly unit: string;
+/** @throws SkeinError PIPELINE_INVALID with the location of the syntax error. */
+export function parseJson(file: string, text: string): { root: JsonField; problems: Problems } {
+  // An empty text has no first line to point at, so substitute a space.
+  const problems = new Problems(file, text || ' ');
+  let placeOf: ReturnType<typeof placesIn> | undefined;
+  const report: Report = (path, message, detail) =>
+    problems.add(
+      problems.count < PROBLEMS_MAX ? (placeOf ??= placesIn(text))(path) : NOWHERE,
+      message,
+      detail,
+    );
+  try {
+    return { root: new JsonField(JSON.parse(text), [], report), problems };
+  } catch (error) {
+    const at = syntaxErrorAt(text, error as Error);
+    if (at === undefined) problems.add(NOWHERE, `not valid JSON: ${(error as Error).message}`);
+    else
+      problems.add({ start: at, end: at + 1 }, 'not valid JSON', {
+        found: at >= text.length ? 'the end of the text' : quote(text[at]!),
+      });
+    problems.throwIfAny();
+    throw error;
+  }
 }
 
-export class JsonFields {
-  readonly #file: string;
-  readonly #text: string;
-  readonly #faults: {
-    readonly path: JsonPath;
-    readonly message: string;
-    readonly detail: ProblemDetail;
-  }[] = [];
-  #count = 0;
+/** A value and its place in the document. */
+export class JsonField {
+  /** Undefined if the value is absent or null. */
+  readonly value: unknown;
+  readonly #path: JsonPath;
+  readonly #report: Report;
 
-  constructor(file: string, text: string) {
-    this.#file = file;
-    this.#text = text;
+  constructor(value: unknown, path: JsonPath, report: Report) {
+    this.value = value ?? undefined;
+    this.#path = path;
+    this.#report = report;
   }
 
-  /**
-   * Parses the document.
-   * @throws SkeinError PIPELINE_INVALID with the location of the syntax error.
-   */
-  parse(): unknown {
-    try {
-      return JSON.parse(this.#text);
-    } catch (error) {
-      const at = syntaxErrorAt(this.#text, error as Error);
-      // An empty text has no first line to point at, so substitute a space.
-      const problems = new Problems(this.#file, this.#text === '' ? ' ' : this.#text);
-      if (at === undefined) problems.add(NOWHERE, `not valid JSON: ${(error as Error).message}`);
-      else
-        problems.add({ start: at, end: at + 1 }, 'not valid JSON', {
-          found: at >= this.#text.length ? 'the end of the text' : quote(this.#text[at]!),
-        });
-      problems.throwIfAny();
-      throw error;
-    }
+  get label(): string {
+    return this.#path.length === 0 ? 'the document' : quote(pathText(this.#path));
   }
 
-  add(path: JsonPath, message: string, detail: ProblemDetail = {}): void {
-    this.#count++;
-    if (this.#faults.length < PROBLEMS_MAX) this.#faults.push({ path, message, detail });
+  at(key: string | number): JsonField {
+    const value = (this.value as Record<string, unknown> | undefined)?.[key];
+    return new JsonField(value, [...this.#path, key], this.#report);
   }
 
-  get count(): number {
-    return this.#count;
+  optional(key: string): JsonField | undefined {
+    const field = this.at(key);
+    return field.value === undefined ? undefined : field;
   }
 
-  throwIfAny(): void {
-    if (this.#count === 0) return;
-    const problems = new Problems(this.#file, this.#text);
-    const placeOf = placesIn(this.#text);
-    for (const { path, message, detail } of this.#faults)
-      problems.add(placeOf(path), message, detail);
-    for (let rest = this.#faults.length; rest < this.#count; rest++)
-      problems.add({ start: 0, end: 1 }, '');
-    problems.throwIfAny();
-  }
-
-  map(value: unknown, path: JsonPath): JsonMap | undefined {
-    if (isRecord(value)) return value;
-    return this.#wrong(value, path, 'must be a map');
-  }
-
-  list(value: unknown, path: JsonPath): readonly unknown[] | undefined {
-    return Array.isArray(value) ? (value as unknown[]) : this.#wrong(value, path, 'must be a list');
-  }
-
-  /** Reads an optional string. Returns undefined if the key is absent or null. */
-  text(map: JsonMap, key: string, path: JsonPath): string | undefined {
-    const value = map[key];
-    if (value === undefined || value === null || typeof value === 'string')
-      return value ?? undefined;
-    return this.#wrong(value, [...path, key], 'must be a string');
-  }
-
-  texts(map: JsonMap, key: string, path: JsonPath): readonly string[] {
-    const value = map[key];
-    if (value === undefined || value === null) return [];
-    const items = this.list(value, [...path, key]) ?? [];
-    return items.filter(
-      (item, i): item is string =>
-        typeof item === 'string' ||
-        this.#wrong(item, [...path, key, i], 'must be a string') !== undefined,
-    );
-  }
-
-  /**
-   * Reads an optional number between 0 and `max`. Returns undefined if the key is absent or null.
-   */
-  amount(
-    map: JsonMap,
-    key: string,
-    path: JsonPath,
-    { max, unit }: NumberBounds,
-  ): number | undefined {
-    const value = map[key];
-    if (value === undefined || value === null) return undefined;
-    if (typeof value === 'number' && value >= 0 && value <= max) return value;
-    return this.#wrong(value, [...path, key], `must be ${unit}`, {
-      allowed: `a number from 0 to ${max}`,
-    });
-  }
-
-  #wrong(value: unknown, path: JsonPath, says: string, detail: ProblemDetail = {}): undefined {
-    this.add(path, `${path.length === 0 ? 'the document' : quote(pathText(path))} ${says}`, {
-      found: describe(value),
-      ...detail,
-    });
+  report(message: string, detail: ProblemDetail): undefined {
+    this.#report(this.#path, message, detail);
     return undefined;
+  }
+
+  map(): this | undefined {
+    return isRecord(this.value) ? this : this.#wrong('a map');
+  }
+
+  list(): readonly unknown[] | undefined {
+    return Array.isArray(this.value) ? this.value : this.#wrong('a list');
+  }
+
+  text(): string | undefined {
+    return typeof this.value === 'string' ? this.value : this.#wrong('a string');
+  }
+
+  amount(unit: string, max: number): number | undefined {
+    if (typeof this.value === 'number' && this.value >= 0 && this.value <= max) return this.value;
+    return this.#wrong(`a number of ${unit}`, `a number from 0 to ${max}`);
+  }
+
+  #wrong(kind: string, allowed = ''): undefined {
+    return this.report(`${this.label} must be ${kind}`, { found: describe(this.value), allowed });
   }
 }
 
 function describe(value: unknown): string {
-  if (value === undefined || value === null) return 'nothing';
+  if (value === undefined) return 'nothing';
   if (Array.isArray(value)) return `a list of ${value.length}`;
-  return typeof value === 'object'
-    ? 'a map'
-    : `the ${typeof value} ${quote(JSON.stringify(value))}`;
+  return isRecord(value) ? 'a map' : `the ${typeof value} ${quote(JSON.stringify(value))}`;
 }

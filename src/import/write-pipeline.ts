@@ -47,21 +47,14 @@ export function writePipeline(
     'modules:',
   ];
   for (const [i, task] of tasks.entries())
-    lines.push(
-      ...moduleLines(
-        task,
-        names[i]!,
-        task.parents.map((parent) => names[parent]!),
-        options,
-      ),
-    );
+    lines.push(...moduleLines(task, names[i]!, names, options));
   return `${lines.join('\n')}\n`;
 }
 
 function moduleLines(
-  { runtimeSeconds, cores, memoryBytes }: RecordedTask,
+  { runtimeSeconds, cores, memoryBytes, parents }: RecordedTask,
   name: string,
-  needs: readonly string[],
+  names: readonly string[],
   { scale, burn }: Required<ImportOptions>,
 ): string[] {
   const seconds = (runtimeSeconds ?? 0) * scale;
@@ -76,7 +69,8 @@ function moduleLines(
   // Allow twice the run time: enough for a slow node, without waiting indefinitely for a stuck one.
   const timeoutMs = Math.ceil(Math.min(TIMEOUT_MS_MAX, seconds * 2000));
   if (timeoutMs > DEFAULT_TIMEOUT_MS) lines.push(`    timeout: ${timeoutMs}ms`);
-  if (needs.length > 0) lines.push(`    needs: [${needs.map(yamlWord).join(', ')}]`);
+  const needs = parents.map((parent) => yamlWord(names[parent]!));
+  if (needs.length > 0) lines.push(`    needs: [${needs.join(', ')}]`);
   const requires = [
     ...(cores === undefined || cores === 1 ? [] : [`cpu: ${cores}`]),
     ...(memoryBytes === undefined ? [] : [`memory: ${memoryBytes}B`]),

@@ -73,7 +73,7 @@ function findCycles(byName: ReadonlyMap<string, ModuleDraft>): string[][] {
   return cycles;
 }
 
-function showCycle(cycle: readonly string[]): string {
+export function showCycle(cycle: readonly string[]): string {
   const names =
     cycle.length <= CYCLE_SHOWN_MAX
       ? cycle
