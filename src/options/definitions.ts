@@ -618,6 +618,7 @@ export const otherVariables: readonly string[] = [
   'SKEIN_TRIGGER',
   'SKEIN_SCHEDULED_TIME',
   'SKEIN_NODE',
+  'SKEIN_IMAGE_DIR',
   'SKEIN_INPUT_DIR',
   'SKEIN_OUTPUT_DIR',
   'SKEIN_WORK_DIR',

@@ -84,7 +84,7 @@ test('translates Argo template settings to module settings', async () => {
     retry: { attempts: 3, backoff: '10s', factor: 3, cap: '1m', jitter: false },
     mutex: ['shop/db'],
     env: { MODE: 'fast one', KEY: '${{ secrets.MY_API_KEY }}' },
-    run: "train 'fast one'",
+    run: `cd "\${SKEIN_IMAGE_DIR:-.}"\ntrain 'fast one'\n`,
   });
 });
 
@@ -92,7 +92,7 @@ test('translates Argo schedules, workflow locks and suspend templates', async ()
   const cron = { schedules: ['@daily'], timezone: 'Asia/Tokyo', concurrencyPolicy: 'Forbid' };
   const { pipeline, module } = await imported({ suspend: {} }, {}, cron);
   assert.deepEqual(pipeline['on'], {
-    schedule: [{ cron: '0 0 * * *', timezone: 'Asia/Tokyo' }],
+    schedule: [{ cron: '@daily', timezone: 'Asia/Tokyo' }],
     overlap: 'skip',
     'catch-up': '1m',
   });

@@ -25,6 +25,13 @@ export interface Files {
   readonly artifacts: Map<string, string>;
 }
 
+/** The `WORKDIR` of the image, in which Argo starts a container that has no `workingDir`. */
+export const IMAGE_DIRECTORY = '"${SKEIN_IMAGE_DIR:-.}"';
+
+function located(path: string): string {
+  return path.startsWith('/') ? word(path) : `${IMAGE_DIRECTORY}/${word(path)}`;
+}
+
 /** Converts the name of a parameter or artifact into one that Skein allows. */
 export function keyOf(name: string): string {
   return /^[A-Za-z][\w-]*$/.test(name) && !(name in {}) && !['result', 'prototype'].includes(name)
@@ -64,7 +71,7 @@ export function filesOf(template: InputNode, directory: string, scope: Scope): F
     const value = from === undefined ? textIn(node, 'value', scope) : undefined;
     const read = value
       ? shellWord(value)
-      : `$(cat ${word(pathOf(from ?? node, `outputs.parameters.${name}`))})`;
+      : `$(cat ${located(pathOf(from ?? node, `outputs.parameters.${name}`))})`;
     files.parameters.set(name, fallback);
     files.after.push(
       `value=${read}${fallback ? ` || value=${shellWord(fallback)}` : ''}`,
@@ -76,10 +83,10 @@ export function filesOf(template: InputNode, directory: string, scope: Scope): F
     const kept = `artifacts/${keyOf(name)}`;
     const copy = `${kept}/${posix.basename(path).replace(/^\.*$/, 'files')}`;
     const optional = fields.flag(node, 'optional') === true;
-    const command = `cp -RH ${word(path)} ${word(copy)}`;
+    const command = `cp -RH ${located(path)} ${word(copy)}`;
     files.after.push(
       `mkdir -p ${kept}`,
-      optional ? `test ! -e ${word(path)} || ${command}` : command,
+      optional ? `test ! -e ${located(path)} || ${command}` : command,
     );
     files.outputs[keyOf(name)] = optional ? { path: kept, optional } : kept;
     files.artifacts.set(name, copy);
@@ -104,15 +111,15 @@ function placeInput(files: Files, name: string, node: InputNode, path: string, s
   const given = scope.artifacts.get(name);
   const raw = textIn(fields.map(node, 'raw'), 'data', scope);
   const optional = fields.flag(node, 'optional') === true;
-  const commands = [`mkdir -p ${word(posix.dirname(path))}`];
+  const commands = [`mkdir -p ${located(posix.dirname(path))}`];
   let source: string | undefined;
   if (given !== undefined) {
     let variable = `ARTIFACT_${name.toUpperCase().replaceAll(/\W/g, '_')}`;
     while (Object.hasOwn(files.inputs, variable)) variable += '_';
     files.inputs[variable] = `\${{ ${given.output} }}`;
     source = `"$${variable}"/${word(given.path)}`;
-    commands.push(copyCommand(source, word(path)));
-  } else if (raw !== undefined) commands.push(`printf %s ${shellWord(raw)} > ${word(path)}`);
+    commands.push(copyCommand(source, located(path)));
+  } else if (raw !== undefined) commands.push(`printf %s ${shellWord(raw)} > ${located(path)}`);
   else if (!optional)
     notes.attention(
       node,
@@ -126,7 +133,7 @@ function placeInput(files: Files, name: string, node: InputNode, path: string, s
     const digits = mode.kind === 'scalar' ? /^(0o?)?(\d{1,4})$/.exec(mode.source) : null;
     const bits = digits === null ? Number.NaN : Number(`${digits[1] ? '0o' : ''}${digits[2]}`);
     const flag = fields.flag(node, 'recurseMode') === true ? '-R ' : '';
-    if (bits <= 0o777) commands.push(`chmod ${flag}${bits.toString(8)} ${word(path)}`);
+    if (bits <= 0o777) commands.push(`chmod ${flag}${bits.toString(8)} ${located(path)}`);
     else fields.invalid(mode, 'mode', 'a file mode');
   }
   if (optional && source !== undefined)

@@ -3,18 +3,12 @@ import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { conditionText, type Condition } from '../conditions/condition.ts';
-import {
-  containerOf,
-  isBaseImage,
-  needsImage,
-  serviceName,
-  unneededImageNote,
-} from '../containers.ts';
+import { containerOf, needsImage, serviceName, unneededImageNote } from '../containers.ts';
 import { Draft } from '../draft.ts';
 import { word } from '../shell-text.ts';
 import { has, type YamlMap } from '../yaml-access.ts';
 import { commandOf, environmentOf, type Command } from './command.ts';
-import { filesOf, setOutput, type Files } from './files.ts';
+import { filesOf, IMAGE_DIRECTORY, setOutput, type Files } from './files.ts';
 import { fixedIn, textIn, type Scope } from './scope.ts';
 import { settingsOf } from './settings.ts';
 import { constantOf, expressionOf, templateOf, type Text } from './text.ts';
@@ -58,12 +52,8 @@ export function podOf(template: InputNode, outer: Scope): Pod {
     files.before.length > 0 ||
     needsImage(image, [command?.run ?? ''], values);
   if (!hasImage) notes.info(container, ...unneededImageNote(image));
-  else if (directory === '' && !isBaseImage(image))
-    notes.info(
-      container,
-      `the command starts in the module's directory, not in the WORKDIR of ${quote(image)}`,
-      'add `cd` if it needs the files there',
-    );
+  const enter = directory === '' ? [] : [`mkdir -p ${word(directory)}`, `cd ${word(directory)}`];
+  if (hasImage && !directory.startsWith('/')) enter.unshift(`cd ${IMAGE_DIRECTORY}`);
   // Bash is closer to BusyBox's shell than dash is.
   const isSh = command?.shell === 'sh' && (hasImage || /debian|ubuntu/.test(image));
   const wanted: Pod['wanted'] = new Set();
@@ -74,7 +64,7 @@ export function podOf(template: InputNode, outer: Scope): Pod {
       .append(settings)
       .set('env', variablesOf(env))
       .set('inputs', files.inputs);
-    const main = command && mainOf(command, isSh, directory, wanted.has('result'));
+    const main = command && mainOf(command, isSh, enter, wanted.has('result'));
     const steps = stepsOf(main, files, wanted, scope.lacksValue, command?.checks);
     if (steps.length === 1 && steps[0] === main && main?.get('env') === undefined)
       draft.append(main!);
@@ -111,12 +101,9 @@ function shellOptions({ run, shell, flags = '' }: Command, isSh: boolean): strin
   ];
 }
 
-function mainOf(command: Command, isSh: boolean, directory: string, hasResult: boolean): Draft {
+function mainOf(command: Command, isSh: boolean, enter: string[], hasResult: boolean): Draft {
   const { run, source, interpreter } = command;
-  const setup = [
-    ...(hasResult ? [`exec > ${RESULT_FILE}`] : []),
-    ...(directory === '' ? [] : [`mkdir -p ${word(directory)}`, `cd ${word(directory)}`]),
-  ];
+  const setup = [...(hasResult ? [`exec > ${RESULT_FILE}`] : []), ...enter];
   if (source === undefined)
     return new Draft()
       .set('shell', isSh ? 'sh' : undefined)

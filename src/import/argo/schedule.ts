@@ -9,15 +9,8 @@ const OVERLAP: Readonly<Record<string, string>> = {
   Forbid: 'skip',
   Replace: 'replace',
 };
-const SHORTHANDS = new Map([
-  ['@yearly', '0 0 1 1 *'],
-  ['@annually', '0 0 1 1 *'],
-  ['@monthly', '0 0 1 * *'],
-  ['@weekly', '0 0 * * 0'],
-  ['@daily', '0 0 * * *'],
-  ['@midnight', '0 0 * * *'],
-  ['@hourly', '0 * * * *'],
-]);
+const CRON =
+  /^(?:[\d*][\w*,/-]*(?: +[\w*,/-]+){4}|@(?:hour|dai|week|month|year|annual)ly|@midnight)$/;
 /** The shortest `catch-up` that Skein allows. */
 const CATCH_UP_SECONDS_MIN = 60;
 
@@ -26,8 +19,8 @@ export function scheduleOf(cron: InputNode, scope: Scope): Draft {
   const { fields, notes } = scope.workflow;
   const timezone = fields.text(cron, 'timezone');
   const written = [fields.text(cron, 'schedule') ?? [], fields.texts(cron, 'schedules')].flat();
-  const times = written.map((each) => SHORTHANDS.get(each) ?? each.trim().replaceAll('?', '*'));
-  const valid = times.filter((each) => /^[\d*][\w*,/-]*(?: +[\w*,/-]+){4}$/.test(each));
+  const times = written.map((each) => each.trim().replaceAll('?', '*'));
+  const valid = times.filter((each) => CRON.test(each));
   if (valid.length < Math.max(1, times.length))
     notes.attention(
       cron,

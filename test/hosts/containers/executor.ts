@@ -97,7 +97,7 @@ test('a container receives its environment variables, and secrets do not leak to
   const { run, container, written, shared, workDir } = lab(t);
   // A short name, an entrypoint that must not run, and a user who cannot write the directory.
   const changes = ['ENV PATH=/own:/bin', 'ENV OWN=1', 'ENTRYPOINT ["false"]', 'USER 999'];
-  image('docker.io/library/short:latest', ...changes);
+  image('docker.io/library/short:latest', ...changes, 'WORKDIR /bin');
   const odd = `it's "$(odd)"\n\u0010\u0011\\`;
   const secret = 'correct-horse-battery';
   const ended = run(
@@ -105,7 +105,7 @@ test('a container receives its environment variables, and secrets do not leak to
       container: { ...container, image: '${{ env.IMAGE }}' },
       env: { IMAGE: 'short', TOKEN: '${{ secrets.TOKEN }}', DOCKER_HOST: 'unix:///none', ODD: odd },
       run: `echo "$PATH $OWN $CI \${OF_THE_NODE-unset} \${http_proxy-unset} $DOCKER_HOST $TOKEN"
-        printf %s "$ODD" > $D/odd; touch "$HOME/file"
+        printf %s "$ODD" > $D/odd; touch "$HOME/file"; [ "$SKEIN_IMAGE_DIR" -ef /bin ]
         for n in $(seq 100); do echo $n; echo $n >&2; done; echo last > /dev/stderr
         echo answer=42 >> "$SKEIN_OUTPUT"
         touch $D/waiting; until [ -e $D/odd.seen ]; do sleep 0.1; done; printf end`,

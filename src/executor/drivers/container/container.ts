@@ -205,7 +205,8 @@ export class Container implements Enclosure {
     const tools = { ...init.tools, shell: this.#shell, init: inside };
     const { argv, env, cwd } = startOf({ ...init, tools });
     const code = `cd ${singleQuote(cwd)} && exec ${argv.map(singleQuote).join(' ')}`;
-    return commandScript(withGpus({ ...env, ...marked }, gpus, 'container'), first + code);
+    const variables = withGpus({ ...env, ...marked }, gpus, 'container');
+    return commandScript(variables, `${first}export SKEIN_IMAGE_DIR="$(pwd -P)"; ${code}`);
   }
 
   close(): Promise<void> {
