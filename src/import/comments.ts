@@ -4,6 +4,7 @@ import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
 import type { InputEntry, InputNode } from '../pipeline/text/input.ts';
 import type { Span } from '../pipeline/text/problems.ts';
 import { oneLine } from './notes.ts';
+import { entriesOf } from './yaml-access.ts';
 
 /** The lexer's tokens that are not part of the text. */
 const MARKERS = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
@@ -51,6 +52,13 @@ export class Comments {
       if ('items' in part) return part.items.flatMap((item) => this.of(item));
       return this.#taken.has(part.span.start) ? [] : this.at(part.span);
     });
+  }
+
+  /** Like `of` for a map whose keys are not kept, so each comment starts with its key. */
+  labelled(map: InputNode | undefined): string[] {
+    return entriesOf(map).flatMap((entry) =>
+      this.of(entry).map((text) => oneLine(`${entry.key}: ${text}`)),
+    );
   }
 
   get untaken(): [offset: number, comments: string[]][] {

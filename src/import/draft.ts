@@ -1,10 +1,14 @@
 /** Builds the YAML of an imported pipeline: ordered keys with comments between them. */
 import { stringify } from 'yaml';
+import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
+import { ALIAS_NODES_MAX } from '../pipeline/limits.ts';
 import { escapeControls, hasControls } from '../terminal/sanitize.ts';
 import type { YamlValue } from './yaml-access.ts';
 
 /** Lists and maps of up to this many characters are written on one line, in flow style. */
 const FLOW_LENGTH_MAX = 100;
+/** A key and value that are shorter than this are easier to read than an alias. */
+const ALIAS_LENGTH_MIN = 45;
 
 /** A list of drafts is written in block style, as steps are. */
 type DraftValue = YamlValue | Draft | readonly Draft[];
@@ -13,6 +17,8 @@ interface Entry {
   readonly key: string;
   readonly value: DraftValue;
   readonly comments: readonly string[];
+  /** An anchor, `&NAME`, before the value, or an alias, `*NAME`, in its place. */
+  mark?: string;
 }
 
 export class Draft {
@@ -68,6 +74,26 @@ export class Draft {
     return this.comment(...other.#comments);
   }
 
+  /** Writes a value that several modules have under one of `keys` once, with a YAML anchor. */
+  share(keys: readonly string[]): void {
+    const firsts = new Map<string, { readonly first: Entry; readonly name: string }>();
+    let length = 0;
+    for (const { key: module, value } of this.#entries) {
+      // Editing a module for its `todo` must not change others.
+      if (!(value instanceof Draft) || value.get('todo') !== undefined) continue;
+      for (const entry of value.#entries.filter(({ key }) => keys.includes(key))) {
+        const text = Draft.#linesOfEntry(entry, '').join('\n');
+        const own = { first: entry, name: `${module}-${entry.key}` };
+        const { first, name } = getOrCreate(firsts, text, () => own);
+        if (first === entry || text.length < ALIAS_LENGTH_MIN) continue;
+        length += text.length;
+        if (length > ALIAS_NODES_MAX) return;
+        first.mark = `&${name}`;
+        entry.mark = `*${name}`;
+      }
+    }
+  }
+
   get isEmpty(): boolean {
     return this.#entries.length + this.#comments.length + this.#lead.length === 0;
   }
@@ -87,20 +113,33 @@ export class Draft {
   /** @param isSpaced Whether to put an empty line between the keys. */
   #lines(indent: string, isSpaced = false): string[] {
     const comment = (text: string): string => `${indent}# ${text}`.trimEnd();
-    const lines = this.#entries.flatMap(({ key, value, comments }, at) => [
-      ...(at > 0 && (isSpaced || (indent === '' && value instanceof Draft)) ? [''] : []),
-      ...comments.map(comment),
-      ...Draft.#linesOfEntry(key, value, indent),
+    const lines = this.#entries.flatMap((entry, at) => [
+      ...(at > 0 && (isSpaced || (indent === '' && entry.value instanceof Draft)) ? [''] : []),
+      ...entry.comments.map(comment),
+      ...Draft.#linesOfEntry(entry, indent),
     ]);
     return [...this.#lead.map(comment), ...lines, ...this.#comments.map(comment)];
   }
 
-  static #linesOfEntry(key: string, value: DraftValue, indent: string): string[] {
-    const start = `${indent}${scalar(key)}:`;
+  static #linesOfEntry(
+    { key, value, mark = '' }: Omit<Entry, 'comments'>,
+    indent: string,
+  ): string[] {
+    const start = `${indent}${scalar(key)}: ${mark}`.trimEnd();
+    if (mark.startsWith('*')) return [start];
     if (value instanceof Draft)
       return [start, ...value.#lines(`${indent}  `, indent === '' && key === 'modules')];
-    if (!isDraftList(value)) return entryLines(key, value, indent);
-    return [start, ...value.flatMap((item) => item.#linesOfItem(`${indent}  `))];
+    const inner = `${indent}  `;
+    if (isDraftList(value)) return [start, ...value.flatMap((item) => item.#linesOfItem(inner))];
+    if (typeof value === 'string' && value.includes('\n'))
+      return [`${start} ${block(value, indent, key === 'run')}`];
+    const line = inline(value);
+    const isShort = line.length <= FLOW_LENGTH_MAX && !/\\n|\$\{\{/.test(line);
+    if (typeof value !== 'object' || value === null || isShort) return [`${start} ${line}`];
+    if (Array.isArray(value))
+      return [start, ...value.map(inline).map((item) => `${inner}- ${item}`)];
+    const entries = Object.entries(value).map(([name, each]) => ({ key: name, value: each }));
+    return [start, ...entries.flatMap((entry) => Draft.#linesOfEntry(entry, inner))];
   }
 
   /** A draft without keys is only its comments. */
@@ -123,30 +162,8 @@ function isEmpty(value: DraftValue): boolean {
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
-function entryLines(key: string, value: YamlValue, indent: string): string[] {
-  const start = `${indent}${scalar(key)}:`;
-  if (typeof value === 'string' && value.includes('\n'))
-    return [`${start} ${block(value, indent, key === 'run')}`];
-  if (typeof value === 'string') return [`${start} ${scalar(value, null)}`];
-  const short = flow(value);
-  if (
-    typeof value !== 'object' ||
-    value === null ||
-    (short.length <= FLOW_LENGTH_MAX && !/\\n|\$\{\{/.test(short))
-  )
-    return [`${start} ${short}`];
-  const inner = `${indent}  `;
-  if (!Array.isArray(value))
-    return [
-      start,
-      ...Object.entries(value).flatMap(([name, each]) => entryLines(name, each, inner)),
-    ];
-  return [
-    start,
-    ...(value as readonly YamlValue[]).map(
-      (each) => `${inner}- ${typeof each === 'string' ? scalar(each, null) : flow(each)}`,
-    ),
-  ];
+function inline(value: YamlValue): string {
+  return typeof value === 'string' ? scalar(value, null) : flow(value);
 }
 
 /** Formats multi-line text as a YAML block scalar. */

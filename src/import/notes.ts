@@ -84,9 +84,9 @@ export class Notes {
   /**
    * Calls `translate`, and returns its result and the texts for a `todo`: one for each note that
    * needs attention and was raised meanwhile, even if it had been raised before. Calls may nest.
+   * @param reasons A set to which the texts are added.
    */
-  during<T>(translate: () => T): [result: T, reasons: string[]] {
-    const reasons = new Set<string>();
+  during<T>(translate: () => T, reasons = new Set<string>()): [result: T, reasons: string[]] {
     this.#collecting.push(reasons);
     try {
       return [translate(), [...reasons]];

@@ -42,7 +42,7 @@ export function readEntries(node: InputNode | undefined): readonly InputEntry[] 
 
 /** Whether the map has a non-null value for `key`. Does not mark the key as read. */
 export function has(node: InputNode | undefined, key: string): boolean {
-  return entriesOf(node).some((entry) => entry.key === key && !isNothing(entry.value));
+  return peek(node, key) !== undefined;
 }
 
 /**
@@ -90,10 +90,10 @@ export function markRead<Node extends InputNode | undefined>(node: Node): Node {
 }
 
 /** Returns the text of all scalars in a subtree without marking any key as read. */
-export function subtreeText(node: InputNode): string {
-  if (node.kind === 'list') return node.items.map(subtreeText).join('\n');
-  if (node.kind === 'map') return node.entries.map(({ value }) => subtreeText(value)).join('\n');
-  return node.kind === 'scalar' ? node.source : '';
+export function subtreeText(node: InputNode | undefined): string {
+  if (node?.kind === 'list') return node.items.map(subtreeText).join('\n');
+  if (node?.kind === 'map') return node.entries.map(({ value }) => subtreeText(value)).join('\n');
+  return node?.kind === 'scalar' ? node.source : '';
 }
 
 export interface Unread extends InputEntry {
@@ -145,9 +145,6 @@ export function yamlValueOf(node: InputNode): YamlValue {
   if (node.kind === 'map')
     return Object.fromEntries(readEntries(node).map(({ key, value }) => [key, yamlValueOf(value)]));
   if (node.kind === 'other') return null;
-  return typeof node.value === 'number' ? numberOf(node.value, node.source) : node.value;
-}
-
-function numberOf(value: number, source: string): number | string {
-  return Number.isSafeInteger(Math.trunc(value)) ? value : source;
+  const isHuge = typeof node.value === 'number' && !Number.isSafeInteger(Math.trunc(node.value));
+  return isHuge ? node.source : node.value;
 }

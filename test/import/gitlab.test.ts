@@ -27,6 +27,15 @@ function runs(module: Keys | undefined, params: Params): boolean {
   return (compileCondition(String(condition), params).under & SUCCESS) !== 0;
 }
 
+/** Returns why the module `workflow` fails a run with these parameters. */
+function refusals(modules: Record<string, Keys>, params: Params): string[] {
+  const { run = '' } = evaluateEnv(
+    { run: modules['workflow']!['run'] as string },
+    { params, needs: {} },
+  );
+  return Array.from(run.matchAll(/"true" = false.*\n.*echo "(.*)"/g), ([, why]) => why!);
+}
+
 test('a wildcard in an artifact path matches hidden files, as in GitLab', () => {
   const { modules } = imported('a: { script: make, artifacts: { paths: [out/*.json] } }');
   const matches = globMatcher((modules['a']!['outputs'] as { files: { path: string } }).files.path);
@@ -206,10 +215,63 @@ test('an imported GitLab pipeline fails if `rules` exclude a job that another jo
   const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
 implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
 b: { script: ls, needs: [a] }`);
-  assert.deepEqual(Object.keys(modules), ['a', 'implied', 'b', 'b-needs-a']);
+  assert.deepEqual(modules['a']!['needs'], ['workflow']);
+  assert.deepEqual(refusals(modules, { A: '' }), ['b needs a, which its rules have left out']);
+  assert.deepEqual(refusals(modules, { A: 'x' }), []);
+});
+
+test('a variable from outside a GitLab file is required only if a job that reads it runs', () => {
+  const { modules, params } = imported(`a: { script: echo $CI_SERVER_URL }
+push: { script: login $CI_REGISTRY, rules: [{ if: $A }] }
+manual: { script: login $TO, variables: { TO: $CI_REGISTRY }, when: manual }`);
+  assert.partialDeepStrictEqual(params, { CI_REGISTRY: { required: false } });
+  assert.equal((params as Record<string, Keys>)['CI_SERVER_URL']!['required'], undefined);
+  const counts = [{}, { A: '1' }, { 'run-manual': true }, { A: '1', CI_REGISTRY: '' }].map(
+    (given) =>
+      refusals(modules, { A: '', 'run-manual': false, CI_REGISTRY: null, ...given }).length,
+  );
+  assert.deepEqual(counts, [0, 1, 1, 0]);
+});
+
+test('a GitLab job for a runner without Linux containers gets no image', () => {
+  const hasImage = (tags: string): boolean =>
+    'container' in imported(`image: gcc:14\na: { script: make, tags: [${tags}] }`).modules['a']!;
+  for (const tags of ['macos', 'saas-macos-medium-m1', 'big, win10', 'shell'])
+    assert.equal(hasImage(tags), false, tags);
+  for (const tags of ['machine', 'studios', 'mac, docker'])
+    assert.equal(hasImage(tags), true, tags);
+});
+
+test('later GitLab jobs are connected to untracked artifacts', () => {
+  const { modules } = imported(`a: { stage: build, script: make, artifacts: { untracked: true } }
+b: { script: ls }`);
+  assert.partialDeepStrictEqual(modules, {
+    a: { todo: [], outputs: { files: { path: '.' } } },
+    b: { inputs: { JOB_ARTIFACTS: '${{ needs.a.outputs.files }}' } },
+  });
+});
+
+test('the GitLab importer keeps comments, and writes the values of a template once', () => {
+  const text = `# Header
+stages: [test] # only one
+.t:
+  image: node:22 # LTS
+  script:
+    # don't print $API_TOKEN or \${{ this }}
+    - 'make # all'
+# First
+a: { extends: .t }
+b: { extends: .t }`;
+  const { yaml } = importPipeline(text, 'ci.yml', () => undefined)[0]!;
+  assert.match(
+    yaml,
+    /^# Imported.*\n# Header\n[^]*# First\n {2}a:\n {4}# image: LTS\n[^]*# line 2: only one\n$/,
+  );
+  assert.equal(yaml.match(/node:22|make/g)!.length, 2);
+  const { b } = imported(text).modules;
   assert.deepEqual(
-    ['', 'x'].map((A) => runs(modules['b-needs-a'], { A })),
-    [true, false],
+    [b!['run'], b!['secrets']],
+    ["# don't print $API_TOKEN or this\nmake # all\n", undefined],
   );
 });
 
@@ -258,7 +320,7 @@ test('the GitLab importer translates containers, secrets and project-scoped name
       db: { container: 'mysql:8', 'container-port': 3306, env: { MYSQL_DATABASE: 'test' } },
     },
     mutex: 'app/live',
-    cache: [{ key: 'app:all:${{ run.id }}-a', 'restore-keys': ['app:all:'] }],
+    cache: [{ key: 'app:all:${{ run.id }}-${{ module.name }}', 'restore-keys': ['app:all:'] }],
     secrets: ['CI_JOB_TOKEN'],
   });
   assert.equal(params, undefined);
@@ -320,6 +382,9 @@ test('the GitLab importer reports a lowercase variable that a script checks but 
     )[0]!.notes.flatMap(({ level, what }) => (level === 'check' ? what.split('`')[1]! : []));
   assert.deepEqual(reported('if [ "$dry_run" != true ]; then deploy; fi'), ['dry_run']);
   assert.deepEqual(reported('case ${dryRun:-no} in no) deploy;; esac'), ['dryRun']);
+  assert.deepEqual(reported(`sh -c '[ "$dry_run" = true ] || deploy'`), ['dry_run']);
+  assert.deepEqual(reported(`sh <<'END'\n[ -n "$dry_run" ] || deploy\nEND`), ['dry_run']);
+  assert.deepEqual(reported('if ($Env:dry_run -ne "true") { deploy }'), ['dry_run']);
   for (const script of [
     'n=1; [ $n = 1 ]',
     'while IFS=: read -r a b; do [ -n "$b" ]; done < list',

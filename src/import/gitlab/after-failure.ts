@@ -43,14 +43,24 @@ export function useAfterFailure(
   return isRead ? 'reads' : 'receives';
 }
 
+/** Returns when the script has failed although its module succeeds, or '' if that cannot happen. */
+export function hiddenFailure({ rules }: Job, isSplit: boolean): string {
+  const hasCodes = rules.some(({ allowFailure }) => typeof allowFailure !== 'boolean');
+  return [
+    ...(isSplit ? ["steps.script.outcome == 'failure'"] : []),
+    ...(hasCodes ? ['steps.script.outputs.allowed-failure'] : []),
+  ].join(' || ');
+}
+
 /** Returns the module that has the result of the script in the module `worker`. */
 export function resultModule(worker: string, body: Draft): Draft {
   const need = needOf(worker);
   const passed = `${need}.outcome == 'success' && !contains(${need}.outputs.outcome, 'failure')`;
+  const why = `${worker} has failed. To repeat it, use: skein runs rerun \${{ run.id }} --module \${{ extract(module.name, '.*/') }}${worker}`;
   return new Draft()
     .set('needs', [worker])
     .set('if', `!cancelled() && ${need}.result != 'skipped'`)
     .set('continue-on-error', body.get('continue-on-error'))
     .set('source', false)
-    .set('run', `test "\${{ ${passed} }}" = true || { echo "${worker} has failed" >&2; exit 1; }`);
+    .set('run', `test "\${{ ${passed} }}" = true || { echo "${why}" >&2; exit 1; }`);
 }

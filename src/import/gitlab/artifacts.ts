@@ -5,7 +5,7 @@ import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
 import { needOf } from '../expression-text.ts';
 import { at, has, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
-import { useAfterFailure, type Kept } from './after-failure.ts';
+import { hiddenFailure, useAfterFailure, type Kept } from './after-failure.ts';
 import type { Job, ModuleNames } from './jobs.ts';
 import { flattened } from './reader.ts';
 import { discardStep, excludeStep } from './removals.ts';
@@ -73,21 +73,23 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
         return name;
       }
       const what = `the artifact ${quote(written ?? '')} is not a fixed path in the project`;
-      read.notes.attention(item, what, 'list it under `outputs`');
+      read.notes.attention(item, what, 'give it a fixed path, and import again');
       return [];
     });
-  const paths = read.flatList(at(node, 'paths')) ?? [];
+  const paths = [...(read.flatList(at(node, 'paths')) ?? [])];
+  if (read.flag(at(node, 'untracked')) === true) {
+    read.notes[isReceived ? 'attention' : 'info'](
+      node!,
+      `untracked files are ${isReceived ? 'passed on with all other files of the job' : 'not kept as artifacts'}`,
+      'list them under `artifacts:paths` instead, and import again',
+    );
+    if (isReceived) paths.push({ kind: 'scalar', span: node!.span, value: '.', source: '.' });
+  }
   const files = add('files', paths);
   const reports = read.entries(at(node, 'reports')).map(({ key, value }) => {
     read.text(at(value, 'coverage_format'));
     return [key, add(key, itemsOf(at(value, 'path') ?? value).flatMap(flattened))] as const;
   });
-  if (read.flag(at(node, 'untracked')) === true)
-    read.notes[isReceived ? 'attention' : 'info'](
-      node!,
-      'untracked files are not kept as artifacts',
-      'list them under `outputs`',
-    );
   const when = read.oneOf(at(node, 'when'), ['on_success', 'on_failure', 'always']) ?? 'on_success';
   const kept = {
     when,
@@ -125,7 +127,7 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
 function exclusionOf(job: Job, exclude: InputNode | undefined, isReceived: boolean): Draft[] {
   if (exclude === undefined) return [];
   const { read } = job.variables;
-  const step = isReceived ? excludeStep(job, pathsOf(job, flattened(exclude))) : undefined;
+  const step = isReceived ? excludeStep(pathsOf(job, flattened(exclude)), keptBy(job)) : undefined;
   markRead(exclude);
   if (step?.get('run')) return [step];
   read.notes[isReceived ? 'attention' : 'info'](
@@ -146,24 +148,16 @@ function discardOf(
   when: Artifacts['when'],
   isSplit: boolean,
 ): Draft[] | undefined {
-  const hasCodes = job.rules.some(({ allowFailure }) => typeof allowFailure !== 'boolean');
-  const failed = [
-    ...(isSplit ? ["steps.script.outcome == 'failure'"] : []),
-    ...(hasCodes ? ['steps.script.outputs.allowed-failure'] : []),
-  ].join(' || ');
-  if (
-    failed === '' ||
-    paths.length === 0 ||
-    when === 'always' ||
-    (when === 'on_failure' && !isSplit)
-  )
-    return [];
-  const step = discardStep(
-    job,
-    pathsOf(job, paths),
-    when === 'on_success' ? failed : `!(${failed})`,
-  );
+  const failed = hiddenFailure(job, isSplit);
+  const isKept = when === 'always' || (when === 'on_failure' && !isSplit);
+  if (failed === '' || paths.length === 0 || isKept) return [];
+  const condition = when === 'on_success' ? failed : `!(${failed})`;
+  const step = discardStep(pathsOf(job, paths), keptBy(job), condition);
   return step && [step];
+}
+
+function keptBy({ node }: Job): string {
+  return [at(node, 'cache'), at(node, 'artifacts', 'reports')].map(subtreeText).join('\n');
 }
 
 function pathsOf({ variables }: Job, items: readonly InputNode[]): (string | undefined)[] {

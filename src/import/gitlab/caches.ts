@@ -6,16 +6,28 @@ import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at } from '../yaml-access.ts';
+import { at, entriesOf, peek, subtreeText } from '../yaml-access.ts';
 import { relativePath } from './artifacts.ts';
 import type { Job } from './jobs.ts';
 import { flattened } from './reader.ts';
+import { discardStep } from './removals.ts';
 import type { Variables } from './variables.ts';
 
-export function cachesOf({ node: job, module, variables }: Job, project: string): Draft[] {
+interface Cache {
+  readonly draft: Draft;
+  /** The step that applies `when`, by leaving nothing to save. */
+  readonly discard?: Draft | undefined;
+}
+
+/** @param failed When the script has failed although the module succeeds, or ''. */
+export function cachesOf(
+  { node, module, matrix, variables }: Job,
+  project: string,
+  failed: string,
+): Cache[] {
   const { read } = variables;
-  const node = at(job, 'cache');
-  return (node === undefined ? [] : flattened(node)).flatMap((cache, index) => {
+  const saver = matrix === undefined ? '${{ module.name }}' : module;
+  return flattened(at(node, 'cache')).flatMap((cache, index, all) => {
     if (read.map(cache) === undefined) return [];
     const paths = (read.flatList(at(cache, 'paths')) ?? []).flatMap((item) => {
       const written = read.text(item) ?? '';
@@ -29,15 +41,28 @@ export function cachesOf({ node: job, module, variables }: Job, project: string)
     const key = prefix(keyOf(at(cache, 'key'), variables));
     const others = read.texts(at(cache, 'fallback_keys'));
     const draft = new Draft()
-      .set('key', `${key}\${{ run.id }}-${module}${index === 0 ? '' : `-${index + 1}`}`)
+      .set('key', `${key}\${{ run.id }}-${saver}${index === 0 ? '' : `-${index + 1}`}`)
       .set('restore-keys', [key, ...others.map((each) => prefix(variables.expand(each, cache)))])
       .set('paths', paths)
-      .set('policy', policyOf(at(cache, 'policy'), variables))
-      .set('when', read.oneOf(at(cache, 'when'), ['on_success', 'on_failure', 'always']));
-    if (paths.length > 0) return [draft];
-    if (cache.kind === 'map' && cache.entries.length > 0)
-      read.notes.info(cache, `the cache ${quote(key)} is left out`, 'it has no paths to keep');
-    return [];
+      .set('policy', policyOf(at(cache, 'policy'), variables));
+    const when = read.oneOf(at(cache, 'when'), ['on_success', 'on_failure', 'always']);
+    if (paths.length === 0) {
+      if (entriesOf(cache).length > 0)
+        read.notes.info(cache, `the cache ${quote(key)} is left out`, 'it has no paths to keep');
+      return [];
+    }
+    draft.set('when', when);
+    if (failed === '' || when === 'always' || draft.get('policy') === 'pull') return { draft };
+    const rest = all.filter((other) => other !== cache).map((other) => peek(other, 'paths'));
+    const kept = [at(node, 'artifacts'), ...rest].map(subtreeText).join('\n');
+    const discard = when === 'on_failure' ? undefined : discardStep(paths, kept, failed);
+    if (discard === undefined)
+      read.notes.check(
+        cache,
+        `the cache ${quote(key)} may be ${when === 'on_failure' ? 'left unsaved' : 'saved'} after the script has failed`,
+        'set `when: always` or `policy: pull` on it, and import again',
+      );
+    return { draft, discard };
   });
 }
 

@@ -21,16 +21,11 @@ export function reportSharedSettings(jobs: readonly Job[]): void {
     .flatMap((job) => settingsReadBy(job).map((name) => ({ job, name })));
   for (const [name, group] of Map.groupBy(reads, (read) => read.name)) {
     if (new Set(group.map(({ job }) => environmentName(job))).size === 1) continue;
+    const what = `${quote(name)} can differ between environments, but Skein has one value for each name`;
+    const instead = 'give each environment its own name, unless the values are the same';
     for (const { job } of group) {
       const { notes } = job.variables.read;
-      const [, reasons] = notes.during(() =>
-        notes.attention(
-          at(job.node, 'environment')!,
-          `${quote(name)} can differ between environments, but Skein has one value for each name`,
-          'give each environment its own name, unless the values are the same',
-        ),
-      );
-      job.reasons.push(...reasons);
+      notes.during(() => notes.attention(at(job.node, 'environment')!, what, instead), job.reasons);
     }
   }
 }

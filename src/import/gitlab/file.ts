@@ -21,7 +21,7 @@ import type { Reader } from './reader.ts';
 
 /** The job keys that may also be set for all jobs at the top level, instead of under `default`. */
 const LEGACY_DEFAULTS = ['after_script', 'before_script', 'cache', 'image', 'services'];
-const DEFAULTS = [
+export const DEFAULTS = [
   ...LEGACY_DEFAULTS,
   ...'artifacts hooks id_tokens interruptible retry tags timeout'.split(' '),
 ];

@@ -1,36 +1,29 @@
 /** Imports GitLab CI files. Each job becomes a module, and the order of the stages becomes `needs`. */
-import { CONDITION_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { InputMap, InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
-import {
-  and,
-  conditionText,
-  isPossible,
-  not,
-  or,
-  within,
-  type Condition,
-} from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { oneLine } from '../notes.ts';
-import { at, entriesOf, has, peek, subtreeText } from '../yaml-access.ts';
+import { at, entriesOf, has, peek, subtreeText, without, type YamlMap } from '../yaml-access.ts';
 import { resultModule } from './after-failure.ts';
 import { artifactsOf, type Artifacts } from './artifacts.ts';
 import { reportSharedSettings } from './environments.ts';
 import { FileTests } from './file-tests.ts';
-import { GitlabFile, isJob } from './file.ts';
+import { DEFAULTS, GitlabFile, isJob } from './file.ts';
 import { bodyOf, jobHints, type Body } from './job.ts';
-import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
-import { dependenciesOf } from './needs.ts';
+import { ModuleNames, readJobs, type Job, type Globals } from './jobs.ts';
+import { dependenciesOf, type Dependencies } from './needs.ts';
 import { isPredefined, Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
 import { CANCEL_HINT, whenRule, workflowRules } from './rules.ts';
 import { Schedule, type Start } from './schedule.ts';
-import { triggerKeys, triggerOf, type Parent, type Translated } from './trigger.ts';
+import { triggerOf, type Parent, type Translated } from './trigger.ts';
 import { conditionalDefinitions, definitionsOf, Variables, type Definition } from './variables.ts';
+import { workflowModule } from './workflow.ts';
 
 const USUAL_STAGES = ['build', 'test', 'deploy'];
+/** The keys that come from templates and `default`, and are written once if jobs have the same. */
+const SHARED_KEYS = ['container', 'services', 'cache', 'run', 'steps', 'outputs'];
 
 export function isGitlab(root: InputNode): boolean {
   const services = peek(root, 'services');
@@ -48,56 +41,51 @@ export function readGitlab(root: InputNode, context: ImportContext): Draft {
   return translate(root, context).draft;
 }
 
-/** What the keys outside the jobs say. */
-interface Globals extends JobsContext {
-  readonly name: string | undefined;
-  /** When `workflow:rules` let the pipeline run. */
-  readonly runs: Condition;
-}
-
 interface Module {
   readonly job: Job;
   /** The module that does the job's work. */
   readonly name: string;
-  readonly start: Start;
   readonly body: Body;
 }
 
 function translate(root: InputNode, context: ImportContext, parent?: Parent): Translated {
   const [globals, todo] = context.notes.during(() => globalsOf(root as InputMap, context, parent));
   const { base, files, names } = globals;
+  const { comments } = context.sources;
   const jobs = readJobs(globals);
-  const [runs, more] = context.notes.during(() => whenPipelineRuns(root, jobs, globals));
-  const workflow = runs === true ? undefined : names.take('workflow');
-  const schedule = new Schedule(names, workflow, files.module);
-  const translated = modulesOf(jobs, schedule, globals, context, parent);
+  const dependencies = dependenciesOf(jobs, base.read);
+  const translated = modulesOf(dependencies, names, context, parent);
   reportSharedSettings(jobs);
+  const first = workflowModule(root, dependencies, globals);
+  const workflow = first && names.take('workflow');
+  const schedule = new Schedule(names, workflow, files.module);
   const shared = sharedEnv(translated, globals);
   const modules = new Draft().set(files.module, files.draft());
-  if (workflow !== undefined && jobs.length > 0) {
-    const condition = runs === false ? runs : conditionText(runs);
-    const needs = String(condition).includes('needs.') ? [files.module] : [];
-    modules.set(
-      workflow,
-      schedule.draft({ needs, condition }).set('run', 'echo "the pipeline runs"'),
-    );
-  }
+  if (workflow !== undefined)
+    modules.comment(...comments.of(peek(root, 'workflow'))).set(workflow, first);
   for (const module of translated) {
-    for (const [key, wait] of module.start.waits) modules.set(key, wait);
     const { job, name, body } = module;
-    modules.set(name, draftOf(module, shared));
-    if (name !== job.module) modules.set(job.module, resultModule(name, body.head));
+    const [start] = context.notes.during(
+      () => schedule.startOf(job, dependencies.get(job)!),
+      job.reasons,
+    );
+    modules.comment(...comments.of({ span: job.keySpan }));
+    for (const [key, wait] of start.waits) modules.set(key, wait);
+    modules.set(name, draftOf(module, start, shared).lead(...comments.labelled(job.node)));
+    if (name === job.module) continue;
+    schedule.markResultModule(job);
+    modules.set(job.module, resultModule(name, body.head));
   }
-  addNeedsChecks(modules, schedule, { ...globals, runs });
+  modules.share(SHARED_KEYS);
   const usesGit = translated.some(({ body }) => body.usesGit);
   const draft = new Draft()
-    .set('todo', [...todo, ...more])
+    .set('todo', todo)
     .set('name', globals.name)
     .set('params', Object.fromEntries(base.parameters.declared))
     .set('source', usesGit ? { paths: '.', git: true } : '.')
     .set('defaults', { home: 'temporary' })
-    .set('env', { ...base.parameters.env(), ...shared })
-    .set('modules', modules);
+    .set('modules', modules)
+    .set('env', envOf(shared, globals, context));
   return { draft, parameters: base.parameters.declared, usesGit };
 }
 
@@ -128,7 +116,7 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
   const written = at(workflow, 'rules');
   const rules =
     written && workflowRules(written, { variables: base.with(variables, forwarded), files });
-  const runs = rules === undefined || whenRule(rules, () => true);
+  const runs = rules === undefined || whenRule(rules);
   let name = read.text(at(workflow, 'name'));
   if (name !== undefined && !/^\w[\w .-]{0,99}$/.test(name)) {
     notes.info(workflow!, `the name ${quote(name)} is left out`, 'set a fixed `name`');
@@ -153,42 +141,39 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
       '.post',
     ],
     globals: [variables, conditionalDefinitions(rules ?? [])],
+    isChild: parent !== undefined,
     hasWorkflowRules: rules !== undefined,
   };
 }
 
 function modulesOf(
-  jobs: readonly Job[],
-  schedule: Schedule,
-  { base, names }: Globals,
+  dependencies: ReadonlyMap<Job, Dependencies>,
+  names: ModuleNames,
   context: ImportContext,
   parent: Parent | undefined,
 ): Module[] {
-  const dependencies = dependenciesOf(jobs, base.read);
   const deliveries = Array.from(dependencies, ([job, { sources }]) =>
     sources.map((source) => ({ source, job })),
   );
   const received = Map.groupBy(deliveries.flat(), ({ source }) => source);
   const artifacts = new Map<Job, Artifacts>();
   return Array.from(dependencies, ([job, own]) => {
-    const [module, reasons] = context.notes.during((): Module => {
-      const start = schedule.startOf(job, own);
+    const [module] = context.notes.during((): Module => {
       if (has(job.node, 'trigger')) {
         const body = triggerOf(job, context, parent?.path ?? [], translate);
-        context.notes.unread(triggerKeys(job), jobHints);
-        return { job, name: job.module, start, body };
+        const ignored = DEFAULTS.filter((key) => key !== 'interruptible');
+        context.notes.unread(without(job.node, ...ignored), jobHints);
+        return { job, name: job.module, body };
       }
       const kept = artifactsOf(job, received.get(job)?.map((each) => each.job) ?? [], names);
       artifacts.set(job, kept);
-      if (kept.module !== job.module) schedule.markResultModule(job);
       const sources = own.sources.flatMap((source) =>
         artifacts.has(source) ? [[source, artifacts.get(source)!] as const] : [],
       );
-      const body = bodyOf(job, kept, sources, context.project);
+      const body = bodyOf(job, kept, sources, context);
       context.notes.unread(job.node, jobHints);
-      return { job, name: kept.module, start, body };
-    });
-    job.reasons.push(...reasons);
+      return { job, name: kept.module, body };
+    }, job.reasons);
     return module;
   });
 }
@@ -214,13 +199,17 @@ function sharedEnv(modules: readonly Module[], context: Globals): Record<string,
   return Object.fromEntries(shared);
 }
 
-function draftOf({ job, start, body }: Module, shared: Readonly<Record<string, string>>): Draft {
+function draftOf(
+  { job, body }: Module,
+  start: Start,
+  shared: Readonly<Record<string, string>>,
+): Draft {
   const env = Object.entries(body.env ?? {}).filter(([name, value]) => shared[name] !== value);
   const readsFiles = env.flatMap(
     ([, value]) => /\bneeds\.(find-files[\w-]*)\./.exec(value)?.[1] ?? [],
   );
   const draft = new Draft()
-    .set('todo', [...new Set(job.reasons)])
+    .set('todo', [...job.reasons])
     .set('needs', [...new Set([...start.needs, ...readsFiles, ...body.needs])]);
   if (job.isUnknown)
     for (const { key, value } of job.node.entries)
@@ -233,31 +222,12 @@ function draftOf({ job, start, body }: Module, shared: Readonly<Record<string, s
     .append(body.tail);
 }
 
-/** GitLab refuses a pipeline in which a job needs an omitted one. These modules fail such a run. */
-function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Globals): void {
-  for (const [text, isMissing] of schedule.missingNeeds) {
-    const start = schedule.first(isMissing);
-    if (!isPossible(and(runs, isMissing)) || String(start.condition).length > CONDITION_LENGTH_MAX)
-      continue;
-    const run = `echo "${text}, which its rules have left out" >&2; exit 1`;
-    modules.set(names.take(text), schedule.draft(start).set('run', run));
-  }
-}
-
-/** GitLab starts no pipeline that `workflow:rules` reject, or that has jobs only in `.pre` and `.post`. */
-function whenPipelineRuns(root: InputNode, jobs: readonly Job[], globals: Globals): Condition {
-  const { base, stages, runs } = globals;
-  const isEdge = ({ stage }: Job): boolean => stage === 0 || stage === stages.length - 1;
-  const hasJob = (some: readonly Job[]): Condition => or(...some.map((job) => job.isIncluded));
-  const hasEdge = hasJob(jobs.filter(isEdge));
-  const hasOther = hasEdge === false || hasJob(jobs.filter((job) => !isEdge(job)));
-  const mayBeAlone = isPossible(and(runs, hasEdge, not(hasOther)));
-  const condition = within(true, and(runs, !mayBeAlone || hasOther));
-  if (conditionText(condition).length <= CONDITION_LENGTH_MAX) return condition;
-  base.read.notes.attention(
-    at(root, 'workflow') ?? root,
-    'the rules that decide whether the pipeline runs give too long a condition',
-    'write a shorter `if` on the first modules',
-  );
-  return true;
+/** Returns the pipeline's `env`: the file's own variables, and then the predefined ones. */
+function envOf(own: YamlMap, { base, file }: Globals, { sources }: ImportContext): Draft {
+  const env = new Draft().lead(...sources.comments.labelled(peek(file.globals, 'variables')));
+  for (const [name, value] of Object.entries(own)) env.set(name, value);
+  env.comment('GitLab sets these for every job. A script that a job calls may read any of them.');
+  for (const [name, value] of Object.entries(base.parameters.env()))
+    if (!Object.hasOwn(own, name)) env.set(name, value);
+  return env;
 }

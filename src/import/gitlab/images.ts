@@ -16,6 +16,9 @@ const PORTS = new Map([
 ]);
 /** An entrypoint that only starts the shell, as Skein does. */
 const SHELL_ENTRYPOINT = /^(?:|(?:\/usr)?(?:\/bin\/)?(?:env|(?:ba)?sh)(?:\n-l?c|\n-l\n-c)?)$/;
+/** A tag of a runner that most likely starts no Linux containers. */
+const NATIVE_RUNNER =
+  /(?<![a-z])(?:mac|macosx?|osx|darwin|ios|xcode|win|windows|\w*bsd|shell)(?![a-z])/i;
 const CHANGES_THE_SYSTEM = /(?:^|[\s;&|(])(?:sudo|apt-get|apt|apk|yum|dnf|zypper) /;
 
 export function containerOfJob(
@@ -27,11 +30,19 @@ export function containerOfJob(
   const { read } = variables;
   const node = at(job, 'image');
   const name = read.named(node, 'name');
-  if (node === undefined || name === undefined) {
+  const tags = variables.expand(subtreeText(at(job, 'tags')), job);
+  const native = /docker|linux|kubernetes/i.test(tags) ? undefined : NATIVE_RUNNER.exec(tags)?.[0];
+  if (name !== undefined && native !== undefined)
+    read.notes[has(job, 'services') ? 'attention' : 'check'](
+      at(job, 'tags')!,
+      `the image ${quote(subtreeText(markRead(node)))} is not used, because the job is for a ${quote(native)} runner`,
+      'if that runner starts Linux containers, add `container` to the module',
+    );
+  if (node === undefined || name === undefined || native !== undefined) {
     if (scripts.some((script) => CHANGES_THE_SYSTEM.test(script)))
       read.notes.attention(
         at(job, 'script') ?? job,
-        'the job changes the system, but names no image',
+        'the job changes the system, but runs in no image',
         "set `container` to the runner's default image",
       );
     return undefined;

@@ -2,17 +2,19 @@
 import { asExpression } from '../../pipeline/expressions/renaming.ts';
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import { quote } from '../../pipeline/text/problems.ts';
-import { within } from '../conditions/condition.ts';
+import { within, type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
+import type { ImportContext } from '../import-context.ts';
 import { harmless, info, unless, type Hints } from '../notes.ts';
 import { at, itemsOf, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
+import { hiddenFailure } from './after-failure.ts';
 import { receivedBy, type Artifacts } from './artifacts.ts';
 import { cachesOf } from './caches.ts';
 import { isDeployment } from './environments.ts';
 import { containerOfJob, servicesOf } from './images.ts';
 import type { Job } from './jobs.ts';
 import { isPredefined, isSecret } from './predefined.ts';
-import { CANCEL_HINT, whenRule } from './rules.ts';
+import { CANCEL_HINT, whenRule, type Rule } from './rules.ts';
 import { assignedIn, commandOf, scriptsOf, secretsOf, type AllowedCodes } from './scripts.ts';
 import { booleanText, type Variables } from './variables.ts';
 
@@ -72,7 +74,7 @@ export function bodyOf(
   job: Job,
   artifacts: Artifacts,
   sources: readonly (readonly [Job, Artifacts])[],
-  project: string,
+  { project, sources: { comments } }: ImportContext,
 ): Body {
   const { node } = job;
   const { read } = job.variables;
@@ -113,19 +115,23 @@ export function bodyOf(
     .set('effectful', isDeployment(job) || undefined)
     .set('source', /^(?:none|empty)$/.test(env['GIT_STRATEGY'] ?? '') ? false : undefined);
   const declared = declaredSecretsOf(job);
+  const secrets = secretsOf(job, texts.join('\n'), new Set([...reported, ...declared]));
+  const isSplit = artifacts.module !== job.module;
+  const caches = cachesOf(job, project, hiddenFailure(job, isSplit));
   const tail = new Draft()
-    .set('secrets', [
-      ...new Set([...declared, ...secretsOf(job, scripts, new Set([...reported, ...declared]))]),
-    ])
-    .set('cache', cachesOf(job, project))
+    .set('secrets', [...new Set([...declared, ...secrets])])
+    .set(
+      'cache',
+      caches.map(({ draft }) => draft),
+    )
     .set('inputs', received.inputs)
     .append(
-      commandOf(scripts, {
+      commandOf(scriptsOf(node, read, comments), {
         before: received.steps,
-        last: artifacts.removals,
+        last: [...artifacts.removals, ...caches.flatMap(({ discard }) => discard ?? [])],
         env: stepEnv,
         allowed,
-        neverFails: artifacts.module !== job.module,
+        neverFails: isSplit,
       }),
     )
     .set('outputs', artifacts.outputs)
@@ -172,17 +178,11 @@ function allowedFailureOf(job: Job): [YamlValue | undefined, AllowedCodes | unde
   const { notes } = job.variables.read;
   const rules = job.rules.filter(({ when }) => when !== 'never');
   const codes = rules.map((rule) => rule.allowFailure).find((each) => typeof each !== 'boolean');
-  const mayFail = within(
-    job.isIncluded,
-    whenRule(job.rules, (rule) => rule.allowFailure === true),
-  );
+  const where = (holds: (rule: Rule) => boolean): Condition =>
+    within(job.isIncluded, whenRule(job.rules, holds));
+  const mayFail = where((rule) => rule.allowFailure === true);
   const text = booleanText(mayFail);
-  const condition = booleanText(
-    within(
-      job.isIncluded,
-      whenRule(job.rules, (rule) => typeof rule.allowFailure !== 'boolean'),
-    ),
-  );
+  const condition = booleanText(where((rule) => typeof rule.allowFailure !== 'boolean'));
   if (`${text} ${condition}`.includes('needs.')) {
     const what = `\`allow_failure\` of ${quote(job.key)} differs between its rules`;
     notes.attention(job.node, what, 'set `continue-on-error`');

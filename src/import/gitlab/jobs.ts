@@ -1,9 +1,9 @@
 /** Reads what decides whether and when each job runs: its stage, variables and rules. */
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import type { InputEntry, InputMap, InputNode } from '../../pipeline/text/input.ts';
-import { quote } from '../../pipeline/text/problems.ts';
+import { quote, type Span } from '../../pipeline/text/problems.ts';
 import { not, within, type Condition } from '../conditions/condition.ts';
-import { at, entriesOf, has, subtreeText, type YamlValue } from '../yaml-access.ts';
+import { at, has, peek, subtreeText, type YamlValue } from '../yaml-access.ts';
 import { inherits, type GitlabFile } from './file.ts';
 import type { FileTests } from './file-tests.ts';
 import { parallelOf, type Parallel } from './parallel.ts';
@@ -20,6 +20,7 @@ import {
 export interface Job {
   /** The job's key in the file. */
   readonly key: string;
+  readonly keySpan: Span;
   /** Its name in GitLab. That of a parallel job's copy is longer than the key. */
   readonly name: string;
   readonly module: string;
@@ -35,10 +36,15 @@ export interface Job {
   /** Whether its rules could not be translated. */
   readonly isUnknown: boolean;
   /** The texts for the module's `todo`. */
-  readonly reasons: string[];
+  readonly reasons: Set<string>;
 }
 
-export interface JobsContext {
+/** What the keys outside the jobs say. */
+export interface Globals {
+  readonly name: string | undefined;
+  /** When `workflow:rules` let the pipeline run. */
+  readonly runs: Condition;
+  readonly isChild: boolean;
   readonly file: GitlabFile;
   readonly files: FileTests;
   readonly names: ModuleNames;
@@ -73,7 +79,7 @@ export class ModuleNames {
   }
 }
 
-export function readJobs(context: JobsContext): Job[] {
+export function readJobs(context: Globals): Job[] {
   const { file, base } = context;
   const resolved = file.jobs.map((entry) => {
     const [node, reasons] = base.read.notes.during(() => file.job(entry.value));
@@ -87,29 +93,26 @@ export function readJobs(context: JobsContext): Job[] {
     return copies.map((job) => ({
       ...job,
       isUnknown: job.isUnknown || reasons.length > 0,
-      reasons: [...reasons, ...more],
+      reasons: new Set([...reasons, ...more]),
     }));
   });
 }
 
 /** Returns the parallel jobs of which this job depends on only some copies. */
 function jobsNamedByCopy(job: InputNode): string[] {
-  const rules = flattened(at(job, 'rules') ?? job);
-  const lists = [job, ...rules].map((each) => entriesOf(each).find(({ key }) => key === 'needs'));
-  return [...lists.map((entry) => entry?.value), at(job, 'dependencies')]
-    .flatMap((list) => (list === undefined ? [] : flattened(list)))
-    .flatMap((item) => {
-      const name = subtreeText(at(item, 'job') ?? item);
-      return has(item, 'parallel') ? name : (/^(.*?)(?:: \[.*\]| \d+\/\d+)$/.exec(name)?.[1] ?? []);
-    });
+  const lists = [job, ...flattened(at(job, 'rules'))].map((each) => peek(each, 'needs'));
+  return [...lists, at(job, 'dependencies')].flatMap(flattened).flatMap((item) => {
+    const name = subtreeText(at(item, 'job') ?? item);
+    return has(item, 'parallel') ? name : (/^(.*?)(?:: \[.*\]| \d+\/\d+)$/.exec(name)?.[1] ?? []);
+  });
 }
 
 /** Returns the job, or one job for each copy if a single matrix cannot express a parallel job. */
 function copiesOf(
-  { key }: InputEntry,
+  { key, keySpan }: InputEntry,
   node: InputMap,
   isSingledOut: boolean,
-  context: JobsContext,
+  context: Globals,
 ): Job[] {
   const { base, stages, forwarded } = context;
   const { read } = base;
@@ -147,6 +150,7 @@ function copiesOf(
     const written = [...inherited, own, ...more, ruled].flatMap((each) => [...each.keys()]);
     return {
       key,
+      keySpan,
       name,
       module: context.names.take(name),
       node,
@@ -155,14 +159,9 @@ function copiesOf(
       variables: common.with(...more, ruled, forwarded),
       ownNames: [...new Set(written)].filter((each) => !/^CI_(?:JOB_NAME|NODE_INDEX)$/.test(each)),
       rules,
-      isIncluded:
-        isUnknown ||
-        within(
-          true,
-          whenRule(rules, () => true),
-        ),
+      isIncluded: isUnknown || within(true, whenRule(rules)),
       isUnknown,
-      reasons,
+      reasons: new Set(reasons),
     };
   };
   if (parallel === undefined) return [jobOf(key, [])];

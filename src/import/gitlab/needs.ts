@@ -41,7 +41,7 @@ export function dependenciesOf(jobs: readonly Job[], read: Reader): Map<Job, Dep
     open.add(job);
     const rules = job.rules.filter(({ when, applies }) => when !== 'never' && applies !== false);
     const byRule = new Map<Rule, readonly Need[]>();
-    const [chosen, reasons] = read.notes.during(() => {
+    const [chosen] = read.notes.during(() => {
       const isEarlier = (other: Job): boolean => other.stage <= job.stage && !open.has(other);
       for (const rule of job.rules)
         if (rule.needs !== undefined) byRule.set(rule, needsOf(rule.needs, named, isEarlier, read));
@@ -55,8 +55,7 @@ export function dependenciesOf(jobs: readonly Job[], read: Reader): Map<Job, Dep
         const found = named(read.text(item) ?? '').filter(isEarlier);
         return found.length > 0 ? found : (read.invalid(item, 'the name of an earlier job') ?? []);
       });
-    });
-    job.reasons.push(...reasons);
+    }, job.reasons);
     const needs = rules.flatMap((rule) => byRule.get(rule) ?? []);
     const isStaged = job.isUnknown ? byRule.size === 0 : rules.some((rule) => !byRule.has(rule));
     const earlier = isStaged ? inOrder.filter(({ stage }) => stage < job.stage) : [];

@@ -86,7 +86,7 @@ export class Parameters {
   readonly #notes: Notes;
   readonly #project: string;
   /** The parameters that stand for variables that the file does not define. */
-  readonly #exported = new Set<string>();
+  readonly outside = new Map<string, { readonly isInCondition: boolean }>();
 
   constructor(notes: Notes, project: string) {
     this.#notes = notes;
@@ -103,15 +103,16 @@ export class Parameters {
   variable(name: string, node: InputNode, isCondition: boolean): string {
     if (isUsual(name)) return this.#usual(name, isCondition);
     const isRequired = !OPTIONAL.test(name) && (isCondition || !DISPLAYED.test(name));
-    if (!this.#exported.has(name))
+    if (!this.outside.has(name))
       this.#notes.info(
         node,
         `\`$${name}\` is set ${isPredefined(name) ? 'by GitLab' : 'outside this file'}`,
         isRequired
-          ? `it became a required parameter: pass -p ${name}=VALUE, or -p ${name}= if it is not set`
+          ? `a run that reads it requires the parameter: pass -p ${name}=VALUE, or -p ${name}= if it is not set`
           : `it became a parameter, which is unset unless you pass -p ${name}=VALUE`,
       );
-    this.#exported.add(name);
+    if (isCondition || !this.outside.has(name))
+      this.outside.set(name, { isInCondition: isCondition });
     if (this.declared.get(name)?.['required'] === false && isRequired) this.declared.delete(name);
     return this.declare(
       name,
@@ -128,7 +129,7 @@ export class Parameters {
       ...Object.keys(SETTABLE).map((name) => [name, this.#usual(name, false)]),
       ...Object.entries(DERIVED).map(([name, derive]) => [name, derive(value, this.#project)]),
       ...Object.entries(OF_EXECUTION),
-      ...Array.from(this.#exported, (name) => [name, `params.${name}`]),
+      ...Array.from(this.outside.keys(), (name) => [name, `params.${name}`]),
     ] as [string, string][];
     return Object.fromEntries(expressions.map(([name, text]) => [name, templateOf(text)]));
   }

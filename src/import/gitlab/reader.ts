@@ -119,7 +119,8 @@ export class Reader {
   }
 }
 
-export function flattened(node: InputNode): readonly InputNode[] {
+export function flattened(node: InputNode | undefined): readonly InputNode[] {
+  if (node === undefined) return [];
   return node.kind === 'list' ? node.items.flatMap(flattened) : [node];
 }
 

@@ -3,7 +3,7 @@ import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { and, firstOf, not, or, type Condition } from '../conditions/condition.ts';
 import { harmless, info, type Hints } from '../notes.ts';
-import { at, has, itemsOf } from '../yaml-access.ts';
+import { at, has, itemsOf, without } from '../yaml-access.ts';
 import { conditionOf } from './expression.ts';
 import type { FileTests } from './file-tests.ts';
 import { definitionsOf, type Definitions, type Variables } from './variables.ts';
@@ -50,7 +50,7 @@ const SOURCES = new Map([
 ]);
 
 /** Returns when the first matching rule puts the job into the pipeline and satisfies `result`. */
-export function whenRule(rules: readonly Rule[], result: (rule: Rule) => Condition): Condition {
+export function whenRule(rules: readonly Rule[], result = (_: Rule): Condition => true): Condition {
   return firstOf(rules.map((rule) => [rule.applies, rule.when !== 'never' && result(rule)]));
 }
 
@@ -123,10 +123,8 @@ function readRules(
       exists === undefined || files.exists(exists, variables),
     );
     const rule = ruleOf(item, applies);
-    const rest = { ...item, entries: item.kind === 'map' ? item.entries : [] };
     // The keys of `needs` are read with the order of the jobs.
-    const entries = rest.entries.filter(({ key }) => key !== 'needs' || rule.needs === undefined);
-    read.notes.unread({ kind: 'map', span: item.span, entries }, hints, 'rules');
+    read.notes.unread(rule.needs === undefined ? item : without(item, 'needs'), hints, 'rules');
     return [rule];
   });
 }

@@ -50,12 +50,10 @@ const NOT_CANCELLED = not(test('cancelled()'));
 
 export class Schedule {
   readonly #names: ModuleNames;
-  /** The module that is skipped if `workflow:rules` reject the pipeline. */
+  /** The module that must succeed before any job runs. */
   readonly #workflow: string | undefined;
   readonly #files: string;
   readonly #kinds = new Map<Job, Kind>();
-  /** When a job is in the pipeline without one that it needs, by the text that says so. */
-  readonly missingNeeds = new Map<string, Condition>();
 
   constructor(names: ModuleNames, workflow: string | undefined, files: string) {
     this.#names = names;
@@ -78,7 +76,7 @@ export class Schedule {
       'if it has none, replace the `wait` of that module with `run: echo`',
     );
     const question = `Run ${job.name} in the environment ${environment.slice(0, 100)}?`;
-    const approval = this.draft(start).set('wait', { message: asTemplate(oneLine(question)) });
+    const approval = waitModule(start, { message: asTemplate(oneLine(question)) });
     const approved = conditionText(and(NOT_CANCELLED, hasResult(name, 'success')));
     return {
       needs: [name],
@@ -102,7 +100,7 @@ export class Schedule {
     for (const [delay, group] of Map.groupBy(rules.filter(isWaiting), (rule) => rule.startIn)) {
       const name = this.#names.take(`${job.module}-${delay === undefined ? 'approval' : 'delay'}`);
       const start = this.#start(direct, ruled(job.rules, group, ready));
-      waits.set(name, this.draft(start).set('wait', waitOf(job, delay)));
+      waits.set(name, waitModule(start, waitOf(job, delay)));
       isOrdinary &&= !hasStatus(start.condition);
       const isOnly = isOrdinary && group.length === rules.length;
       for (const rule of group)
@@ -118,7 +116,6 @@ export class Schedule {
       [...(unwaited.length === 0 && waits.size > 0 ? [] : direct), ...waits.keys()],
       condition,
     );
-    this.#recordMissingNeeds(job, dependencies);
     if (String(start.condition).length > CONDITION_LENGTH_MAX) {
       const what = `the rules of ${quote(job.key)} give too long a condition`;
       job.variables.read.notes.attention(job.node, what, 'write a shorter `if`');
@@ -135,16 +132,6 @@ export class Schedule {
   /** Records that the job's module only has the result of another one, which it follows unconditionally. */
   markResultModule(job: Job): void {
     this.#kinds.set(job, 'other');
-  }
-
-  /** Returns the keys of a module that is no job. */
-  draft({ needs, condition }: Omit<Start, 'waits'>): Draft {
-    return new Draft().set('needs', needs).set('if', condition);
-  }
-
-  /** Returns the start of a module that runs first, if a condition on the parameters holds. */
-  first(condition: Condition): Omit<Start, 'waits'> {
-    return this.#start([], and(SUCCESS, condition));
   }
 
   #start(direct: readonly string[], given: Condition): Omit<Start, 'waits'> {
@@ -169,7 +156,7 @@ export class Schedule {
    */
   #ready(job: Job, rule: Rule, { byRule, direct }: Dependencies, mayImply = true): Condition {
     const needs = byRule.get(rule);
-    const asked = rule.when === 'manual' && !isWaiting(rule) ? askedFor(job) : true;
+    const asked = askedFor(job, rule);
     if (rule.when === 'always') return NOT_CANCELLED;
     if (needs === undefined) {
       if (rule.when === 'on_failure') return direct.length > 0 && FAILURE;
@@ -191,17 +178,6 @@ export class Schedule {
       needs.every((need) => isOmitted(need) === false && this.#kinds.get(need.job) !== 'other');
     const succeeded = each(({ module }) => hasResult(module, 'success'));
     return and(isOrdinary ? SUCCESS : and(NOT_CANCELLED, ...succeeded), asked);
-  }
-
-  #recordMissingNeeds(job: Job, { byRule }: Dependencies): void {
-    const required = (rule: Rule): Job[] =>
-      (byRule.get(rule) ?? []).filter(({ isOptional }) => !isOptional).map((need) => need.job);
-    for (const other of new Set(job.rules.flatMap(required))) {
-      const isNeeded = whenRule(job.rules, (rule) => required(rule).includes(other));
-      const isMissing = and(isNeeded, not(other.isIncluded));
-      if (isPossible(isMissing))
-        this.missingNeeds.set(`${job.module} needs ${other.module}`, isMissing);
-    }
   }
 }
 
@@ -245,7 +221,10 @@ function isWaiting({ when, allowFailure }: Rule): boolean {
   return when === 'delayed' || (when === 'manual' && allowFailure !== true);
 }
 
-function askedFor({ key, node, variables: { read, parameters } }: Job): Condition {
+/** Returns when a rule lets the job start. An optional manual job needs its parameter. */
+export function askedFor({ key, node, variables }: Job, rule: Rule): Condition {
+  if (rule.when !== 'manual' || isWaiting(rule)) return true;
+  const { read, parameters } = variables;
   const name = `run-${key.replaceAll(/[^\w-]+/g, '-').slice(0, 100)}`;
   const description = `Runs the manual job ${oneLine(key)}`;
   const taken = parameters.declared.get(name)?.['description'] ?? description;
@@ -257,6 +236,10 @@ function askedFor({ key, node, variables: { read, parameters } }: Job): Conditio
     `pass -p ${name}=true to run it`,
   );
   return test(parameters.declare(name, { type: 'boolean', default: false, description }));
+}
+
+function waitModule({ needs, condition }: Omit<Start, 'waits'>, wait: YamlValue): Draft {
+  return new Draft().set('needs', needs).set('if', condition).set('wait', wait);
 }
 
 function waitOf({ name, node, variables }: Job, delay: string | undefined): YamlValue {

@@ -3,6 +3,7 @@ import { asTemplate } from '../../pipeline/expressions/renaming.ts';
 import { scanShell } from '../../pipeline/shell/scanner.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import type { Comments } from '../comments.ts';
 import { Draft } from '../draft.ts';
 import { at, has, type YamlMap } from '../yaml-access.ts';
 import type { Job } from './jobs.ts';
@@ -32,18 +33,19 @@ const TEST_CONTEXT_LENGTH = 40;
 /** Builtins that set the variables that their arguments name. */
 const SETS_ARGUMENTS = /^(?:declare|getopts|let|local|mapfile|printf|read|readarray|select|unset)$/;
 
-export function scriptsOf(job: InputNode, read: Reader): Scripts {
-  const lines = (key: string): string[] => {
-    const node = at(job, key);
-    const items = node === undefined ? [] : flattened(node);
-    return items.flatMap((item) => read.text(item)?.replace(/\n+$/, '') ?? []);
-  };
+/** @param comments If given, the YAML comments of the commands become shell comments. */
+export function scriptsOf(job: InputNode, read: Reader, comments?: Comments): Scripts {
+  const lines = (key: string): string[] =>
+    flattened(at(job, key)).map((item) => {
+      const above = comments?.at(item.span).map((text) => `# ${text}\n`) ?? [];
+      return above.join('') + (read.text(item)?.replace(/\n+$/, '') ?? '');
+    });
   const script = lines('script');
   if (script.length === 0 && !has(job, 'run'))
     read.notes.attention(job, 'the job has no `script`', 'write its commands under `run`');
   const main = [...lines('before_script'), ...script].join('\n');
   const after = lines('after_script').join('\n');
-  const isPowerShell = POWERSHELL.test(`${main}\n${after}`);
+  const isPowerShell = comments === undefined && POWERSHELL.test(`${main}\n${after}`);
   if (isPowerShell)
     read.notes.attention(
       at(job, 'script') ?? job,
@@ -64,20 +66,15 @@ export function assignedIn(script: string): Set<string> {
  * returns the secrets among the rest. Any other variable may come from the image or the node.
  * @param received The variables that dotenv reports may set.
  */
-export function secretsOf(
-  job: Job,
-  { main, after, isPowerShell }: Scripts,
-  received: Set<string>,
-): string[] {
+export function secretsOf(job: Job, text: string, received: Set<string>): string[] {
   const { node, variables } = job;
-  const text = `${main}\n${after}`;
   const assigned = assignedIn(text);
   // An assignment such as `NAME=${NAME:-default}` keeps a value from outside.
   const kept = new Set(Array.from(text.matchAll(/\b(\w+)="?\$\{?\1\b/g), ([, name]) => name));
   const place = at(node, 'script') ?? node;
   const secrets = new Set<string>();
   const unset = new Set<string>();
-  for (const match of variablesIn(text, isPowerShell)) {
+  for (const match of variablesIn(text)) {
     const [, name = '', preset] = match;
     if (variables.parameters.globals.has(name) && !variables.has(name)) continue;
     if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
@@ -110,22 +107,22 @@ export function secretsOf(
  * Finds the references to variables that may come from outside. A name with lowercase letters often
  * belongs to the script itself, or to a program in it, such as a filter for `jq`.
  */
-function variablesIn(script: string, isPowerShell: boolean): RegExpExecArray[] {
-  const found = [...script.matchAll(/(?<!\\)\$\{?([A-Za-z]\w*)(:?[-+=])?/g)];
-  const { commands, places } = scanShell(
-    script,
-    new Map(found.map(({ index }) => [index, index + 1])),
+function variablesIn(script: string): RegExpExecArray[] {
+  const code = script.replaceAll(/^[ \t]*#.*/gm, (comment) =>
+    comment.replaceAll(/\$\{?[a-z]/g, ''),
   );
+  const found = [...code.matchAll(/(?<!\\)\$\{?(?:[Ee]nv:)?([A-Za-z]\w*)(:?[-+=])?/g)];
+  const { commands } = scanShell(script);
   const own = new Set([
     ...commands
       .filter(({ program }) => SETS_ARGUMENTS.test(program))
       .flatMap(({ words }) => words.map(({ text }) => text)),
-    ...Array.from(script.matchAll(/\(\([\s+-]*(\w+)/g), ([, name]) => name),
+    ...Array.from(
+      script.matchAll(/(?:\(\([\s+-]*|--arg\w* +|\bas \$|^\$(?=\w+ = ))(\w+)/gm),
+      ([, name]) => name,
+    ),
   ]);
-  return found.filter(({ index, 1: name = '' }) => {
-    const isQuoted = /^(?:single|quoted-document)$/.test(places.get(index)?.quoting ?? '');
-    return !/[a-z]/.test(name) || !(isPowerShell || isQuoted || own.has(name));
-  });
+  return found.filter(([, name = '']) => !/[a-z]/.test(name) || !own.has(name));
 }
 
 function isTested({ input, index, 0: { length } }: RegExpExecArray): boolean {

@@ -3,7 +3,7 @@ import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
-import { at, entriesOf, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
+import { at, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
 import { localFileOf } from './file.ts';
 import type { Body } from './job.ts';
 import type { Job } from './jobs.ts';
@@ -27,9 +27,6 @@ export type Translate = (root: InputNode, context: ImportContext, parent: Parent
 
 /** GitLab's own limit. */
 const NESTING_MAX = 2;
-/** The keys of `default` that do not apply to a trigger job. */
-const INHERITED =
-  /^(?:after_script|artifacts|before_script|cache|hooks|id_tokens|image|retry|services|tags|timeout)$/;
 
 export function triggerOf(
   job: Job,
@@ -82,9 +79,4 @@ export function triggerOf(
   ]);
   const tail = new Draft().set('uses', `./${part.name}`).set('with', Object.fromEntries(given));
   return { ...body, tail, usesGit: child.usesGit };
-}
-
-/** Returns the keys of a trigger job that must be translated or reported. */
-export function triggerKeys({ node }: Job): InputNode {
-  return { ...node, entries: entriesOf(node).filter(({ key }) => !INHERITED.test(key)) };
 }

@@ -50,6 +50,8 @@ behind-tidy: { stage: deploy, needs: [tidy], script: echo ran behind-tidy }
 const FAILED = `variables: { MODE: fast }
 kept:
   stage: build
+  cache: { paths: [.deps] }
+  before_script: [test ! -e .deps, mkdir .deps, touch .deps/broken]
   script: [mkdir -p out/a, touch out/kept out/a/x.o out/.y.o, echo STACK=s1 > job.env, exit 1]
   artifacts: { when: always, paths: [out], exclude: ['out/**/*.o'], reports: { dotenv: job.env } }
 dropped:
@@ -71,6 +73,12 @@ tidy:
   script: echo "tidy $STACK [$MODE]" $(find out -type f)
 `;
 
+const REFUSED = `build: { rules: [{ if: $MODE != "broken" }], script: echo ran build }
+check: { needs: [build], script: echo ran check }
+tidy: { stage: deploy, when: always, script: echo ran tidy }
+push: { rules: [{ if: $MODE == "release" }], image: $CI_REGISTRY/tools, script: echo ran push }
+`;
+
 const GATE = `gate: { stage: build, rules: [{ when: manual }], script: echo ran gate }
 rollout: { when: delayed, start_in: 1 second, script: echo ran rollout }
 `;
@@ -89,6 +97,7 @@ scenario(
       'child.yml': 'deploy: { script: echo "to $TARGET as $CI_PIPELINE_SOURCE" }',
       'flow.yml': FLOW,
       'failed.yml': FAILED,
+      'refused.yml': REFUSED,
       'gate.yml': GATE,
       'refs.yml': REFS,
     });
@@ -143,8 +152,26 @@ scenario(
         const { code, stdout } = await run('failed', '--logs');
         assert.deepEqual([code, ran(stdout)], [1, []]);
         assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
+        // The script would stop early if its cache had been saved.
+        const again = await user.run(
+          `${/skein runs rerun \S+ --module \S+/.exec(stdout)![0]} --logs`,
+        );
+        assert.ok(again.stdout.includes('| tidy s1 [] out/kept\n'), again.stdout + again.stderr);
       },
     );
+
+    await step('no job runs if a needed job or variable is missing', async () => {
+      for (const [mode, why] of [
+        ['broken', /check needs build/],
+        ['release', /pass -p CI_REGISTRY=/],
+      ] as const) {
+        const { code, stdout } = await run('refused', `--logs -p MODE=${mode}`);
+        assert.deepEqual([code, ran(stdout)], [1, []]);
+        assert.match(stdout, why);
+      }
+      const { code, stdout } = await run('refused', '--logs -p MODE=');
+      assert.deepEqual([code, ran(stdout)], [0, ['build', 'check', 'tidy']]);
+    });
 
     await step('tag, branch and merge request runs are mutually exclusive', async () => {
       const jobs = async (flags: string): Promise<string[]> =>
