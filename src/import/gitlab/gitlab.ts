@@ -15,11 +15,11 @@ import { ModuleNames, readJobs, type Job, type Globals } from './jobs.ts';
 import { dependenciesOf, type Dependencies } from './needs.ts';
 import { isPredefined, Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
-import { CANCEL_HINT, whenRule, workflowRules } from './rules.ts';
+import { CANCEL_HINT, isMergeRequest, whenRule, workflowRules } from './rules.ts';
 import { Schedule, type Start } from './schedule.ts';
 import { triggerOf, type Parent, type Translated } from './trigger.ts';
 import { conditionalDefinitions, definitionsOf, Variables, type Definition } from './variables.ts';
-import { workflowModule } from './workflow.ts';
+import { eventsOf, workflowModule } from './workflow.ts';
 
 const USUAL_STAGES = ['build', 'test', 'deploy'];
 /** The keys that come from templates and `default`, and are written once if jobs have the same. */
@@ -81,6 +81,7 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
   const draft = new Draft()
     .set('todo', todo)
     .set('name', globals.name)
+    .append(eventsOf(jobs, globals))
     .set('params', Object.fromEntries(base.parameters.declared))
     .set('source', usesGit ? { paths: '.', git: true } : '.')
     .set('defaults', { home: 'temporary' })
@@ -100,8 +101,13 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
     forwarded.set('CI_PIPELINE_SOURCE', { text: 'parent_pipeline', expand: false, node: root });
     for (const name of parent.variables)
       forwarded.set(name, { template: `\${{ ${parameters.declare(name, { required: true })} }}` });
-  } else if (/merge_requests?\b|CI_MERGE_REQUEST_|CI_PIPELINE_SOURCE *[=!]/.test(file.text))
+  } else if (
+    /merge_requests?\b|CI_MERGE_REQUEST_|CI_PIPELINE_SOURCE *[=!]|[=!]= *\$CI_PIPELINE_SOURCE/.test(
+      file.text,
+    )
+  )
     parameters.variable('CI_PIPELINE_SOURCE', root, true);
+  const isRequest = isMergeRequest(root, base);
   const variables = definitionsOf(at(file.globals, 'variables'), read, true);
   for (const [name, definition] of variables)
     if ('parameter' in definition && !isPredefined(name)) parameters.globals.add(name);
@@ -141,6 +147,7 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
       '.post',
     ],
     globals: [variables, conditionalDefinitions(rules ?? [])],
+    isRequest,
     isChild: parent !== undefined,
     hasWorkflowRules: rules !== undefined,
   };

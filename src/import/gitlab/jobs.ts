@@ -8,7 +8,7 @@ import { inherits, type GitlabFile } from './file.ts';
 import type { FileTests } from './file-tests.ts';
 import { parallelOf, type Parallel } from './parallel.ts';
 import { flattened } from './reader.ts';
-import { isMergeRequest, jobRules, whenRule, type Rule } from './rules.ts';
+import { jobRules, whenRule, type Rule } from './rules.ts';
 import {
   conditionalDefinitions,
   definitionsOf,
@@ -45,6 +45,8 @@ export interface Globals {
   /** When `workflow:rules` let the pipeline run. */
   readonly runs: Condition;
   readonly isChild: boolean;
+  /** When the pipeline is for a merge request. False if the file never mentions one. */
+  readonly isRequest: Condition;
   readonly file: GitlabFile;
   readonly files: FileTests;
   readonly names: ModuleNames;
@@ -140,8 +142,7 @@ function copiesOf(
   );
   const jobOf = (name: string, more: readonly Definitions[], matrix?: YamlValue): Job => {
     const variables = common.with(...more, forwarded);
-    const usualOnly = (): Condition =>
-      context.hasWorkflowRules || not(isMergeRequest(node, variables));
+    const usualOnly = context.hasWorkflowRules || not(context.isRequest);
     const [rules, reasons] = read.notes.during(() =>
       jobRules(node, { variables, files: context.files }, usualOnly),
     );

@@ -18,11 +18,22 @@ const SETTABLE: Readonly<Record<string, string>> = {
   CI_COMMIT_MESSAGE: 'git.message',
   CI_DEFAULT_BRANCH: 'git.default-branch',
   CI_PROJECT_PATH: 'git.repository',
-  CI_PIPELINE_SOURCE: "'push'",
+  CI_PIPELINE_SOURCE:
+    "case(git.event == 'pull-request', 'merge_request_event', git.event == 'schedule', 'schedule', git.event == 'manual', 'web', 'push')",
+  CI_MERGE_REQUEST_ID: 'git.pull-request',
+  CI_MERGE_REQUEST_IID: 'git.pull-request',
+  CI_MERGE_REQUEST_EVENT_TYPE: "(git.pull-request && 'detached')",
+  CI_MERGE_REQUEST_SOURCE_BRANCH_NAME: 'git.head-branch',
+  CI_MERGE_REQUEST_TARGET_BRANCH_NAME: 'git.base-branch',
 };
 
+/** GitLab runs a fork's pipeline in the fork. Here, its `main` must not be taken for the project's. */
+const PROPOSED_REF =
+  "git.fork && format('refs/merge-requests/{0}/head', git.pull-request) || git.head-branch";
+
 const DERIVED: Readonly<Record<string, Derive>> = {
-  CI_COMMIT_REF_NAME: (value) => `(${value('CI_COMMIT_TAG')} || ${value('CI_COMMIT_BRANCH')})`,
+  CI_COMMIT_REF_NAME: (value) =>
+    `(${value('CI_COMMIT_TAG')} || ${value('CI_COMMIT_BRANCH')} || ${PROPOSED_REF})`,
   CI_COMMIT_REF_SLUG: (value) => `slug(${bare(value('CI_COMMIT_REF_NAME'))})`,
   CI_COMMIT_SHORT_SHA: (value) => `extract(${value('CI_COMMIT_SHA')}, '^.{8}')`,
   CI_COMMIT_TITLE: (value) => `extract(${value('CI_COMMIT_MESSAGE')}, '.*')`,
@@ -72,6 +83,10 @@ export function isPredefined(name: string): boolean {
 /** Whether the variable is the branch or the tag, which is empty if it is not set. */
 export function isRef(name: string): boolean {
   return name === 'CI_COMMIT_BRANCH' || name === 'CI_COMMIT_TAG';
+}
+
+export function isOfMergeRequest(name: string): boolean {
+  return name.startsWith('CI_MERGE_REQUEST_');
 }
 
 export function isOfExecution(name: string): boolean {
@@ -126,22 +141,23 @@ export class Parameters {
     const expressions = [
       ['GITLAB_CI', "'true'"],
       ['CI_SERVER', "'yes'"],
-      ...Object.keys(SETTABLE).map((name) => [name, this.#usual(name, false)]),
+      ...Object.entries(SETTABLE),
       ...Object.entries(DERIVED).map(([name, derive]) => [name, derive(value, this.#project)]),
       ...Object.entries(OF_EXECUTION),
-      ...Array.from(this.outside.keys(), (name) => [name, `params.${name}`]),
+      ...Array.from(this.declared.keys())
+        .filter((name) => this.outside.has(name) || isUsual(name))
+        .map((name) => [name, `params.${name}`]),
     ] as [string, string][];
     return Object.fromEntries(expressions.map(([name, text]) => [name, templateOf(text)]));
   }
 
   #usual(name: string, isCondition: boolean): string {
     if (ALWAYS_TRUE.has(name)) return name === 'CI_SERVER' ? "'yes'" : "'true'";
-    const preset = SETTABLE[name];
-    if (preset === undefined)
-      return (
-        OF_EXECUTION[name] ??
-        DERIVED[name]!((other) => this.#usual(other, isCondition), this.#project)
-      );
+    if (isOfExecution(name)) return OF_EXECUTION[name]!;
+    const preset =
+      SETTABLE[name] ?? DERIVED[name]!((other) => this.#usual(other, isCondition), this.#project);
+    // As a parameter, the long expression for the ref's name is written only once.
+    if (Object.hasOwn(DERIVED, name) && name !== 'CI_COMMIT_REF_NAME') return preset;
     if (!isCondition && !this.declared.has(name)) return preset;
     if (!isRef(name)) return this.declare(name, { default: templateOf(preset) });
     // A pipeline is for a tag, a branch or a merge request, so choosing one clears the others.

@@ -41,7 +41,6 @@ const SOURCES = new Map([
   ['chat', 'chat'],
   ['external', 'external'],
   ['external_pull_requests', 'external_pull_request_event'],
-  ['merge_requests', 'merge_request_event'],
   ['pipelines', 'pipeline'],
   ['pushes', 'push'],
   ['schedules', 'schedule'],
@@ -58,7 +57,7 @@ export function whenRule(rules: readonly Rule[], result = (_: Rule): Condition =
  * Reads the rules of a job.
  * @param usualOnly When a job without `rules` and `only` is in the pipeline.
  */
-export function jobRules(job: InputNode, context: RuleContext, usualOnly: () => Condition): Rule[] {
+export function jobRules(job: InputNode, context: RuleContext, usualOnly: Condition): Rule[] {
   const { read } = context.variables;
   const when = read.oneOf(at(job, 'when'), has(job, 'rules') ? WHEN : WHEN.slice(0, -1));
   const allowed = at(job, 'allow_failure');
@@ -90,7 +89,7 @@ export function jobRules(job: InputNode, context: RuleContext, usualOnly: () => 
       };
     });
   }
-  const isChosen = only === undefined ? usualOnly() : and(...policyOf(only, context));
+  const isChosen = only === undefined ? usualOnly : and(...policyOf(only, context));
   const isExcepted = except === undefined ? false : or(...policyOf(except, context));
   return [{ ...own, applies: and(isChosen, not(isExcepted)) }];
 }
@@ -159,15 +158,18 @@ function refCondition(text: string, node: InputNode, variables: Variables): Cond
   const inProject = project === undefined || holds(`$CI_PROJECT_PATH == "${project}"`);
   const source = SOURCES.get(ref);
   if (source !== undefined) return and(holds(`$CI_PIPELINE_SOURCE == "${source}"`), inProject);
-  const isRef = not(isMergeRequest(node, variables));
-  if (ref === 'branches') return and(holds('$CI_COMMIT_BRANCH'), isRef, inProject);
   if (ref === 'tags') return and(holds('$CI_COMMIT_TAG'), inProject);
+  // The source of a child pipeline does not say what its parent is for.
+  const isRequest = isMergeRequest(node, variables) || holds('$CI_MERGE_REQUEST_IID');
+  if (ref === 'merge_requests') return and(isRequest, inProject);
+  const isRef = not(isRequest);
+  if (ref === 'branches') return and(holds('$CI_COMMIT_BRANCH'), isRef, inProject);
   // Unlike in a variable expression, the slashes inside this pattern need not be escaped.
   const pattern = /^\/.+\/[ismU]*$/.test(ref);
   return and(holds(`$CI_COMMIT_REF_NAME ${pattern ? '=~' : '=='} "${ref}"`), isRef, inProject);
 }
 
-/** Whether the pipeline is for a merge request. It can be only if a condition asks for its source. */
+/** Whether the pipeline is for a merge request. False unless a condition asks for its source. */
 export function isMergeRequest(node: InputNode, variables: Variables): Condition {
   return (
     variables.parameters.declared.has('CI_PIPELINE_SOURCE') &&

@@ -7,7 +7,14 @@ import { and, conditionText, not, type Condition } from '../conditions/condition
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
 import { isSettableName } from '../shell-text.ts';
 import { at, type YamlMap } from '../yaml-access.ts';
-import { isOfExecution, isRef, isSecret, isUsual, type Parameters } from './predefined.ts';
+import {
+  isOfExecution,
+  isOfMergeRequest,
+  isRef,
+  isSecret,
+  isUsual,
+  type Parameters,
+} from './predefined.ts';
 import type { Reader } from './reader.ts';
 
 export type Definition = Written | { readonly template: string } | Conditional;
@@ -212,7 +219,7 @@ export class Variables {
     }
     const expression = this.parameters.variable(name, node, true);
     if (expression.startsWith("'")) return { text: expression.slice(1, -1) };
-    if (isRef(name)) return { expression, unset: '' };
+    if (isRef(name) || (isUsual(name) && isOfMergeRequest(name))) return { expression, unset: '' };
     if (isUsual(name)) return { expression };
     if (this.parameters.declared.get(name)?.['required'] === false)
       return { expression, unset: null };

@@ -7,6 +7,7 @@ import { Draft } from '../draft.ts';
 import { at, has, subtreeText } from '../yaml-access.ts';
 import type { Globals, Job } from './jobs.ts';
 import type { Dependencies } from './needs.ts';
+import { isOfMergeRequest } from './predefined.ts';
 import { whenRule, type Rule } from './rules.ts';
 import { askedFor } from './schedule.ts';
 import { booleanText } from './variables.ts';
@@ -40,6 +41,13 @@ export function workflowModule(
     .set('run', run);
 }
 
+/** Returns the `on` of a pipeline that has no job for merge requests, for which GitLab starts none. */
+export function eventsOf(jobs: readonly Job[], { isRequest, runs, isChild }: Globals): Draft {
+  if (isChild || jobs.some((job) => isPossible(and(isRequest, runs, job.isIncluded))))
+    return new Draft();
+  return new Draft().comment('As in GitLab, merge requests start no run.').set('on', 'push');
+}
+
 /** GitLab refuses a pipeline in which a job needs an omitted one. */
 function* missingNeeds(dependencies: ReadonlyMap<Job, Dependencies>): Generator<Refusal> {
   for (const [job, { byRule }] of dependencies) {
@@ -70,7 +78,10 @@ function* missingValues(jobs: readonly Job[], { base, isChild }: Globals): Gener
     const isRead = isInCondition || readers.length === 0 || !fits(started) || within(true, started);
     const isMissing = and(isRead, test(`equals(params.${name}, null)`));
     const why = `this run reads ${name}: pass -p ${name}=VALUE, or -p ${name}= if it is not set`;
-    if (isRead !== true && !isChild && declared.get(name)!['required'] !== false) {
+    // A followed repository does not report the other facts of a pull request, such as its labels.
+    if (isOfMergeRequest(name))
+      yield [and(test("equals(git.event, 'pull-request')"), isMissing), why];
+    else if (isRead !== true && !isChild && declared.get(name)!['required'] !== false) {
       declared.set(name, { ...declared.get(name), required: false });
       yield [isMissing, why];
     }
