@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { holdEffects } from '../../../src/core/cell/lost-history.ts';
 import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
+import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { queuedBehind } from '../../../src/core/cell/state/trigger-runs.ts';
 import { triggerProblems } from '../../../src/core/plan/problems/trigger-problems.ts';
 import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
@@ -255,6 +256,22 @@ test('a cell that yields queues deliveries, and builds nothing before the merge'
   b.push(branch('b')).work().hasRuns();
   handOver(b.cell.state, a.cell);
   a.work().hasRuns('b');
+});
+
+test('a merge pauses the effects of a commit if the other side has started a newer one', () => {
+  const a = unpolled();
+  a.server.outcome = () => pipeline('default', true);
+  const b = new Following(a.server, copyOf(a.cell));
+  goOn(b.cell, ['a'], { agreed: a.cell.index });
+  b.push(branch('b')).work();
+  a.push(branch('c'))
+    .work()
+    .cell.claim(a.runs[0]!.number, 0, a.cell.open('a', { capabilities: { tools: ownTools } }));
+  const reverse = new Following(a.server, copyOf(b.cell));
+  handOver(a.cell.state, reverse.cell);
+  reverse.work().hasRuns('b paused', 'c running');
+  handOver(b.cell.state, a.cell);
+  a.work().hasRuns('c running', 'b paused');
 });
 
 /** What happens during a partition, and the runs after the merge. */

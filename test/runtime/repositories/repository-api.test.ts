@@ -3,13 +3,17 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { scheduledRun } from '../../../sim/workload/triggering.ts';
+import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import type { TriggerApi } from '../../../src/runtime/api.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../within.ts';
 import { branch, FakeServer, pull, settings } from './following.ts';
 
 async function stage() {
-  const scene = new Scene({ seed: 'repositories', mutants: new Set() }, { nodes: 3 });
+  const scene = new Scene(
+    { seed: 'repositories', mutants: new Set() },
+    { nodes: 3, capabilities: { tools: ownTools } },
+  );
   const server = new FakeServer();
   server.outcome = () => ({ type: 'run', spec: scheduledRun(100), overlap: 'default' });
   scene.cluster.repositories = (_node, clock) =>

@@ -26,6 +26,7 @@ import { settleProgress } from '../triggers/progress.ts';
 import { oweFinalStatus, settleStatuses } from '../notifications/statuses.ts';
 import { alignRanTimes, noteResult } from '../occasions/ran-times.ts';
 import { triggerIds } from '../occasions/rows.ts';
+import { pauseOvertaken } from '../repositories/overtaken.ts';
 import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
 import {
   HEADER_KEYS,
@@ -222,6 +223,7 @@ function takeRun(
   // A source below level 6 has recorded no results.
   noteResult(state, merged);
   oweFinalStatus(state, merged);
+  pauseOvertaken(state, merged, events);
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);

@@ -166,6 +166,10 @@ export const reasons = {
   cancelled: { stored: 'cancelled' },
   replaced: { stored: 'replaced by run {run} of group {group}' },
   approvalReplaced: { stored: 'a newer run asks for the approval of this pull request' },
+  commitOvertaken: {
+    stored:
+      'run {run} started during a partition, and its commit may be newer; resume this run only if its effects are still wanted',
+  },
   pullRequestClosed: { stored: 'the pull request was closed' },
   repositoryUnfollowed: { stored: 'the repository is no longer followed' },
   replacedByTrigger: { stored: 'replaced by run {run} of the same trigger' },
