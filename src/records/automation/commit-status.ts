@@ -1,7 +1,7 @@
 /** Declares the statuses that runs give to commits. See docs/automation/commit-statuses.md. */
 import { NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
-import { choice, flag, struct, text, values, whole, type Infer } from '../shape.ts';
-import { buildEvent, revision, type Revision } from './repository.ts';
+import { choice, optional, struct, text, values, whole, type Infer } from '../shape.ts';
+import { buildEvent, buildRole, revision, type Revision } from './repository.ts';
 
 /** Commit statuses that a cluster remembers. Delivered ones are forgotten first. @limit triggers */
 export const COMMIT_STATUSES_MAX = 4000;
@@ -24,23 +24,29 @@ export type StatusState = (typeof statusStates)[number];
 const name = text(NAME_LENGTH_MAX);
 const time = whole(0, Number.MAX_SAFE_INTEGER);
 
-/** A row of the table `commitStatuses`: what the forge should show for a commit and a context. */
-export const commitStatus = struct({
-  /** The name of the trigger. */
-  trigger: name,
-  event: buildEvent,
+const runStatus = {
   revision,
-  /** A digest of the newest run's request key. Only that run and its duplicates set the result. */
+  /** A digest of the run's request key, which its duplicates share. */
   request: name,
-  /** The same for the runs before it. */
-  earlier: values(name, EARLIER_REQUESTS_MAX),
-  isApproval: flag,
-  submittedAt: time,
+  role: buildRole,
   runId: name,
   shortId: name,
   state: choice(...statusStates),
   /** Why the run failed, or ''. */
   reason: text(NOTIFICATION_TEXT_LENGTH_MAX),
+} as const;
+
+/** A row of the table `commitStatuses`: what the forge should show for a commit and a context. */
+export const commitStatus = struct({
+  /** The name of the trigger. */
+  trigger: name,
+  event: buildEvent,
+  ...runStatus,
+  submittedAt: time,
+  /** The `request` of the runs that had this row before. */
+  earlier: values(name, EARLIER_REQUESTS_MAX),
+  /** The run of another ref with this commit. It counts again if the newer run is cancelled. */
+  displaced: optional(struct(runStatus)),
   /** The number of deliveries and checks that are done. The status is owed while it is 0. */
   rounds: whole(0, 255),
   /** When the row last changed, in log time. */

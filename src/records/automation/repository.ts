@@ -95,6 +95,8 @@ export type Revision = Infer<typeof revision>;
 export const buildEvent = choice('push', 'tag', 'pull-request', 'schedule', 'manual');
 export type BuildEvent = Infer<typeof buildEvent>;
 
+export const buildRole = choice('pipeline', 'approval', 'problem');
+
 /** What a run of a followed repository builds. Only the reducer sets it. */
 export const build = struct({
   event: buildEvent,
@@ -104,7 +106,7 @@ export const build = struct({
    * - `approval`: it only asks whether a fork's commit may run.
    * - `problem`: it only reports why the pipeline could not start.
    */
-  role: choice('pipeline', 'approval', 'problem'),
+  role: buildRole,
   /** With the role `problem`, the message. Its first line is a summary. */
   problem: text(BUILD_PROBLEM_LENGTH_MAX),
   /** The secrets that the registration allowed this revision when the run started. */

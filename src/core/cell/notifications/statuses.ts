@@ -27,6 +27,11 @@ import { countDrop, countFailure, parseKey, recordProblem, type Problem } from '
 import { displayAddress } from './receivers.ts';
 import { erase, read } from './rows.ts';
 
+type RunStatus = NonNullable<CommitStatus['displaced']>;
+
+/** A side of a partition that could not fetch a commit must not outrank the side that ran it. */
+const ROLE_RANKS = { approval: 0, problem: 1, pipeline: 2 } as const;
+
 export function statusAt(state: CellState, key: string): CommitStatus | undefined {
   return copiesAt(state, 'commitStatuses', key)[0];
 }
@@ -74,14 +79,16 @@ export function owePendingStatus(state: CellState, run: RunRecord): void {
   const isApproval = role === 'approval';
   const before = statusAt(state, key);
   // A stranger can propose any commit, and must not take away its result.
-  if (isApproval && before?.isApproval === false) return;
+  if (isApproval && before !== undefined && before.role !== 'approval') return;
+  const displaced = before && displacedBy(revision.ref, before);
   owe(state, key, {
     trigger: run.spec.trigger!.name,
     event,
     revision,
     request: requestOf(run),
     earlier: before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [],
-    isApproval,
+    ...(displaced && { displaced }),
+    role,
     submittedAt: run.submittedAt,
     runId: run.runId,
     shortId: run.shortId,
@@ -91,20 +98,47 @@ export function owePendingStatus(state: CellState, run: RunRecord): void {
   while (state.tables.commitStatuses.rows.size > COMMIT_STATUSES_MAX) evict(state);
 }
 
+function displacedBy(ref: string, before: CommitStatus): RunStatus | undefined {
+  const { revision, request, role, runId, shortId, state, reason } = before;
+  if (revision.ref === ref || (isPending(state) && before.displaced)) return before.displaced;
+  return { revision, request, role, runId, shortId, state, reason };
+}
+
 /** Records the result of a run and its duplicates. Calling it again matters only if that has changed. */
 export function oweFinalStatus(state: CellState, run: RunRecord): void {
   const key = keyOf(state, run);
-  if (key === undefined) return;
-  const before = statusAt(state, key);
-  if (before?.request !== requestOf(run)) return;
+  const before = key === undefined ? undefined : statusAt(state, key);
+  if (key === undefined || before === undefined) return;
+  const { displaced, ...shown } = before;
+  const hidden = displaced && withResult(state, displaced, run);
+  if (hidden) storeCombined(state, 'commitStatuses', key, { ...before, displaced: hidden });
+  const ended = withResult(state, before, run);
+  if (ended === undefined) return;
+  // A new branch starts at a commit of another, and its first run is often replaced.
+  const isVoid = ended.state === 'cancelled' || ended.state === 'replaced';
+  owe(state, key, isVoid && displaced ? { ...shown, ...displaced } : ended);
+}
+
+/** Returns undefined unless the status belongs to this run, and its result is new. */
+function withResult<T extends RunStatus>(
+  state: CellState,
+  status: T,
+  run: RunRecord,
+): T | undefined {
+  if (status.request !== requestOf(run)) return undefined;
   const runs = [run, ...runsOfKey(state, run.requestKey)];
   const result = resultOf(runs);
-  const next = result === 'succeeded' && before.isApproval ? 'approved' : result;
-  if (next === undefined || next === before.state) return;
+  const next = result === 'succeeded' && status.role === 'approval' ? 'approved' : result;
+  if (next === undefined || next === status.state) return undefined;
   const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
   const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
-  const ending = { runId, shortId, reason: clip(why, NOTIFICATION_TEXT_LENGTH_MAX) };
-  owe(state, key, { ...before, ...ending, state: next });
+  return {
+    ...status,
+    runId,
+    shortId,
+    state: next,
+    reason: clip(why, NOTIFICATION_TEXT_LENGTH_MAX),
+  };
 }
 
 function oldest(
@@ -119,7 +153,7 @@ function oldest(
 function evict(state: CellState): void {
   const spare =
     oldest(state, (one) => one.rounds > 0 && !['waiting', 'running'].includes(one.state)) ??
-    oldest(state, (one) => one.isApproval);
+    oldest(state, (one) => one.role === 'approval');
   const key = spare ?? oldest(state, () => true)!;
   if (spare === undefined) recordProblem(state, problemOf(state, key), countDrop);
   state.tables.commitStatuses.rows.delete(key);
@@ -179,8 +213,8 @@ function newer(a: CommitStatus, b: CommitStatus): CommitStatus {
   const lead =
     a.request === b.request
       ? statusStates.indexOf(a.state) - statusStates.indexOf(b.state)
-      : Number(b.isApproval) - Number(a.isApproval) ||
-        Number(a.earlier.includes(b.request)) - Number(b.earlier.includes(a.request)) ||
+      : Number(a.earlier.includes(b.request)) - Number(b.earlier.includes(a.request)) ||
+        ROLE_RANKS[a.role] - ROLE_RANKS[b.role] ||
         a.submittedAt - b.submittedAt;
   return lead >= 0 ? a : b;
 }

@@ -1,0 +1,147 @@
+/** Tests which run decides the status of a commit. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { deliveryKey } from '../../../../src/core/cell/notifications/statuses.ts';
+import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
+import { storeCombined } from '../../../../src/core/cell/tables/combined.ts';
+import { COMMIT_STATUSES_MAX } from '../../../../src/records/automation/commit-status.ts';
+import { deliveryProblems } from '../../../../src/runtime/notifications/views.ts';
+import { failed, module, spec, succeeded } from '../support/cells.ts';
+import { handOver, isWhole } from '../support/halves.ts';
+import { branch, Reporting, runOf } from './reporting.ts';
+
+const main = branch('main');
+const problem = { outcome: 'problem', detail: 'skein.yaml:3:1: unknown key\nmore' } as const;
+const pull = (number: number, isFork: boolean) => ({
+  ...main,
+  ref: `refs/pull/${number}/head`,
+  pullRequest: { number, head: 'topic', base: 'main', isFork },
+});
+
+test('the newest run decides, even if an older one ends later', () => {
+  const ci = new Reporting();
+  const [older, newer] = [ci.build(), ci.build()];
+  ci.end(newer, failed());
+  ci.end(older, succeeded());
+  assert.equal(ci.states(), 'failed');
+  const rerun = runOf(ci.rerun(newer));
+  assert.equal(ci.states(), 'running');
+  ci.end(rerun, succeeded());
+  assert.equal(ci.states(), 'succeeded');
+  ci.change('remove');
+  assert.equal(ci.states(), '');
+});
+
+test('neither a partial rerun nor other parameters or modules turn a commit green', () => {
+  const ci = new Reporting();
+  const run = ci.build(main, { spec: encodeStoredRun(spec([module('a'), module('b')])) });
+  const { spec: copied, runId } = ci.cell.state.runs.get(run)!;
+  ci.end(run, succeeded());
+  ci.end(run, failed(), 1);
+  const rerun = runOf(
+    ci.cell.apply({ type: 'rerun', requestKey: 'r', run, failedOnly: false, modules: [0] }),
+  );
+  ci.end(rerun, succeeded());
+  assert.equal(ci.states(), 'running');
+  ci.end(rerun, failed(), 1);
+  const tuned = ci.build(main, { hasOwnParams: true });
+  ci.end(tuned, succeeded());
+  ci.rerun(tuned);
+  const edited = { ...copied, modules: [module('a')], resumes: { run: runId, modules: [] } };
+  ci.cell.apply({ type: 'submit', requestKey: 's', spec: edited });
+  assert.equal(ci.states(), 'failed');
+});
+
+test('an approval gives no success, and takes away no result', () => {
+  const ci = new Reporting();
+  const run = ci.build(pull(1, true), { outcome: 'listed' });
+  assert.equal(ci.states(), 'waiting');
+  ci.cell.apply({ type: 'answer', run, verb: 'approve', name: 'approve', values: {}, by: 'ada' });
+  assert.equal(ci.states(), 'approved');
+  ci.end(ci.build(pull(2, false)), succeeded());
+  ci.build(pull(3, true), { outcome: 'listed' });
+  assert.equal(ci.states(), 'succeeded');
+});
+
+test('a problem names its file and line, and each event has its own status', () => {
+  const ci = new Reporting();
+  ci.build(main, problem);
+  ci.build(pull(1, false));
+  assert.equal(ci.states(), 'failed,running');
+  assert.equal(ci.statuses()[0]!.reason, 'skein.yaml:3:1: unknown key');
+});
+
+test('a cancel on a new branch leaves the result of the branch that it started from', () => {
+  for (const [kind, wanted] of [
+    ['github', 'succeeded'],
+    ['gitlab', 'succeeded,cancelled'],
+  ] as const) {
+    const ci = new Reporting(kind);
+    const [first, run] = [ci.build(), ci.build(branch('topic'))];
+    ci.end(first, succeeded());
+    isWhole(ci.cell);
+    ci.cell.apply({ type: 'cancel', run, reason: '' });
+    assert.equal(ci.states(), wanted);
+  }
+});
+
+const same = { occasion: 'same' };
+const partitions: Record<string, (a: Reporting, b: Reporting) => void> = {
+  'an unfinished duplicate': (a, b) => {
+    a.end(a.build(main, same), succeeded());
+    b.build(main, same);
+  },
+  'a failed duplicate': (a, b) => {
+    a.end(a.build(main, same), succeeded());
+    b.end(b.build(main, same), failed());
+  },
+  'a later duplicate of the run that was rerun': (a, b) => {
+    const run = a.build(main, same);
+    a.end(run, failed());
+    a.end(runOf(a.rerun(run)), succeeded());
+    b.end(b.build(main, same), failed());
+  },
+  'a later failure to fetch': (a, b) => {
+    a.end(a.build(), succeeded());
+    b.build(main, problem);
+  },
+};
+
+for (const [name, play] of Object.entries(partitions))
+  test(`a merge with ${name} keeps the success, and sends it again`, () => {
+    for (const isTarget of [true, false]) {
+      const target = new Reporting();
+      const source = target.split();
+      const [a, b] = isTarget ? [target, source] : [source, target];
+      b.cell.now += 1000;
+      play(a, b);
+      for (const { cell } of [a, b])
+        for (const row of cell.state.tables.commitStatuses.rows.keys())
+          cell.apply({
+            type: 'notified',
+            key: deliveryKey(cell.state, row),
+            result: 'delivered',
+            error: '',
+          });
+      handOver(source.cell.state, target.cell);
+      assert.deepEqual(
+        target.statuses().map(({ state, rounds }) => [state, rounds]),
+        [['succeeded', 0]],
+      );
+      isWhole(target.cell);
+    }
+  });
+
+test('a full table forgets delivered results first, and reports any other loss', () => {
+  const ci = new Reporting();
+  const { state } = ci.cell;
+  ci.build(main, problem);
+  const [status, { id }] = [ci.statuses()[0]!, ci.view()];
+  for (let at = 1; at < COMMIT_STATUSES_MAX; at++)
+    storeCombined(state, 'commitStatuses', `${id} ${at}`, { ...status, rounds: Number(at === 9) });
+  ci.build(branch('main', 2));
+  assert.deepEqual(deliveryProblems(state), []);
+  ci.build(branch('main', 3));
+  assert.partialDeepStrictEqual(deliveryProblems(state), [{ trigger: 't', dropped: 1 }]);
+  assert.equal(ci.statuses().length, COMMIT_STATUSES_MAX);
+});
