@@ -3,7 +3,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { ValueOf } from '../../core/cell/tables/values.ts';
 import { backoffMs } from '../../core/lib/backoff.ts';
 import { SkeinError } from '../../errors.ts';
-import type { Notification, NotifyTarget, SendResult } from '../../ports/notifier.ts';
+import type { Notification, NotifyTarget, SendFailure, SendResult } from '../../ports/notifier.ts';
 import type { Sealer } from '../../ports/sealer.ts';
 import { SECRET_REFERENCE, type RunReceiver } from '../../records/automation/notifications.ts';
 import type { NodeContext } from '../context.ts';
@@ -12,14 +12,12 @@ import { openText } from '../secrets/sealed-text.ts';
 import { addressSecret } from '../secrets/trigger-secrets.ts';
 import { ATTEMPT_MS_MAX, BACKOFF_FIRST_MS, BACKOFF_MS_MAX, OWED_MS_MAX } from './limits.ts';
 
-export type Failure = Exclude<SendResult, { type: 'delivered' }>;
-
 /** Decrypts the address of a receiver of the cluster. */
 export function clusterTarget(
   sealer: Sealer,
   name: string,
   { sealed, format }: ValueOf<'receivers'>,
-): NotifyTarget | Failure {
+): NotifyTarget | SendFailure {
   const url = openText(sealer, { table: 'receivers', key: name }, sealed);
   if (url !== undefined) return { url, format };
   const error = 'the address is encrypted with a cluster key that the sending node does not have';
@@ -31,8 +29,8 @@ export function listedTarget(
   sealer: Sealer,
   state: CellState,
   { url, format }: RunReceiver,
-): NotifyTarget | Failure {
-  let failure: Failure | undefined;
+): NotifyTarget | SendFailure {
+  let failure: SendFailure | undefined;
   const filled = url.replaceAll(SECRET_REFERENCE, (_reference, name: string) => {
     const secret = openSecret(sealer, addressSecret(state, name, url));
     if (!(secret instanceof SkeinError)) return secret.value;
@@ -49,7 +47,7 @@ export function listedTarget(
  */
 export function attempt(
   context: NodeContext,
-  target: NotifyTarget | Failure,
+  target: NotifyTarget | SendFailure,
   notification: Omit<Notification, 'cluster'>,
   done: (result: SendResult) => void,
 ): () => void {
@@ -64,7 +62,7 @@ export function attempt(
 }
 
 /** Starts a request and returns a function that aborts it, or says why there can be none. */
-export type Send = Failure | ((done: (result: SendResult) => void) => () => void);
+export type Send = SendFailure | ((done: (result: SendResult) => void) => () => void);
 
 /** Makes any request under the rules of `attempt`. */
 export function limitedAttempt(

@@ -9,12 +9,12 @@ import { read, valueOf } from '../../core/cell/notifications/rows.ts';
 import { shownError, shownReason } from '../../core/cell/spec/sentences.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type { NotifyTarget, SendResult } from '../../ports/notifier.ts';
+import type { NotifyTarget, SendFailure, SendResult } from '../../ports/notifier.ts';
 import type { Occurrence, Owed } from '../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
-import { attempt, clusterTarget, listedTarget, retryDelayMs, type Failure } from './attempt.ts';
+import { attempt, clusterTarget, listedTarget, retryDelayMs } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX, OWED_MS_MAX } from './limits.ts';
 
 /** The progress of the deliveries to one receiver. */
@@ -103,7 +103,7 @@ export class Delivery {
     return lane;
   }
 
-  #targetOf({ receiver, name, listed }: Owed): NotifyTarget | Failure {
+  #targetOf({ receiver, name, listed }: Owed): NotifyTarget | SendFailure {
     const { sealer } = this.#context.ports;
     const { state } = this.#replica;
     if (listed !== undefined) return listedTarget(sealer, state, listed);

@@ -12,10 +12,10 @@ import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { keyAdvice, scheduleAdvice } from '../../core/text/health.ts';
-import type { Notification, NotifyTarget } from '../../ports/notifier.ts';
+import type { Notification, NotifyTarget, SendFailure } from '../../ports/notifier.ts';
 import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';
-import { attempt, clusterTarget, retryDelayMs, type Failure } from './attempt.ts';
+import { attempt, clusterTarget, retryDelayMs } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX } from './limits.ts';
 import { refusingNodes } from './refusing-nodes.ts';
 import { yieldsToPredecessor } from './yielding.ts';
@@ -37,7 +37,7 @@ interface Recipient {
   readonly id: string;
   readonly name: string;
   readonly address: string;
-  readonly target: NotifyTarget | Failure;
+  readonly target: NotifyTarget | SendFailure;
 }
 
 export class StallWatch {

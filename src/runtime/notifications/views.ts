@@ -31,7 +31,7 @@ export function deliveryProblems(state: CellState, countMax = Infinity): Deliver
   return receivers.map((receiver) => problemOf(state, receiver)!);
 }
 
-function problemOf(state: CellState, receiver: string): DeliveryProblem | null {
+export function problemOf(state: CellState, receiver: string): DeliveryProblem | null {
   const value = read(state, 'undelivered', receiver);
   if (value === undefined) return null;
   const { name, pipeline, display, error, isFinal, failed, dropped, trigger } = value;

@@ -6,17 +6,22 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import type { KnownRef } from '../../records/automation/build-queue.ts';
 import type { RepositoryView } from '../api/triggers.ts';
+import { problemOf } from '../notifications/views.ts';
 
 const QUEUE_SHOWN_MAX = 20;
 
 export function repositoryView(state: CellState, row: Row): RepositoryView {
   const { baselines, queue, pollProblem, warnings } = repositoryStateOf(state, row);
+  const undelivered = problemOf(state, row.id)?.error;
   return {
     hasBaseline: baselines.includes('refs'),
     queued: queue.length,
     queue: queue.slice(0, QUEUE_SHOWN_MAX).map(({ event, revision }) => ({ event, revision })),
     pollProblem: repositoryOf(row)!.pollMs === 0 ? '' : pollProblem,
-    warnings,
+    warnings:
+      undelivered === undefined
+        ? warnings
+        : [`a status was not delivered: ${undelivered}`, ...warnings],
   };
 }
 

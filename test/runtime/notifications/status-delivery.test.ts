@@ -54,7 +54,8 @@ function lead(
   return (ms: number, ticks = 100): string[] => {
     for (let tick = 0; tick < ticks; tick++) {
       cell.now += ms / ticks;
-      for (const timer of timers) if (timer.at <= cell.now && timers.delete(timer)) timer.call();
+      for (const timer of [...timers].sort((a, b) => a.at - b.at))
+        if (timer.at <= cell.now && timers.delete(timer)) timer.call();
       delivery.tick();
     }
     return sent.splice(0);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { statusAt } from '../../../../src/core/cell/notifications/statuses.ts';
 import { standInRun } from '../../../../src/core/cell/occasions/stand-ins.ts';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
+import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import type { CommandOf } from '../../../../src/core/cell/spec/commands.ts';
 import type { Outcome, Reply } from '../../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
@@ -50,7 +51,11 @@ export class Reporting extends Schedules {
         name: 't',
         row,
         version: versions[0].id,
-        occasion: `${cell.state.cellId} ${cell.index}`,
+        manual: {
+          id: `${cell.state.cellId} ${cell.index}`,
+          event: revision.pullRequest ? 'pull-request' : 'manual',
+          hasOwnParams: false,
+        },
         revision,
         previous: '',
         outcome: 'run',
@@ -64,7 +69,8 @@ export class Reporting extends Schedules {
 
   end(run: number, outcome: Outcome, position = 0): void {
     const { cell } = this;
-    cell.result(run, position, cell.claim(run, position, cell.open('a')), outcome);
+    const session = cell.open('a', { capabilities: { tools: { [LIMITED_SECRETS_TOOL]: '1' } } });
+    cell.result(run, position, cell.claim(run, position, session), outcome);
   }
 
   statuses() {

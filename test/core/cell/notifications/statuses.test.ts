@@ -11,6 +11,7 @@ import { handOver, isWhole } from '../support/halves.ts';
 import { branch, Reporting, runOf } from './reporting.ts';
 
 const main = branch('main');
+const same = { manual: { id: 'same', event: 'manual', hasOwnParams: false } } as const;
 const problem = { outcome: 'problem', detail: 'skein.yaml:3:1: unknown key\nmore' } as const;
 const pull = (number: number, isFork: boolean) => ({
   ...main,
@@ -44,7 +45,7 @@ test('neither a partial rerun nor other parameters or modules turn a commit gree
   ci.end(rerun, succeeded());
   assert.equal(ci.states(), 'running');
   ci.end(rerun, failed(), 1);
-  const tuned = ci.build(main, { hasOwnParams: true });
+  const tuned = ci.build(main, { manual: { ...same.manual, hasOwnParams: true } });
   ci.end(tuned, succeeded());
   ci.rerun(tuned);
   const edited = { ...copied, modules: [module('a')], resumes: { run: runId, modules: [] } };
@@ -85,7 +86,6 @@ test('a cancel on a new branch leaves the result of the branch that it started f
   }
 });
 
-const same = { occasion: 'same' };
 const partitions: Record<string, (a: Reporting, b: Reporting) => void> = {
   'an unfinished duplicate': (a, b) => {
     a.end(a.build(main, same), succeeded());
