@@ -2,8 +2,6 @@
  * The simulated cluster: nodes that run the production runtime on simulated ports, observed by the
  * checkers. It can boot, kill and pause nodes; callers decide when.
  */
-import type { Clock } from '../src/ports/clock.ts';
-import type { Repositories } from '../src/ports/repositories.ts';
 import { evaluateCondition } from '../src/pipeline/expressions/condition.ts';
 import { simTriggerCompiler } from './ports/trigger-compiler.ts';
 import { COMPUTING_FUNCTION } from './workload/bundles.ts';
@@ -14,6 +12,7 @@ import { isSkeinError } from '../src/errors.ts';
 import type { Clock } from '../src/ports/clock.ts';
 import { isDiskFull } from '../src/ports/disk.ts';
 import type { Note } from '../src/ports/observer.ts';
+import type { Repositories } from '../src/ports/repositories.ts';
 import { decodeBeacon } from '../src/protocol/bulk-codec.ts';
 import type { Beacon } from '../src/protocol/messages.ts';
 import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';

@@ -13,7 +13,7 @@ const kindsOf = (list: readonly { readonly type: string }[]): number =>
 
 test('adding a log command or message requires a new level, but not a new wire protocol version', () => {
   // When this fails: say in level.ts what is new, raise LEVEL if its version was released, then write here what there is.
-  assert.deepEqual([LEVEL, kindsOf(commands), kindsOf(workMessages)], [6, 63, 30]);
+  assert.deepEqual([LEVEL, kindsOf(commands), kindsOf(workMessages)], [6, 65, 32]);
   assert.equal(WIRE_VERSION, 6);
 });
 

@@ -13,6 +13,7 @@ const phrases: Readonly<Record<ProblemCode, string>> = {
   'secret-unavailable': 'cannot use a secret',
   overdue: 'is overdue',
   elsewhere: 'waits for unreachable nodes',
+  'poll-failed': 'cannot poll its repository',
 };
 
 /** Returns the words that follow the name of the trigger. A newer node may send an unknown code. */
