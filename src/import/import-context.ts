@@ -41,6 +41,8 @@ export interface ImportContext {
    */
   readonly sources: Sources;
   readonly importReusable: ImportReusable;
+  /** Whether setup actions become `packages` instead of `requires.tools`. */
+  readonly usesPackages?: boolean;
   /** Set if this file is imported because another workflow calls it. */
   readonly passedSecrets?: PassedSecrets | undefined;
 }

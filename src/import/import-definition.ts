@@ -64,6 +64,7 @@ export function importPipeline(
   file: string,
   readBeside: ReadRepositoryFile,
   project = 'project',
+  options: Pick<ImportContext, 'usesPackages'> = {},
 ): ImportedFile[] {
   const found = new Map<string, { readonly name: string; imported?: Imported }>();
   const names = new Set<string>();
@@ -94,7 +95,7 @@ export function importPipeline(
     const draft = part.imported?.draft;
     return { name: part.name, hasSource: draft?.get('source') !== undefined, draft };
   };
-  const context = { project, importReusable };
+  const context = { ...options, project, importReusable };
   const first = new WorkLimit().run(file, () => importOne(text, file, readBeside, context));
   const parts = [...found.values()].map(({ name, imported }) => ({ ...imported!.result, name }));
   return [first.result, ...parts];

@@ -21,6 +21,7 @@ const options = {
     parse: positive,
   },
   '--burn': 'Make the modules of a recorded workflow use the CPU instead of sleeping',
+  '--packages': "Install the tools of GitHub's setup actions from conda-forge",
   '--out <file>': 'Write to this file instead of standard output (`-`)',
   '--force': 'Overwrite the output file if it exists',
   '--strict': 'Exit with 1 if anything needs your attention',
@@ -52,7 +53,7 @@ export const importCommand = defineCommand({
 async function importFile(
   io: CliIo,
   file: string,
-  { scale, burn, out: given, force = false, strict = false }: ImportFlags,
+  { scale, burn, out: given, force = false, strict = false, packages = false }: ImportFlags,
 ): Promise<ExitCode> {
   const out = given === '-' ? undefined : given;
   const [{ importWorkflow }, { isRecorded }] = await Promise.all([
@@ -70,8 +71,9 @@ async function importFile(
         '--scale and --burn apply only to recorded workflows',
         `Omit these options: ${shown} is not in WfFormat.`,
       );
-    return importWritten(io, { text, shown, file, out, force, strict });
+    return importWritten(io, { text, shown, file, out, force, strict, packages });
   }
+  if (packages) throw packagesRefused(shown);
   const { yaml, workflow, notes } = importWorkflow(text, {
     file: shown,
     scale: scale ?? 1,
@@ -95,12 +97,13 @@ interface Written {
   readonly out: string | undefined;
   readonly force: boolean;
   readonly strict: boolean;
+  readonly packages: boolean;
 }
 
 /** Converts a GitHub Actions, GitLab CI or Argo workflow, and prints the report. */
 async function importWritten(
   io: CliIo,
-  { text, shown, file, out, force, strict }: Written,
+  { text, shown, file, out, force, strict, packages }: Written,
 ): Promise<ExitCode> {
   const [{ importPipeline }, { projectNameOf }, { reportOf }] = await Promise.all([
     import('../../import/import-definition.ts'),
@@ -110,9 +113,10 @@ async function importWritten(
   const workflow = file === '-' ? undefined : resolve(io.cwd, file);
   const project = await projectNameOf(workflow === undefined ? io.cwd : rootOf(workflow));
   const readBeside = workflow === undefined ? () => undefined : besideOf(workflow);
-  const files = importPipeline(text, shown, readBeside, project);
+  const files = importPipeline(text, shown, readBeside, project, { usesPackages: packages });
   const [first, ...parts] = files;
   if (first === undefined) return exitCodes.ok;
+  if (packages && first.format !== 'GitHub Actions') throw packagesRefused(shown);
   const targetOf = ({ name }: ImportedFile): string | undefined =>
     out === undefined || name === '' ? out : join(dirname(out), name);
   if (out !== undefined && workflow !== undefined)
@@ -237,6 +241,13 @@ async function writeOut(path: string, out: string, yaml: string, force: boolean)
     if (code === 'EEXIST') throw fileExists(out);
     throw new SkeinError('OPTION_INVALID', `--out ${out} cannot be written: ${message}`);
   }
+}
+
+function packagesRefused(file: string): SkeinError {
+  return usageError(
+    '--packages applies only to GitHub Actions workflows',
+    `Omit this option: ${file} has no setup actions.`,
+  );
 }
 
 function fileExists(out: string): SkeinError {

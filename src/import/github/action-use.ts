@@ -7,6 +7,8 @@ import type { JobScope } from './workflow-scope.ts';
 export class ModuleAdditions {
   /** Version ranges by tool name, for `requires.tools`. */
   readonly tools = new Map<string, string>();
+  /** The entries of `packages`, by the tool that each provides. */
+  readonly packages = new Map<string, string>();
   readonly inputs = new Map<string, YamlValue>();
   readonly outputs = new Map<string, YamlValue>();
   readonly caches: YamlMap[] = [];

@@ -1,9 +1,11 @@
 /** Translates the `steps` and `outputs` of a GitHub Actions job into those of a module. */
+import { stringify } from 'yaml';
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { isReserved } from '../../pipeline/text/map-reader.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
+import { allOf } from '../expression-text.ts';
 import { oneLine } from '../notes.ts';
 import {
   at,
@@ -12,17 +14,26 @@ import {
   readEntries,
   subtreeText,
   textOf,
+  yamlValueOf,
   type YamlValue,
 } from '../yaml-access.ts';
 import { ModuleAdditions, type ActionCommand } from './action-use.ts';
 import { ActionCall, type ActionWorkflow } from './actions/action-call.ts';
 import { translateAction } from './actions/actions.ts';
-import { inlined, pipelineTerm } from './expressions/term.ts';
+import { inlined, pipelineTerm, type Term } from './expressions/term.ts';
 import { templateOf } from './expressions/translate.ts';
+import { reportSystemChanges } from './jobs/system-changes.ts';
 import { DEFAULT_SHELL, readScript, readShell } from './step-script.ts';
 import { SHOWN_CONTEXTS, type JobScope } from './workflow-scope.ts';
 
+/** The `todo` of steps that the parameters can rule out, and the condition that one may run. */
+export interface ConditionalTodo {
+  readonly reasons: readonly string[];
+  readonly condition: string;
+}
+
 interface JobSteps {
+  readonly todo: ConditionalTodo;
   /** At least one step. */
   readonly steps: Draft[];
   readonly outputValues: Record<string, string> | false;
@@ -38,6 +49,8 @@ interface Step {
   readonly name: string | undefined;
   readonly comments: readonly string[];
   readonly condition: string | undefined;
+  /** The part of the condition that is decided at submission, or ''. */
+  readonly precondition: string;
   readonly commands: readonly ActionCommand[];
   readonly env: Readonly<Record<string, string>>;
   readonly tolerance?: YamlValue | undefined;
@@ -72,7 +85,8 @@ export class StepsReader {
     return own ?? shared;
   }
 
-  read(): JobSteps {
+  /** @param isUnprotected Whether the job expects a disposable machine, but runs on the node. */
+  read(isUnprotected: boolean): JobSteps {
     const { job, notes, history } = this.#scope;
     const list = at(job, 'steps');
     if (list?.kind !== 'list' || list.items.length === 0)
@@ -82,28 +96,37 @@ export class StepsReader {
         'write its commands under `steps`',
       );
     const nodes = list?.kind === 'list' ? list.items : [];
-    const steps = nodes.map((node, index) => this.#step(node, index));
+    const steps = nodes.map((node, index) => {
+      const [step, reasons] = notes.during(() => this.#step(node, index, isUnprotected));
+      const isLost = reasons.length > 0 && step.commands.length === 0;
+      const original = isLost
+        ? stringify([yamlValueOf(node)], { lineWidth: 0 })
+            .trimEnd()
+            .split('\n')
+        : [];
+      return {
+        ...step,
+        reasons,
+        above: [...this.#workflow.sources.comments.of(node), ...original],
+      };
+    });
     const outputValues = this.#outputs(steps);
     const drafts = steps.flatMap((step) => {
       const isRead =
         history.referenced.has(step.id) || (step.hasOwnId && history.referenced.has('*'));
-      return this.#drafts(
-        step.commands.length === 0 && isRead ? { ...step, commands: [NO_COMMAND] } : step,
-      );
+      const commands = step.commands.length === 0 && isRead ? [NO_COMMAND] : step.commands;
+      return [new Draft().comment(...step.above), ...this.#drafts({ ...step, commands })];
     });
     for (const step of this.#module.finalSteps)
       drafts.push(
         Object.entries(step).reduce((draft, [key, value]) => draft.set(key, value), new Draft()),
       );
-    return {
-      steps: drafts.length === 0 ? [new Draft().set('run', 'exit 0')] : drafts,
-      outputValues,
-      module: this.#module,
-      shell: this.#shell,
-    };
+    if (!drafts.some((draft) => draft.get('run'))) drafts.push(new Draft().set('run', 'exit 0'));
+    const todo = conditionalTodo(steps);
+    return { steps: drafts, outputValues, module: this.#module, shell: this.#shell, todo };
   }
 
-  #step(node: InputNode, index: number): Step {
+  #step(node: InputNode, index: number, isUnprotected: boolean): Step {
     const { notes, history } = this.#scope;
     const { step: scope, module: job } = this.#scope.nextStep();
     const [run, uses, ifNode, idNode] = ['run', 'uses', 'if', 'id'].map((key) => at(node, key));
@@ -111,7 +134,8 @@ export class StepsReader {
     const env = scope.env(at(node, 'env'));
     const translated = ifNode && scope.condition(ifNode);
     const isUnknown = ifNode !== undefined && translated === undefined;
-    const condition = isUnknown ? 'always()' : translated?.text;
+    const known = translated?.text === 'true' ? undefined : translated?.text;
+    const condition = isUnknown ? 'always()' : known;
     const earlier = { id, isConditional: condition !== undefined };
     const head = {
       id,
@@ -119,11 +143,13 @@ export class StepsReader {
       name: nameOf(at(node, 'name'), scope),
       comments: isUnknown ? [`if: ${oneLine(subtreeText(ifNode))}`] : [],
       condition,
+      precondition: allOf(translated ? decidedParts(translated) : []),
       env: { ...this.#continuousIntegration(), ...env },
       ...settingsOf(node, scope),
     };
     const action = textOf(uses);
     if (run !== undefined && uses === undefined) {
+      if (isUnprotected) reportSystemChanges(run, scope);
       const commands = [this.#command(node, run, scope)];
       history.add(textOf(idNode), { ...earlier, script: textOf(run) ?? '', writesOutputs: true });
       return { ...head, commands };
@@ -212,12 +238,7 @@ export class StepsReader {
         .set('name', step.name ?? name)
         .set('id', hasId ? `${step.id}${isLast ? '' : `-part-${index + 1}`}` : undefined)
         .comment(...step.comments)
-        .set(
-          'if',
-          step.condition === 'true' || step.condition === 'false'
-            ? step.condition === 'true'
-            : step.condition,
-        )
+        .set('if', step.condition !== 'false' && step.condition)
         .set('shell', shell === this.#shell ? undefined : shell)
         .set('working-directory', workingDirectory)
         .set('env', { ...step.env, ...env })
@@ -226,6 +247,20 @@ export class StepsReader {
         .set('timeout-minutes', step.timeout);
     });
   }
+}
+
+function decidedParts({ reads, text, conjuncts = [] }: Term): string[] {
+  return [...reads].every((name) => name === 'params') ? [text] : conjuncts.flatMap(decidedParts);
+}
+
+function conditionalTodo(steps: readonly (Step & { reasons: string[] })[]): ConditionalTodo {
+  const certain = new Set(steps.flatMap((step) => (step.precondition ? [] : step.reasons)));
+  const unfinished = steps.filter((step) => step.precondition && step.reasons.length > 0);
+  const reasons = new Set(
+    unfinished.flatMap((step) => step.reasons).filter((each) => !certain.has(each)),
+  );
+  const conditions = new Set(unfinished.map((step) => step.precondition));
+  return { reasons: [...reasons], condition: [...conditions].join(' || ') };
 }
 
 function nameOf(node: InputNode | undefined, scope: JobScope): string | undefined {

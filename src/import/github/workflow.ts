@@ -39,7 +39,7 @@ export function isGithubWorkflow(root: InputNode): boolean {
 }
 
 export function readGithubWorkflow(written: InputNode, reading: ImportContext): Draft {
-  const { notes, project, passedSecrets } = reading;
+  const { notes, sources, project, passedSecrets } = reading;
   const root = withPassedSecrets(written, passedSecrets);
   const isCalled = passedSecrets !== undefined;
   const scope = new WorkflowScope(root, reading);
@@ -55,10 +55,13 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     env,
     gate: events.gate,
     ambiguousSettings: ambiguousSettings(jobs.values()),
-    behindCalls: new JobsBehindCalls(jobs, reading.sources),
+    behindCalls: new JobsBehindCalls(jobs, sources),
   };
   const modules = new Draft();
-  const requests = [...jobs].map(([id, job]) => addJob(scope.job(id, job), context, modules));
+  const requests = entriesOf(at(root, 'jobs')).flatMap(({ key, keySpan }) => {
+    modules.comment(...sources.comments.at(keySpan));
+    return jobs.has(key) ? addJob(scope.job(key, jobs.get(key)!), context, modules) : [];
+  });
   const { hasSource, gitDepth } = sourceOf(requests);
   // Without source files, no module has to decline them.
   if (!hasSource && !isCalled)
@@ -77,17 +80,23 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   variables['GITHUB_EVENT_NAME'] =
     EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');
   const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
+  const commentsOf = (name: string): string[] =>
+    sources.comments.of(entriesOf(root).find(({ key }) => key === name));
   const draft = new Draft()
+    .lead(...sources.comments.at(root.span))
     .set('name', nameOf(root, notes))
     .comment(...webhookComments(events, params, gitDepth))
     .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
+    .comment(...commentsOf('on'))
     .set('on', on)
+    .comment(...commentsOf('concurrency'))
     .set('concurrency', concurrency)
     .set('params', { ...events.inputs, ...params })
-    .set('env', { ...variables, ...env })
     .set('defaults', takeDefaults(modules))
     .set('outputs', outputs)
-    .set('modules', modules);
+    .set('modules', modules)
+    .comment(...commentsOf('env'))
+    .set('env', { ...env, ...variables, ...env });
   if ([...jobs.values()].every((job) => has(job, 'uses')))
     leaveOut(root, 'defaults', 'it does not apply to called workflows', notes);
   leaveOut(root, 'permissions', PERMISSIONS_NOTE, notes);

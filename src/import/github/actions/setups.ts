@@ -1,17 +1,18 @@
 /**
  * Translates setup actions such as `actions/setup-node` into `requires.tools`, so that the module
- * runs only on a node that has the tool in the requested version.
+ * runs only on a node that has the tool in the requested version, or into `packages`.
  */
 import { CACHES_PER_MODULE_MAX } from '../../../core/cell/spec/limits.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import { harmless, info, unless, type Hints } from '../../notes.ts';
-import { has } from '../../yaml-access.ts';
+import { has, peek } from '../../yaml-access.ts';
 import type { ActionCommand, ActionTranslation } from '../action-use.ts';
 import { scriptsOf, type ActionCall } from './action-call.ts';
 import { addCache, checksOut } from './caches.ts';
+import { packageNotation } from './packages.ts';
 import { shellWord } from './paths.ts';
-import { rangeOf, readRange, versionInFile } from './versions.ts';
+import { rangeNotation, rangeOf, readRange, versionInFile, type Notation } from './versions.ts';
 
 interface Setup {
   readonly tool: string;
@@ -121,17 +122,28 @@ export const setups: Readonly<Record<string, Setup>> = {
 
 export function translateSetup(call: ActionCall, setup: Setup): ActionTranslation {
   const { tool, ignored = '', extras = '' } = setup;
-  const toolchain = setup === rust ? rustToolchain(call) : undefined;
+  // Gradle's action installs no Java, and the packages lack GraalVM and Rust's other targets.
+  const isSpecial =
+    /^(?:gradle|graalvm)\//.test(call.name) ||
+    ['target', 'targets'].some((key) => has(peek(call.use.step, 'with'), key));
+  const offered = isSpecial ? undefined : packageNotation(tool);
+  const notation = (call.workflow.usesPackages && offered) || rangeNotation(tool);
+  const toolchain = setup === rust ? rustToolchain(call, notation) : undefined;
   const commands = [...(toolchain?.commands ?? []), ...(setup.commands?.(call) ?? [])];
-  const range = toolchain?.range ?? rangeFor(call, setup);
-  requireTool(call, tool, range);
+  const range = toolchain?.range ?? rangeFor(call, setup, notation);
+  const isPackage = notation === offered && range !== '*';
+  requireTool(call, tool, range, isPackage ? 'packages' : 'tools');
+  if (offered && !isPackage && hasExpression(range))
+    call.mention('uses', 'needs a node for each version', 'import with --packages to install them');
+  if (isPackage && tool === 'python3') requireTool(call, 'pip', 'pip', 'packages');
   if (call.use.condition !== undefined)
     call.mention('uses', 'has a condition', `the module requires ${tool} even if it is false`);
   // The action also provides `python`, which on a node may be another version or missing.
-  if (tool === 'python3' && /(?<![\w./-])python\s/.test(scriptsOf(call.steps)))
+  if (!isPackage && tool === 'python3' && /(?<![\w./-])python\s/.test(scriptsOf(call.steps)))
     requireTool(call, 'python', range);
+  const advice = isPackage ? "conda-forge's build is used" : 'install it on the nodes';
   const hints: Hints = {
-    ...Object.fromEntries(extras.split(' ').map((key) => [key, info('install it on the nodes')])),
+    ...Object.fromEntries(extras.split(' ').map((key) => [key, info(advice)])),
     architecture: unless(/^x64$/, 'set `requires.arch`'),
     arch: unless(/^x64$/, 'set `requires.arch`'),
     channel: unless(/^stable$/, 'install that channel on the nodes'),
@@ -141,31 +153,37 @@ export function translateSetup(call: ActionCall, setup: Setup): ActionTranslatio
   return { commands };
 }
 
-export function requireTool(call: ActionCall, tool: string, range = '*'): void {
+export function requireTool(
+  call: ActionCall,
+  tool: string,
+  range = '*',
+  key: 'tools' | 'packages' = 'tools',
+): void {
   const { module, job } = call.use;
-  const known = module.tools.get(tool) ?? '*';
+  const known = module[key].get(tool) ?? '*';
   if (has(job.job, 'container'))
     call.refuse('uses', `installs ${tool} in a container`, 'use an image that has it');
-  else if (known === '*') module.tools.set(tool, range);
+  else if (known === '*') module[key].set(tool, range);
   else if (range !== '*' && range !== known)
     call.refuse('uses', `selects a second version of ${tool}`, 'use one module for each version');
 }
 
-function rangeFor(call: ActionCall, { tool, version: key, file: usual }: Setup): string {
-  if (key === undefined) return '*';
+function rangeFor(call: ActionCall, setup: Setup, to: Notation): string {
+  const { tool, version: key, file: usual } = setup;
+  if (key === undefined) return to.any;
   const written = call.text(key);
   const file = call.resolved(`${key}-file`) ?? (written?.startsWith('.') ? written : undefined);
-  if (written !== undefined && written !== file) return readRange(call, tool, key, written);
+  if (written !== undefined && written !== file) return readRange(call, to, key, written);
   const directory = tool === 'ruby' ? call.resolved('working-directory') : undefined;
   const name = file ?? usual;
   const path = name === undefined || directory === undefined ? name : `${directory}/${name}`;
   const version = path === undefined ? undefined : versionInFile(call, tool, path);
-  if (version === undefined && file === undefined) return '*';
-  const range = version === undefined ? undefined : rangeOf(tool, version);
+  if (version === undefined && file === undefined) return to.any;
+  const range = version === undefined ? undefined : to.convert(version);
   if (range === undefined)
-    call.refuse('uses', `finds no version range in ${path}`, 'set it under `requires.tools`');
-  else call.mention('uses', `reads ${path}`, 'its version was copied to `requires.tools`');
-  return range ?? '*';
+    call.refuse('uses', `finds no version range in ${path}`, `set it under \`${to.key}\``);
+  else call.mention('uses', `reads ${path}`, `its version was copied to \`${to.key}\``);
+  return range ?? to.any;
 }
 
 /** The branches of `dtolnay/rust-toolchain` that install a nightly with these components. */
@@ -175,7 +193,10 @@ const nightlyBranches: Readonly<Record<string, string>> = {
 };
 
 /** Channels such as `nightly` have no version range, so rustup selects them. */
-function rustToolchain(call: ActionCall): { range: string; commands: ActionCommand[] } {
+function rustToolchain(
+  call: ActionCall,
+  to: Notation,
+): { range: string; commands: ActionCommand[] } {
   const branch = call.name.startsWith('dtolnay/') ? call.ref : 'stable';
   const nightlyComponents = Object.hasOwn(nightlyBranches, branch) && nightlyBranches[branch];
   const isToolchain = /^(?:beta|nightly|stable|1\.[\d.]+)$/.test(branch);
@@ -186,12 +207,13 @@ function rustToolchain(call: ActionCall): { range: string; commands: ActionComma
   const written = named ?? 'stable';
   const values = call.values('toolchain', written);
   if (values?.every((value) => rangeOf('cargo', value) !== undefined) === true) {
-    call.mention(
-      'uses',
-      'uses the toolchain of the node',
-      'a temporary home directory hides ~/.rustup, so start the node with RUSTUP_HOME set',
-    );
-    return { range: readRange(call, 'cargo', 'toolchain', written), commands: [] };
+    if (to.key !== 'packages')
+      call.mention(
+        'uses',
+        'uses the toolchain of the node',
+        'a temporary home directory hides ~/.rustup, so start the node with RUSTUP_HOME set',
+      );
+    return { range: readRange(call, to, 'toolchain', written), commands: [] };
   }
   requireTool(call, 'rustup');
   const toolchain = shellWord(call.template('toolchain', written));

@@ -6,7 +6,7 @@ import type { ActionTranslation } from '../action-use.ts';
 import { scriptsOf, type ActionCall } from './action-call.ts';
 import { masked } from './paths.ts';
 import { requireTool } from './setups.ts';
-import { readRange } from './versions.ts';
+import { rangeNotation, readRange } from './versions.ts';
 
 const COVERAGE = 'coverage is not uploaded';
 const RESULTS = 'test results are not published';
@@ -133,7 +133,11 @@ export const commandActions: Readonly<Record<string, Command>> = {
 export function translateCommand(call: ActionCall, command: Command): ActionTranslation {
   const tool = command.run.split(' ')[0]!;
   const version = command.version === undefined ? undefined : call.text(command.version);
-  requireTool(call, tool, version && readRange(call, tool, command.version!, version));
+  requireTool(
+    call,
+    tool,
+    version && readRange(call, rangeNotation(tool), command.version!, version),
+  );
   const run = command.run.replaceAll(
     / \{([\w-]+)(?:=([^}]*))?\}/g,
     (_whole, key: string, usual = '') => ` ${argumentsOf(call, key) ?? usual}`.trimEnd(),
@@ -167,7 +171,7 @@ export function translateInstall(call: ActionCall): ActionTranslation {
     const [name = '', version = ''] = entry.replace(/^nextest\b/, 'cargo-$&').split('@');
     if (!/^[a-z][\w-]{0,38}$/.test(name))
       call.refuse('tool', 'does not name a program', 'add it to `requires.tools`');
-    else requireTool(call, name, readRange(call, name, 'tool', version));
+    else requireTool(call, name, readRange(call, rangeNotation(name), 'tool', version));
   }
   call.finish('checksum fallback');
   return {};

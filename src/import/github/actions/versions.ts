@@ -5,7 +5,22 @@ import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import { has, textOf } from '../../yaml-access.ts';
 import type { ActionCall } from './action-call.ts';
 
-const BY_HAND = 'set the version under `requires.tools`';
+/** How a key of the module spells the versions of one tool. */
+export interface Notation {
+  readonly key: 'requires.tools' | 'packages';
+  /** The entry for any version, and the text before a plain one. */
+  readonly any: string;
+  readonly prefix: string;
+  readonly convert: (version: string) => string | undefined;
+}
+
+export function rangeNotation(tool: string): Notation {
+  const convert = (version: string): string | undefined => {
+    const lines = version.trim().split('\n');
+    return rangeOf(tool, tool === 'dotnet' ? lines.at(-1)! : lines.join('\0'));
+  };
+  return { key: 'requires.tools', any: '*', prefix: '', convert };
+}
 
 /** Names for whichever version is current. */
 const FLOATING =
@@ -35,37 +50,32 @@ export function rangeOf(tool: string, written: string): string | undefined {
 }
 
 /** Returns the range for an input. It is a template if it differs between combinations. */
-export function readRange(call: ActionCall, tool: string, key: string, written: string): string {
+export function readRange(call: ActionCall, to: Notation, key: string, written: string): string {
+  const { any, prefix, convert } = to;
+  const byHand = `set the version under \`${to.key}\``;
   const values = call.values(key, written);
-  if (values === undefined) {
-    call.refuse(key, 'is not a version that the workflow file lists', BY_HAND);
-    return '*';
-  }
-  const ranges = new Map(
-    values.map((value) => {
-      const lines = value.trim().split('\n');
-      return [value, rangeOf(tool, tool === 'dotnet' ? lines.at(-1)! : lines.join('\0'))];
-    }),
-  );
+  if (!values) call.refuse(key, 'is not a version that the workflow file lists', byHand);
+  const ranges = new Map(values?.map((value) => [value, convert(value)]));
   const unknown = [...ranges.keys()].filter((value) => ranges.get(value) === undefined);
   if (unknown.length > 0)
-    call.refuse(key, `asks for ${unknown.join(', ')}, which no version range expresses`, BY_HAND);
-  for (const value of ranges.keys())
-    if (FLOATING.test(value.trim()))
-      call.mention(key, `asks for ${value}`, `any version is accepted; ${BY_HAND}`);
-  const distinct = new Set(Array.from(ranges.values(), (range) => range ?? '*'));
-  if (distinct.size <= 1) return [...distinct][0] ?? '*';
-  const template = has(call.use.job.job, 'strategy')
-    ? call.use.job.template(call.nodeOf(key), { contexts: ['matrix', 'params'] }, written)
-    : call.refuse(key, 'differs between runs', BY_HAND);
-  if (typeof template !== 'string') return '*';
-  const renamed = [...ranges].filter(([value, range]) => value !== range);
-  if (renamed.length === 0) return template;
+    call.refuse(key, `asks for ${unknown.join(', ')}, which no version range expresses`, byHand);
+  for (const [value, range] of ranges)
+    if (range === '*' && FLOATING.test(value.trim()))
+      call.mention(key, `asks for ${value}`, `any version is accepted; ${byHand}`);
+  const distinct = new Set(Array.from(ranges.values(), (range) => range ?? any));
+  if (distinct.size <= 1) return [...distinct][0] ?? any;
+  const template =
+    to.key === 'packages' || has(call.use.job.job, 'strategy')
+      ? call.use.job.template(call.nodeOf(key), { contexts: ['matrix', 'params'] }, written)
+      : call.refuse(key, 'differs between runs', byHand);
+  if (typeof template !== 'string') return any;
+  const renamed = [...ranges].filter(([value, range]) => prefix + value !== range);
+  if (renamed.length === 0) return prefix + template;
   const version = asExpression(template);
   const cases = renamed.map(
-    ([value, range = '*']) => `format('{0}', ${version}) == ${literal(value)}, ${literal(range)}`,
+    ([value, range = any]) => `format('{0}', ${version}) == ${literal(value)}, ${literal(range)}`,
   );
-  return `\${{ case(${cases.join(', ')}, ${version}) }}`;
+  return `\${{ case(${cases.join(', ')}, ${asExpression(prefix + template)}) }}`;
 }
 
 /** Returns the version that a file of the repository names, or undefined if it names none. */

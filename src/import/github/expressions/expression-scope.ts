@@ -61,6 +61,8 @@ export class Scope {
   setting(node: InputNode, type: 'boolean' | 'number', limits: Limits = {}): YamlValue | undefined {
     return this.#reporting(node, () => {
       if (node.kind === 'scalar' && typeof node.value === type) return node.value;
+      if (type === 'number' && /^\d+(?:\.\d+)?$/.test(textOf(node) ?? ''))
+        return Number(textOf(node));
       const expression = onlyExpression(textOf(node));
       if (expression === undefined)
         throw new Untranslatable(`it is not a ${type}`, `write a ${type}`);

@@ -40,6 +40,8 @@ export interface Known {
 
 export interface Term extends Known, Printed {
   readonly isLiteral?: boolean;
+  /** The operands, if the expression is `a && b`. */
+  readonly conjuncts?: readonly Term[];
   /** Whether the value is always a string. */
   readonly isText?: boolean;
   /** The pipeline contexts that it reads, and `hashFiles` or `status` if it calls such functions. */
@@ -133,7 +135,11 @@ export function not(term: Term): Term {
 }
 
 export function compared(left: Term, operator: string, right: Term): Term {
-  return combined(printComparison(left, operator, right), BOOLEAN, [tested(left), tested(right)]);
+  const term = combined(printComparison(left, operator, right), BOOLEAN, [left, right].map(tested));
+  // The inputs of an inlined action leave comparisons such as `'' == 'true'`, which ignore case.
+  const [, a, sign, b] = /^'([ -&(-~]*)' ([=!])= '([ -&(-~]*)'$/.exec(term.text) ?? [];
+  if (sign === undefined || term.effects.size > 0) return term;
+  return constant((a!.toLowerCase() === b!.toLowerCase()) === (sign === '='));
 }
 
 /** `&&` and `||` return one of their operands: the first that is falsy or truthy, or the last. */
@@ -147,7 +153,8 @@ export function logical(operator: Operator, terms: readonly Term[]): Term {
   const parts = terms.map((term, index) =>
     operator === '&&' && index < terms.length - 1 ? tested(term) : term,
   );
-  return combined(printJunction(operator, terms), either(...results), parts);
+  const term = combined(printJunction(operator, terms), either(...results), parts);
+  return operator === '&&' ? { ...term, conjuncts: terms } : term;
 }
 
 /** @param index Undefined stands for the filter `*`. */

@@ -14,7 +14,6 @@ import { at, has, itemsOf, subtreeText, textOf, type YamlValue } from '../../yam
 import type { Limits } from '../expressions/expression-scope.ts';
 import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, refuse, scalarAt, scalarsAt } from '../typed-values.ts';
-import { scriptsOf } from './system-changes.ts';
 
 /** The arguments of the engine are shown in process lists, so they cannot read secrets. */
 const WITHOUT_SECRETS: Limits = {
@@ -94,10 +93,9 @@ export function readContainer(scope: JobScope, values: readonly string[]): YamlV
   const { image, options, volumes } = found;
   const isPlain =
     options.length + volumes.length === 0 && !has(job, 'services') && hasPlainSteps(job);
-  const scripts = scriptsOf(job).map((script) => textOf(script) ?? '');
-  const others = itemsOf(at(job, 'steps'))
-    .flatMap((step) => at(step, 'env') ?? [])
-    .map(subtreeText);
+  const steps = itemsOf(at(job, 'steps'));
+  const scripts = steps.flatMap((step) => textOf(at(step, 'run')) ?? []);
+  const others = steps.flatMap((step) => at(step, 'env') ?? []).map(subtreeText);
   if (!isPlain || hasExpression(image) || needsImage(image, scripts, [...values, ...others]))
     return containerOf(image, optionsText(options), volumes);
   notes.info(node, ...unneededImageNote(quote(image)));

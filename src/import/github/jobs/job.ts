@@ -10,8 +10,9 @@ import { oneLine, type Hints } from '../../notes.ts';
 import { at, has, textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
 import type { ModuleAdditions } from '../action-use.ts';
 import type { ActionWorkflow } from '../actions/action-call.ts';
+import { masked } from '../actions/paths.ts';
 import { readJobConcurrency, reportCallConcurrency } from '../concurrency.ts';
-import { StepsReader } from '../job-steps.ts';
+import { StepsReader, type ConditionalTodo } from '../job-steps.ts';
 import type { JobScope } from '../workflow-scope.ts';
 import { leaveOut, mapAt, refuse, scalarAt, scalarsAt, shown } from '../typed-values.ts';
 import type { JobsBehindCalls } from './behind-calls.ts';
@@ -20,7 +21,6 @@ import { readEnvironment } from './environment.ts';
 import { readRunsOn } from './runs-on.ts';
 import { readServices } from './services.ts';
 import { AT_SUBMISSION, readStrategy, type Strategy } from './strategy.ts';
-import { reportSystemChanges } from './system-changes.ts';
 import { readWorkflowCall, type Requests } from './workflow-call.ts';
 
 export const PERMISSIONS_NOTE = 'the secret GITHUB_TOKEN, if you set one, has its own permissions';
@@ -51,14 +51,17 @@ interface Body extends Requests {
   readonly keys: Draft;
   /** Further dependencies, whose artifacts the job takes. */
   readonly needs: Iterable<string>;
+  readonly todo?: ConditionalTodo;
   readonly approvalMessage?: string | undefined;
 }
 
 /** Adds the modules of a job to `modules`. */
 export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft): Requests {
   const { id, job, notes } = scope;
-  let approval = `approve-${id}`;
-  while (context.ids.has(approval.toLowerCase())) approval += '_';
+  const [approval, unfinished] = [
+    freeName(`approve-${id}`, context),
+    freeName(`todo-${id}`, context),
+  ];
   const [{ head, named, body }, reasons] = notes.during(() => {
     const result = {
       named: readNeeds(scope, context),
@@ -74,9 +77,26 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
   const start = context.behindCalls.startOf(id, { needs: named, condition: own });
   const needs = [...start.needs];
   const condition = gated(start.condition, needs.length > 0, context.gate);
+  // A skipped module in a called workflow would skip the jobs behind the call.
+  const moved = new Set(context.passedSecrets === undefined ? body.todo?.reasons : []);
+  if (moved.size > 0) {
+    const due = allOf([body.todo!.condition, condition ?? []].flat());
+    const stop = new Draft()
+      .set('todo', [...moved])
+      .set('needs', needs)
+      .set('if', due);
+    modules.set(unfinished, stop.set('run', 'exit 0'));
+  }
+  // A description is fixed text, and the names of the items show their values.
+  const title = oneLine(masked(textOf(at(job, 'name')) ?? '', '…'));
   const module = new Draft()
-    .set('todo', reasons)
-    .set('description', oneLine(textOf(at(job, 'name')) ?? '') || undefined);
+    .lead(...context.sources.comments.of(job))
+    .set(
+      'todo',
+      reasons.filter((reason) => !moved.has(reason)),
+    )
+    .set('description', /^[\s\p{P}]*$/u.test(title) ? undefined : title)
+    .set('after', moved.size > 0 ? [unfinished] : undefined);
   const all = [...new Set([...needs, ...body.needs])];
   const { approvalMessage: message } = body;
   const wait = message === undefined ? undefined : { message };
@@ -90,6 +110,10 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
     .set('if', wait && callsStatus(condition) ? allOf([condition!, approved]) : condition);
   modules.set(id, module.append(body.keys));
   return body;
+}
+
+function freeName(name: string, context: WorkflowContext): string {
+  return context.ids.has(name.toLowerCase()) ? freeName(`${name}_`, context) : name;
 }
 
 function readNeeds({ id, job, notes }: JobScope, { ids }: WorkflowContext): string[] {
@@ -156,17 +180,17 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
   const container = readContainer(scope, Object.values({ ...context.env, ...env }));
   const { services, mutexes } = readServices(scope);
   const reader = new StepsReader(scope, context, placement.isWindows);
-  const { steps, outputValues, module, shell } = reader.read();
-  for (const [name, service] of module.services) services.set(name, service);
   const isUnprotected =
     container === undefined && (placement.isDisposable || has(job, 'container'));
-  if (isUnprotected) reportSystemChanges(scope);
+  const { steps, outputValues, module, shell, todo } = reader.read(isUnprotected);
+  for (const [name, service] of module.services) services.set(name, service);
   const approvalMessage = readEnvironment(approval, context.ambiguousSettings, scope);
   const keys = new Draft()
     .set('strategy', strategy?.value)
     .comment(...(placement.needsList ? ['`requires` can read parameters only in a list.'] : []))
     .set('foreach', placement.needsList ? [1] : undefined)
     .set('requires', { ...placement.requires, ...toolsOf(module) })
+    .set('packages', [...module.packages.values()])
     .set('container', container)
     .set('home', isUnprotected ? 'temporary' : undefined)
     .append(readTimeout(scope))
@@ -185,10 +209,11 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
     .set('outputs', Object.fromEntries(module.outputs))
     .set('outputs-on-failure', module.keepsOutputsOnFailure ? true : undefined);
   const { needs, hasSource, gitDepth } = module;
-  return { keys, needs, hasSource, gitDepth, params: {}, approvalMessage };
+  return { keys, needs, hasSource, gitDepth, params: {}, approvalMessage, todo };
 }
 
-function toolsOf({ tools }: ModuleAdditions): YamlMap {
+function toolsOf({ tools, packages }: ModuleAdditions): YamlMap {
+  for (const tool of packages.keys()) if (tools.get(tool) === '*') tools.delete(tool);
   if (tools.size === 0) return {};
   const isAny = [...tools.values()].every((range) => range === '*');
   return { tools: isAny ? [...tools.keys()] : Object.fromEntries(tools) };
