@@ -61,6 +61,13 @@ export class Sources {
     return getOrCreate(this.#known, key, () => this.#readNew(file, changed));
   }
 
+  /** Returns the text of another file of the repository, or '' if it does not exist. */
+  readPlain(file: string): string {
+    const text = (this.#readBeside(file) ?? '').slice(0, PIPELINE_FILE_BYTES_MAX);
+    chargePipeline(1 + text.length, `reading ${quote(file)}`);
+    return text;
+  }
+
   placeOf(offset: number): { readonly file: string; readonly line: number } {
     const { from, file, problems } = this.#texts.findLast((text) => text.from <= offset)!;
     return { file, line: problems.position(offset - from).line };

@@ -13,6 +13,7 @@ import { load } from '../pipeline/helpers.ts';
 interface Module {
   readonly todo?: string | readonly string[];
   readonly requires?: { readonly tools?: unknown };
+  readonly packages?: unknown;
   readonly cache?: unknown;
   readonly steps?: readonly { readonly run: string }[];
 }
@@ -26,12 +27,16 @@ const repository: Readonly<Record<string, string>> = {
   'all/action.yml': `runs: { using: composite, steps: [{ shell: sh, run: 'echo "\${{ toJSON(inputs) }}"' }] }`,
 };
 
+const VERSIONS = "strategy: { matrix: { v: ['3.10', '3.13'] } },";
+
 /** Imports a job with these steps and further keys. */
-function imported(steps: string, keys = ''): { yaml: string; source: unknown; module: Module } {
+function imported(steps: string, keys = '', usesPackages = false) {
   const text = `on: push\njobs:\n  a: { runs-on: self-hosted, ${keys} steps: [${steps}, { run: make }] }`;
-  const { yaml } = importPipeline(text, 'ci.yml', (file) => repository[file], 'app')[0]!;
+  const { yaml, notes } = importPipeline(text, 'ci.yml', (file) => repository[file], 'app', {
+    usesPackages,
+  })[0]!;
   const { source, modules } = parse(yaml) as { source: unknown; modules: { a: Module } };
-  return { yaml, source, module: modules.a };
+  return { yaml, source, module: modules.a, report: JSON.stringify(notes) };
 }
 
 function use(action: string, inputs = ''): string {
@@ -199,4 +204,37 @@ test('`**` in an upload path follows symlinked directories to any depth, as on G
   ].join('\n');
   const files = execFileSync('bash', ['-eo', 'pipefail', '-c', script], { cwd, encoding: 'utf8' });
   assert.equal(files, './out/a.txt\n./out/deep/b.txt\n');
+});
+
+test('with packages, the version of a setup action is translated exactly or needs attention', () => {
+  for (const [tool, version, expected] of [
+    ['python', '3.x', ['python=3', 'pip']],
+    ['python', '>=3.9 <3.12', ['python>=3.9,<3.12', 'pip']],
+    ['python', '${{ matrix.v }}', ['python=${{ matrix.v }}', 'pip']],
+    ['python', 'pypy3.10', 'todo'],
+    ['python', '3.14-dev', 'todo'],
+    ['python', '<=3.12', 'todo'],
+    ['node', 'lts/*', 'todo'],
+    ['node', '18 || 20', 'todo'],
+    ['node', 'lts/iron', ['nodejs=20']],
+    ['node', '.nvmrc', ['nodejs=18.19']],
+    ['node', '^20.1', ['nodejs>=20.1,20.*']],
+    ['go', '~1.22.3', ['go>=1.22.3,1.22.*']],
+    ['go', 'stable', ['go']],
+    ['java', '8', ['openjdk=8']],
+    ['dotnet', '8.0.x', ['dotnet=8.0']],
+  ] as const) {
+    const step = use(`actions/setup-${tool}`, `${tool}-version: '${version}'`);
+    const { module } = imported(step, VERSIONS, true);
+    assert.deepEqual(module.todo ? 'todo' : module.packages, expected, version);
+    assert.equal(module.requires, undefined);
+  }
+});
+
+test('the report suggests --packages for a matrix of versions', () => {
+  const suggests = (version: string): boolean =>
+    imported(use('actions/setup-python', `python-version: '${version}'`), VERSIONS).report.includes(
+      '--packages',
+    );
+  assert.deepEqual(['${{ matrix.v }}', '3.12'].map(suggests), [true, false]);
 });

@@ -53,7 +53,7 @@ test('an imported workflow runs only for refs that match its triggers [full]', (
   ] as const) {
     const { a, attention } = imported(`on: { ${on} }\n${job('name: A')}`);
     const holds = (ref: string): Json =>
-      evaluateOverParams((a['if'] as string | undefined) ?? 'true', {
+      evaluateOverParams((a['if'] as string | undefined)?.replaceAll('git.event', "''") ?? 'true', {
         github_ref: `refs/${ref}`,
         github_event_repository_default_branch: 'main',
       }).value;
@@ -87,7 +87,8 @@ ${job("if: github.event_name == 'push'")}`;
 
 test('GITHUB_EVENT_NAME is derived from the branch even if no condition reads the event', () => {
   const text = `on: { push: { branches: [main] }, pull_request: null }\n${job('name: A')}`;
-  const template = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
+  const written = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
+  const template = written.replaceAll('git.event', "''");
   const eventOn = (branch: string): unknown => {
     const value = template.replaceAll('env.GITHUB_REF', `'refs/heads/${branch}'`);
     return evaluateEnv({ value }, { params: {}, needs: {} })['value'];
@@ -116,9 +117,8 @@ test("an imported workflow derives its event from github_ref, and fails if it ne
 test('an event with a path filter requires the github_paths_match parameter [full]', async () => {
   const always = `on: { push: { paths-ignore: [docs] } }\n${job('name: A')}`;
   await assert.rejects(compiled(always), /`github_paths_match` is missing/);
-  const { a, yaml } = imported(always);
+  const { a } = imported(always);
   assert.equal(a['if'], 'params.github_paths_match');
-  assert.doesNotMatch(yaml, /webhook/);
 
   const on =
     "on: { push: { branches: [main], tags: ['v*'], paths: [a] }, workflow_dispatch: null }";
@@ -128,21 +128,6 @@ test('an event with a path filter requires the github_paths_match parameter [ful
   assert.equal(await matches({ github_paths_match: false }), false);
   assert.equal(await matches({ github_event_name: 'workflow_dispatch' }), true);
   assert.equal(await matches({ github_ref: 'refs/tags/v1' }), true);
-});
-
-test("the importer suggests a webhook that matches the workflow's filters, fetch depth and event", async () => {
-  const { yaml } = imported(`on: { push: { branches-ignore: [wip] }, workflow_dispatch: null }
-jobs:
-  a:
-    if: github.event_name == 'push'
-    runs-on: x
-    steps: [{ uses: actions/checkout@v4, with: { fetch-depth: 0 } }]`);
-  assert.match(yaml, /trigger add FILE -p github_event_name=push/);
-  assert.match(yaml, /git: URL, depth: 0/);
-  const edited = yaml.replace(/^source:.*\n/m, '').replaceAll(/^# {3}/gm, '');
-  assert.partialDeepStrictEqual(await load(edited.replace('git: URL', 'git: /srv/app.git')), {
-    on: { webhook: { events: ['push'], branches: ['**', '!wip'] } },
-  });
 });
 
 test('the importer mentions the missing .git directory only if no job uses git', () => {
@@ -172,7 +157,7 @@ test('a GitHub schedule is imported as a trigger unless its runs would get the w
     { cron: '0 3 * * *', timezone: 'Asia/Tokyo' },
   ]);
   const deploying = imported(`${on}\n${job("if: github.event_name == 'push'")}`);
-  assert.equal(deploying.pipeline['on'], undefined);
+  assert.deepEqual(deploying.pipeline['on'], { push: {} });
 });
 
 test('imported workflow inputs keep their types, options and defaults [full]', async () => {
@@ -364,4 +349,19 @@ test('an unsupported GitHub feature is marked as needing attention, and the impo
     assert.match(yaml, /^ *todo:/m);
     await load(yaml);
   }
+});
+
+test('an imported job keeps its comments, comes before the variables, and has no leftovers', () => {
+  const { yaml, a, attention } = imported(`jobs:
+  # About the job
+  a:
+    name: \${{ matrix.os }} / \${{ matrix.v }}
+    timeout-minutes: "10"
+    steps:
+      # About the step
+      - { run: make, if: "'A' == 'a'" }
+      - { run: make, if: "'' == 'true'" }`);
+  assert.deepEqual([attention, a['description'], a['timeout-minutes']], ['', undefined, 10]);
+  assert.deepEqual(a['steps'], [{ run: 'make' }, { if: false, run: 'make' }]);
+  assert.match(yaml, /# About the job\n {2}a:.*# About the step\n +- run: make.*\nenv:/s);
 });

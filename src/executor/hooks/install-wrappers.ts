@@ -81,7 +81,7 @@ print(python)
 `;
 
 interface Place {
-  /** A directory of the execution that does not exist yet. */
+  /** A directory of the execution that no module can reach yet. */
   readonly directory: string;
   readonly home: string;
   /** The PATH on which the real programs are found. */
@@ -96,7 +96,6 @@ export async function writeWrappers(place: Place): Promise<string> {
   const bin = join(directory, 'bin');
   const write = (name: string, script: string): Promise<void> =>
     writeFile(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  await mkdir(directory, { mode: 0o700 });
   await mkdir(bin);
   await writeFile(join(directory, 'environment.py'), ENVIRONMENT);
   for (const version of wrapsPython ? VERSIONS : []) {

@@ -2,6 +2,7 @@
  * Keeps what a module with `home: temporary` installs away from the node and from other modules, and
  * puts the installed programs first on PATH.
  */
+import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import type { RunHead } from '../drivers/command/command-job.ts';
 import { temporaryHomeOf } from '../drivers/command/temporary-home.ts';
@@ -53,12 +54,17 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
       const inherited = { ...init?.env, ...activation(head, folder.path, init?.env ?? {}) };
       const path = inherited['PATH'] ?? '';
       const directory = join(folder.path, 'installs');
+      await mkdir(directory, { mode: 0o700 });
+      // The gemrc of some Rubies, such as conda's, would override GEM_HOME.
+      const gemrc = join(directory, 'gemrc');
+      await writeFile(gemrc, 'gemhome:\n');
       // The Python of `packages` already installs into a directory of the execution.
       const wrapsPython = head.environment?.hasPython !== true;
       const wrappers = await writeWrappers({ directory, home, path, wrapsPython });
       const first = PROGRAM_DIRECTORIES.map((each) => join(home, each));
       const added = {
         ...targetsIn(home, inherited),
+        GEMRC: [inherited['GEMRC'], gemrc].filter(Boolean).join(delimiter),
         PATH: [...first, wrappers, path].filter(Boolean).join(delimiter),
       };
       return Object.fromEntries(

@@ -67,7 +67,7 @@ export class WorkflowScope extends Scope {
     const values = new GithubValues(root, notes);
     const names = subtreeText(root).matchAll(/\benv(?:\.|\[')([\w.-]+)/gi);
     const read = new Set(Array.from(names, ([, name]) => name!.toLowerCase()));
-    const defaults = new DefaultVariables(values, notes);
+    const defaults = new DefaultVariables(values, reading);
     const isVariableRead = (name: string): boolean => read.has(name.toLowerCase());
     const workflow = { root, notes, values, defaults, variables: new Map(), isVariableRead };
     super(surroundingsOf({ workflow }));
@@ -120,11 +120,8 @@ export class JobScope extends Scope {
 
   /** Provides the default variables that a script names. */
   provideVariables(node: InputNode, script: string): void {
-    this.#position.workflow.defaults.readScript(
-      node,
-      script,
-      (name) => this.variable(name) !== undefined,
-    );
+    const { defaults } = this.#position.workflow;
+    defaults.readScript(node, script, (name) => this.variable(name) !== undefined);
   }
 }
 

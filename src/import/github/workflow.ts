@@ -26,12 +26,13 @@ import { calledWorkflows, type Requests } from './jobs/workflow-call.ts';
 import { readCallEvent, readEvents, type Events } from './on/events.ts';
 import { readCallOutputs } from './on/outputs.ts';
 import { readSchedule } from './on/schedule.ts';
-import { webhookComments } from './on/webhook.ts';
 import { withPassedSecrets } from './passed-secrets.ts';
 import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
 import { WorkflowScope } from './workflow-scope.ts';
 
 const EVENT_PARAM = 'github_event_name';
+/** Without an event under `on`, a followed repository would run the pipeline for every commit. */
+const NO_COMMITS = { push: { branches: ['**', '!**'] } };
 
 export function isGithubWorkflow(root: InputNode): boolean {
   const jobs = entriesOf(peek(root, 'jobs'));
@@ -71,24 +72,25 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
-  // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
-  if (isCalled) scope.github('event_name', root);
+  // Only the caller knows the value of GITHUB_EVENT_NAME, and a missing payload limits the events.
+  if (isCalled || values.lacksPayload) scope.github('event_name', root);
   if (events.needsRef && values.isDeclared(EVENT_PARAM)) scope.github('ref', root);
   const variables = defaults.all();
   const params = paramsOf(values.params(), requests, events);
   // Scripts must see the same event as conditions would, even if no condition reads it.
   variables['GITHUB_EVENT_NAME'] =
     EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');
-  const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
+  const times =
+    events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
+  const on = { ...events.commits, ...times };
+  const isIdle = !isCalled && has(root, 'on') && Object.keys(on).length === 0;
   const commentsOf = (name: string): string[] =>
     sources.comments.of(entriesOf(root).find(({ key }) => key === name));
   const draft = new Draft()
-    .lead(...sources.comments.at(root.span))
     .set('name', nameOf(root, notes))
-    .comment(...webhookComments(events, params, gitDepth))
     .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
     .comment(...commentsOf('on'))
-    .set('on', on)
+    .set('on', isIdle ? NO_COMMITS : on)
     .comment(...commentsOf('concurrency'))
     .set('concurrency', concurrency)
     .set('params', { ...events.inputs, ...params })
@@ -158,12 +160,13 @@ function paramsOf(
 ): Record<string, YamlMap> {
   const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
   Object.assign(params, own);
-  const { [EVENT_PARAM]: event, ...others } = params;
+  const { [EVENT_PARAM]: event, github_ref: ref, ...others } = params;
   // A default can read only the parameters before it.
-  const fallback = eventFor('github_ref' in params ? 'params.github_ref' : undefined);
+  const fallback = eventFor(ref && 'params.github_ref');
   return {
-    ...others,
+    ...(ref && { github_ref: ref }),
     ...(event && { [EVENT_PARAM]: { ...event, default: fallback } }),
+    ...others,
     ...pathParams,
   };
 }

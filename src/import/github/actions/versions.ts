@@ -2,7 +2,7 @@
 import { isVersionRange } from '../../../core/lib/version-range.ts';
 import { asExpression, literal } from '../../../pipeline/expressions/renaming.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
-import { has, textOf } from '../../yaml-access.ts';
+import { has } from '../../yaml-access.ts';
 import type { ActionCall } from './action-call.ts';
 
 /** How a key of the module spells the versions of one tool. */
@@ -81,11 +81,8 @@ export function readRange(call: ActionCall, to: Notation, key: string, written: 
 /** Returns the version that a file of the repository names, or undefined if it names none. */
 export function versionInFile(call: ActionCall, tool: string, file: string): string | undefined {
   if (hasExpression(file)) return undefined;
-  const found = call.workflow.sources.readIncluded(file.replace(/^\.\//, ''), (text) =>
-    JSON.stringify(versionPattern(tool, file).exec(text)?.[1] ?? ''),
-  );
-  const version = typeof found === 'string' ? '' : (textOf(found) ?? '');
-  return version === '' ? undefined : version.replaceAll(',', ' ');
+  const text = call.workflow.sources.readPlain(file.replace(/^\.\//, ''));
+  return versionPattern(tool, file).exec(text)?.[1]?.replaceAll(',', ' ');
 }
 
 function versionPattern(tool: string, file: string): RegExp {

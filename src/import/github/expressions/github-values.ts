@@ -13,6 +13,7 @@ import { eventsOf, fieldType, isForTags, mayHave } from './events.ts';
 import {
   BOOLEAN,
   call,
+  compared,
   concatenated,
   constant,
   either,
@@ -27,8 +28,12 @@ import {
   type Term,
 } from './term.ts';
 
-const BRANCH_REF = "git.branch && format('refs/heads/{0}', git.branch)";
 const TAG_REF = "git.tag && format('refs/tags/{0}', git.tag)";
+const PULL_REF = "git.pull-request && format('refs/pull/{0}/merge', git.pull-request)";
+/** Without a pull request, the branch stands in for its number. */
+const REVIEW_REF =
+  "case(git.event == 'schedule', git.ref, format('refs/pull/{0}/merge', git.branch))";
+const IS_REVIEW = "startsWith(params.github_event_name, 'pull_request')";
 
 const CONSTANTS: Readonly<Record<string, string>> = {
   api_url: 'https://api.github.com',
@@ -52,15 +57,13 @@ const ALIASES: Readonly<Record<string, string>> = {
 const FROM_CHECKOUT: Readonly<Record<string, string>> = {
   'github.sha': 'git.commit',
   'github.repository': 'git.repository',
-  'github.head_ref': 'git.branch',
+  'github.head_ref': `git.head-branch || ${IS_REVIEW} && git.branch || ''`,
+  'github.base_ref': `git.base-branch || ${IS_REVIEW} && git.default-branch || ''`,
+  'github.event.number': 'git.pull-request',
+  'github.event.pull_request.number': 'git.pull-request',
   'github.event.repository.default_branch': 'git.default-branch',
-  'github.event.head_commit.message': 'git.message',
+  'github.event.head_commit.message': "case(git.event == 'pull-request', '', git.message)",
 };
-
-export const RUNNER_OS =
-  "case(node.os == 'darwin', 'macOS', node.os == 'linux', 'Linux', 'Windows')";
-export const RUNNER_ARCH =
-  "case(node.arch == 'x64', 'X64', node.arch == 'arm64', 'ARM64', node.arch == 'arm', 'ARM', 'X86')";
 
 export class GithubValues {
   /** The workflow's events, starting with the default. */
@@ -78,10 +81,14 @@ export class GithubValues {
     this.#notes = notes;
     this.events = eventsOf(root);
     const event = this.events[0]!;
-    const refs = isForTags(root, event) ? [TAG_REF, BRANCH_REF] : [BRANCH_REF, TAG_REF];
-    // The ref of a pull request is never that of a branch. The branch stands in for its number.
-    this.checkoutRef =
-      event === 'pull_request' ? "format('refs/pull/{0}/merge', git.branch)" : refs.join(' || ');
+    const usual = isForTags(root, event) ? `${TAG_REF} || git.ref` : 'git.ref';
+    this.checkoutRef = `${PULL_REF} || ${event === 'pull_request' ? REVIEW_REF : usual}`;
+  }
+
+  /** Whether a value is taken to be missing although a pushed commit or pull request has it. */
+  get lacksPayload(): boolean {
+    const followed = this.events.filter((name) => name === 'push' || name === 'pull_request');
+    return [...this.#missing.values()].some((key) => followed.some((name) => mayHave(name, key)));
   }
 
   isDeclared(name: string): boolean {
@@ -134,7 +141,10 @@ export class GithubValues {
         return call('extract', this.github(['repository']), constant('^([^/]*)'));
       case 'head_ref':
       case 'base_ref':
-        return this.#field(written, 'pull_request', 'string');
+        return [...this.github(['event_name']).effects.keys()].reduce(
+          withEffect,
+          this.#param(written),
+        );
       case 'workspace':
         return textReference('paths.work', SYSTEM);
       case 'run_id':
@@ -160,18 +170,14 @@ export class GithubValues {
     const isPresent = mayHave(event, key);
     if (isContainer && isPresent) throw unsupported(written);
     if (isContainer) return this.#absent(constant(null), written, key);
-    if (isPresent && Object.hasOwn(ALIASES, field)) return this.github([ALIASES[field]!]);
+    if ((isPresent || field.endsWith('.ref')) && Object.hasOwn(ALIASES, field))
+      return this.github([ALIASES[field]!]);
     if (field === 'ref' && /^(?:push|workflow_dispatch)$/.test(event)) return this.github(['ref']);
     if (field === 'after' && event === 'push') return this.github(['sha']);
     if (field === 'repository.name')
       return call('extract', this.github(['repository']), constant('([^/]*)$'));
-    return this.#field(written, key, fieldType(path.at(-1)!));
-  }
-
-  /** Translates a value that only events with the payload key `key` have. */
-  #field(written: string, key: string, type: string): Term {
-    if (mayHave(this.events[0]!, key)) return this.#param(written, type);
-    return this.#absent(this.#param(written, type, true), written, key);
+    const term = this.#param(written, fieldType(path.at(-1)!), !isPresent);
+    return isPresent ? term : this.#absent(term, written, key);
   }
 
   #absent(term: Term, written: string, key: string): Term {
@@ -217,7 +223,7 @@ export class GithubValues {
               `it is ${fallback.startsWith('$') ? 'read from the checkout' : 'the event of a plain run'} unless you pass -p ${name}=VALUE`,
             ];
       const tags =
-        written === 'github.ref' && !this.checkoutRef.startsWith(TAG_REF)
+        written === 'github.ref' && !this.checkoutRef.includes(TAG_REF)
           ? '. On a branch it is never the tag of the commit: for that, check out the tag'
           : '';
       this.#notes.info(node, `${quote(written)} became the ${kind}`, advice + tags);
@@ -269,12 +275,16 @@ export class GithubValues {
     if (found === undefined)
       return empty(this.#notes, `inputs.${name}`, 'the workflow declares no such input');
     const [key, declarations] = found;
-    return {
+    const term = {
       ...reference(property('params', key), either(...declarations.map(knownInput))),
       isText: declarations.every(
         (each) => !/^(?:boolean|number)$/.test(textOf(peek(each, 'type')) ?? ''),
       ),
     };
+    if (this.events.length === 1 || peek(this.#root, 'on', 'workflow_call')) return term;
+    // Other events have no inputs, not even their defaults.
+    const isDispatch = compared(this.github(['event_name']), '==', constant('workflow_dispatch'));
+    return call('case', isDispatch, term, constant(null));
   }
 
   /** The payload has every input as text. */

@@ -10,20 +10,28 @@ import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../
 import { eventsOf as eventNames } from '../expressions/events.ts';
 import type { Scope } from '../expressions/expression-scope.ts';
 import { leaveOut, mapAt, scalarsAt, shown } from '../typed-values.ts';
+import { readCommitEvents } from './commits.ts';
 import { readInputs } from './inputs.ts';
 import { isPathFilter, readPathFilters } from './path-filters.ts';
-import { readRefFilters, selection, type RefFilters } from './ref-filters.ts';
+import { readRefFilters, refSelection, type RefFilters } from './ref-filters.ts';
 
 const DISPATCH = 'workflow_dispatch';
 const CALL = 'workflow_call';
 const REVIEWS = ['pull_request', 'pull_request_target', 'merge_group'];
 /** The activities of a review event that check new code. */
 const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
+/** The tests that a followed repository has started the run for each event. */
+const FOLLOWED = {
+  [DISPATCH]: "git.event == 'manual'",
+  schedule: "git.event == 'schedule'",
+  pull_request: "git.event == 'pull-request'",
+  push: "git.event == 'push' || git.event == 'tag'",
+};
 
 export interface Events {
   readonly schedule: InputNode | undefined;
-  /** The refs whose pushes a webhook can stand for, or undefined if there are none. */
-  readonly pushes: RefFilters | undefined;
+  /** The keys `push` and `pull-request` of the pipeline's `on`. */
+  readonly commits: YamlMap;
   readonly inputs: Readonly<Record<string, YamlMap>>;
   /** The condition that GitHub would start the workflow, or undefined if any branch will do. */
   readonly gate: string | undefined;
@@ -44,7 +52,7 @@ export function readCallEvent(root: InputNode, scope: Scope): Events {
   markRead(mapAt(events.get(CALL), 'secrets', scope.notes));
   const inputs = readInputs(events.get(CALL), true, scope);
   const [usual] = eventNames(root);
-  const none = { schedule: undefined, pushes: undefined, gate: undefined, pathParams: {} };
+  const none = { schedule: undefined, commits: {}, gate: undefined, pathParams: {} };
   return { ...none, inputs, needsRef: false, eventFor: () => usual! };
 }
 
@@ -65,19 +73,23 @@ export function readEvents(root: InputNode, scope: Scope): Events {
   const fallback = everyBranch ?? (manual && DISPATCH);
   const choices = isDispatch ? [] : choicesOf(events, filters, fallback);
   const paths = readPathFilters(events, filters, on, scope);
-  const conditions = [gate, paths?.condition].filter((condition) => condition !== undefined);
+  const followed = [...events].filter(
+    ([name]) => name === 'push' || (name === 'pull_request' && name === review),
+  );
+  const commits = readCommitEvents(new Map(followed), scope);
+  const conditions = [gate ?? [], paths?.condition ?? [], commits.conditions].flat();
   reportEvents(events, notes);
   if (events.size > 0)
     notes.info(
       on,
-      `the events (${[...events.keys()].join(', ')}) do not start the pipeline by themselves`,
+      `the events (${[...events.keys()].join(', ')}) do not start the pipeline by themselves${followed.length > 0 ? ', but `skein trigger add --repo` follows pushes and pull requests' : ''}`,
       gate === undefined
         ? '`skein run` starts it from any branch'
         : '`skein run` skips the jobs unless GitHub would run them for that branch or tag; -p github_ref=REF overrides the checkout',
     );
   return {
     schedule: events.get('schedule'),
-    pushes: events.has('push') ? (filters ?? { branches: [], tags: [] }) : undefined,
+    commits: commits.on,
     inputs,
     gate: conditions.length === 0 ? undefined : allOf(conditions),
     pathParams: paths?.params ?? {},
@@ -117,14 +129,10 @@ function gateOf(
     return undefined;
   }
   const ref = scope.github('ref', on);
-  const conditions = [
-    selection(ref, 'refs/heads/', filters?.branches ?? []),
-    selection(ref, 'refs/tags/', events.has('release') ? ['**'] : (filters?.tags ?? [])),
-    events.has('schedule')
-      ? `equals(${ref}, format('refs/heads/{0}', ${scope.github('event.repository.default_branch', on)}))`
-      : undefined,
-  ].filter((condition) => condition !== undefined);
-  return conditions.length === 0 ? 'false' : conditions.join(' || ');
+  const pushed = refSelection(ref, { ...filters, ...(events.has('release') && { tags: ['**'] }) });
+  const main = events.has('schedule') && scope.github('event.repository.default_branch', on);
+  const scheduled = main && `equals(${ref}, format('refs/heads/{0}', ${main}))`;
+  return [pushed, scheduled].filter(Boolean).join(' || ') || 'false';
 }
 
 /** An event, and the test that a ref belongs to it. The last choice needs no test. */
@@ -139,13 +147,7 @@ function choicesOf(
   filters: RefFilters | undefined,
   fallback: string | undefined,
 ): Choice[] {
-  const isPushed = (ref: string): string =>
-    [
-      selection(ref, 'refs/heads/', filters?.branches ?? []),
-      selection(ref, 'refs/tags/', filters?.tags ?? []),
-    ]
-      .filter((condition) => condition !== undefined)
-      .join(' || ');
+  const isPushed = (ref: string): string => refSelection(ref, filters);
   const choices: Choice[] = isPushed('ref') === '' ? [] : [{ name: 'push', test: isPushed }];
   if (events.has('release') && fallback !== 'push' && fallback !== DISPATCH)
     choices.push({ name: 'release', test: (ref) => `startsWith(${ref}, 'refs/tags/')` });
@@ -159,10 +161,12 @@ function eventTemplate(
   ref: string | undefined,
 ): string {
   const last = choices.at(-1)!.name;
-  if (ref === undefined) return last;
-  const cases = choices.slice(0, -1).map(({ name, test }) => `${test!(ref)}, '${name}'`);
-  if (events.has('pull_request') && last !== 'pull_request')
+  const cases = ref ? choices.slice(0, -1).map(({ name, test }) => `${test!(ref)}, '${name}'`) : [];
+  if (ref && events.has('pull_request') && last !== 'pull_request')
     cases.push(`startsWith(${ref}, 'refs/pull/'), 'pull_request'`);
+  for (const [name, test] of Object.entries(FOLLOWED))
+    if (events.has(name) && (name !== last || choices.length > 1))
+      cases.unshift(`${test}, '${name}'`);
   return cases.length === 0 ? last : `\${{ case(${cases.join(', ')}, '${last}') }}`;
 }
 
@@ -176,7 +180,11 @@ function reportEvents(events: ReadonlyMap<string, InputNode | undefined>, notes:
   for (const [name, node] of events)
     if (node !== undefined && !['push', 'schedule', DISPATCH, CALL].includes(name))
       for (const { key, value } of readEntries(node)) {
-        if (isPathFilter(name, key)) continue;
+        if (
+          isPathFilter(name, key) ||
+          (name === 'pull_request' && /^branches(?:-ignore)?$/.test(key))
+        )
+          continue;
         const what = `${quote(key)} of ${quote(name)} is left out (${shown(value)})`;
         if (name === 'release' && !textsOf(value).some((type) => NEW_RELEASE.has(type)))
           notes.attention(value, what, 'a run for a tag stands for a new release; add a condition');

@@ -1,6 +1,7 @@
 /**
  * Translates `paths` and `paths-ignore`. They test the files that a push or a pull request changes,
- * which a checkout cannot tell, so a run that stands for such an event asks for the result.
+ * which a checkout cannot tell, so a run that stands for such an event asks for the result, unless
+ * a followed repository has tested them.
  */
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
@@ -8,7 +9,7 @@ import { oneLine } from '../../notes.ts';
 import { at, type YamlMap } from '../../yaml-access.ts';
 import type { Scope } from '../expressions/expression-scope.ts';
 import { shown } from '../typed-values.ts';
-import type { RefFilters } from './ref-filters.ts';
+import { isPortable, readPatterns, type RefFilters } from './ref-filters.ts';
 
 const PATHS_PARAM = 'github_paths_match';
 const KEYS = ['paths', 'paths-ignore'];
@@ -39,12 +40,14 @@ export function readPathFilters(
     scope.notes.info(
       node,
       `${text} became the parameter ${PATHS_PARAM}`,
-      `a run for that event needs -p ${PATHS_PARAM}=true; to run whichever files have changed, make that its default`,
+      `\`skein run\` for that event needs -p ${PATHS_PARAM}=true; to run whichever files have changed, make that its default`,
     );
   const exempt = [...events.keys()]
     .filter((name) => name !== 'workflow_call' && !filters.some(({ event }) => event === name))
     .map((name) => `${scope.github('event_name', on)} == ${literal(name)}`);
   if (refs?.tags.length) exempt.push(`startsWith(${scope.github('ref', on)}, 'refs/tags/')`);
+  const lists = filters.map(({ event }) => readPatterns(events.get(event), 'paths', scope.notes)!);
+  if (lists.every((patterns) => isPortable(patterns, 'paths'))) exempt.unshift("git.event != ''");
   const param = {
     type: 'boolean',
     ...(exempt.length > 0 && { default: `\${{ ${exempt.join(' || ')} || null }}` }),

@@ -1,5 +1,9 @@
 /** Translates the branch and tag filters of an event into conditions. */
 import { literal } from '../../../pipeline/expressions/renaming.ts';
+import { pathForm } from '../../../pipeline/fields/pipeline/on/commits.ts';
+import { refForm } from '../../../pipeline/fields/pipeline/on/webhook.ts';
+import { NAME_LENGTH_MAX } from '../../../pipeline/limits.ts';
+import { WEBHOOK_ENTRIES_MAX } from '../../../records/automation/webhook.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { allOf } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
@@ -23,7 +27,7 @@ export function readRefFilters(push: InputNode | undefined, notes: Notes): RefFi
   return { branches: branches ?? [], tags: tags ?? [] };
 }
 
-function readPatterns(
+export function readPatterns(
   push: InputNode | undefined,
   key: string,
   notes: Notes,
@@ -36,10 +40,19 @@ function readPatterns(
     refuse(ignored, ignoreKey, `left out beside \`${key}\``, notes);
   const usedKey = listed === undefined ? ignoreKey : key;
   const patterns = scalarsAt(push, usedKey, notes).map((item) => textOf(item)!);
-  if (patterns.length > PATTERNS_MAX || !patterns.every(isPattern))
+  if (key !== 'paths' && (patterns.length > PATTERNS_MAX || !patterns.every(isPattern)))
     return refuse(node, usedKey, `a list of at most ${PATTERNS_MAX} valid patterns`, notes);
   if (listed !== undefined) return patterns;
   return ['**', ...patterns.map((each) => (each.startsWith('!') ? each.slice(1) : `!${each}`))];
+}
+
+/** Whether the patterns are valid under `on` in a pipeline, and mean the same there. */
+export function isPortable(patterns: readonly string[], key: string): boolean {
+  const [form, differs] = key === 'paths' ? [pathForm, /[+{]/] : [refForm, /[+{]|\*\*\//];
+  const fits = (each: string): boolean =>
+    each.length <= NAME_LENGTH_MAX && form.pattern.test(each) && !differs.test(each);
+  const selects = patterns.some((each) => !each.startsWith('!'));
+  return selects && patterns.length <= WEBHOOK_ENTRIES_MAX && patterns.every(fits);
 }
 
 function isPattern(pattern: string): boolean {
@@ -72,6 +85,15 @@ export function selection(
     else if (condition !== undefined) condition = allOf([condition, `!${test}`]);
   }
   return condition;
+}
+
+/** Returns the condition that the filters select a ref, or '' if they select none. */
+export function refSelection(
+  ref: string,
+  { branches = [], tags = [] }: Partial<RefFilters> = {},
+): string {
+  const tests = [selection(ref, 'refs/heads/', branches), selection(ref, 'refs/tags/', tags)];
+  return tests.filter(Boolean).join(' || ');
 }
 
 function regexOf(pattern: string): string {

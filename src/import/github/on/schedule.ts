@@ -2,28 +2,31 @@
 import { cronProblem, timezoneProblem } from '../../../core/schedule/cron.ts';
 import { SCHEDULES_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { Draft } from '../../draft.ts';
 import type { Notes } from '../../notes.ts';
-import { textOf, type YamlValue } from '../../yaml-access.ts';
+import { textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
 import { refuse, scalarAt } from '../typed-values.ts';
 
 /**
  * Returns the pipeline's `on`.
  * @param differing The parameters whose defaults are not the values of a scheduled run at GitHub.
  */
-export function readSchedule(node: InputNode, differing: readonly string[], notes: Notes): Draft {
+export function readSchedule(node: InputNode, differing: readonly string[], notes: Notes): YamlMap {
   const schedule = readTimes(node, notes);
-  if (schedule.length === 0) return new Draft();
+  if (schedule.length === 0) return {};
   if (differing.length === 0) {
-    notes.info(node, 'the schedule is not active yet', 'register it with `skein trigger add`');
-    return new Draft().set('schedule', schedule).set('overlap', 'allow');
+    notes.info(
+      node,
+      'the schedule is not active yet',
+      'register it with `skein trigger add`, or with --schedule if you pass --repo',
+    );
+    return { schedule, overlap: 'allow' };
   }
   notes.info(
     node,
     `the schedule ${JSON.stringify(schedule)} is left out, because a scheduled run needs other values for ${differing.join(', ')}`,
-    'add it as `on.schedule`, and pass these values to `skein trigger add` with -p',
+    'pass it to `skein trigger add --repo` with --schedule',
   );
-  return new Draft();
+  return {};
 }
 
 function readTimes(node: InputNode, notes: Notes): YamlValue[] {

@@ -16,7 +16,7 @@ export interface CommitEvents {
 
 export const commitEventNames: readonly string[] = ['push', 'pull-request'];
 
-const pathForm: Form = {
+export const pathForm: Form = {
   pattern: /^(?!!?\.{0,2}(?:\/|$))[^\p{Cc}?[\\]+(?<!\/)$/u,
   allowed:
     'files from the top of the repository, such as src/**, in which only `*` and `**` are wildcards and a leading `!` excludes',

@@ -1,0 +1,95 @@
+/** Tests what an imported GitHub workflow sees and runs for the commits of a followed repository. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { parse } from 'yaml';
+import { importPipeline } from '../../src/import/import-definition.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
+import type { GitFacts } from '../../src/records/run.ts';
+import { load } from '../pipeline/helpers.ts';
+
+const MAIN = { event: 'push', branch: 'main' } as const;
+const TAG = { event: 'tag', tag: 'v1.2' } as const;
+const REVIEW = {
+  event: 'pull-request',
+  ref: 'refs/pull/7/head',
+  pullRequest: { number: 7, head: 'fix', base: 'main' },
+} as Partial<GitFacts>;
+
+function imported(on: string, steps = '{ run: make }', files: Record<string, string> = {}): string {
+  const text = `on: ${on}\njobs:\n  a: { runs-on: ubuntu-latest, steps: [${steps}] }`;
+  return importPipeline(text, 'ci.yml', (file) => files[file])[0]!.yaml;
+}
+
+async function compiled(yaml: string, facts: Partial<GitFacts>) {
+  const git = { branch: '', tag: '', commit: 'a'.repeat(40), dirty: false, ...facts };
+  return compileRun(await load(yaml), {}, { git });
+}
+
+async function variables(yaml: string, facts: Partial<GitFacts>, names: string[]): Promise<string> {
+  const { env, params } = await compiled(yaml, facts);
+  const values = evaluateEnv(env, { params, needs: {}, run: { id: 'r', name: 'ci' } }, names);
+  return names.map((name) => values[name]).join();
+}
+
+test('scripts and expressions see the event and the refs of a commit', async () => {
+  const names = ['GITHUB_EVENT_NAME', 'GITHUB_REF', 'GITHUB_HEAD_REF', 'GITHUB_BASE_REF'];
+  const on = "{ push: { branches: [main], tags: ['v*'], paths: [a] }, pull_request: null }";
+  const step = '{ run: make, if: github.ref || github.head_ref || github.base_ref }';
+  for (const yaml of [imported('[push, pull_request]'), imported(on, step)]) {
+    assert.equal(await variables(yaml, MAIN, names), 'push,refs/heads/main,,');
+    assert.equal(await variables(yaml, TAG, names), 'push,refs/tags/v1.2,,');
+    assert.equal(await variables(yaml, REVIEW, names), 'pull_request,refs/pull/7/merge,fix,main');
+  }
+});
+
+test('the filters of pushes and pull requests carry over, and no other event starts a run', () => {
+  const never = { push: { branches: ['**', '!**'] } };
+  for (const [on, expected] of [
+    ['[push, pull_request]', { push: {}, 'pull-request': {} }],
+    ["{ push: { paths-ignore: ['**/*.md'] } }", { push: { paths: ['**', '!**/*.md'] } }],
+    ['{ pull_request: { branches: [main] } }', { 'pull-request': { branches: ['main'] } }],
+    ['{ pull_request: { types: [closed] } }', never],
+    ['[workflow_dispatch, release, pull_request_target]', never],
+  ] as const)
+    assert.deepEqual((parse(imported(on)) as { on: unknown }).on, expected, on);
+});
+
+test('a pattern that `on` cannot express becomes a condition, or is asked for', async () => {
+  const yaml = imported("{ push: { tags: ['v[0-9]+.*'] }, workflow_dispatch: null }");
+  const isSkipped = async (tag: string): Promise<boolean> =>
+    (await compiled(yaml, { ...TAG, tag })).modules[0]!.condition?.under === 0;
+  assert.deepEqual([await isSkipped('v1.2'), await isSkipped('vx.2')], [false, true]);
+  const paths = imported("{ push: { paths: ['*.jsx?'] } }");
+  await assert.rejects(compiled(paths, MAIN), /github_paths_match/);
+});
+
+test('a push gets no defaults of inputs', async () => {
+  const on = '{ push: null, workflow_dispatch: { inputs: { to: { default: live } } } }';
+  const yaml = imported(`${on}\nenv: { TO: '\${{ inputs.to }}' }`);
+  assert.equal(await variables(yaml, MAIN, ['TO']), '');
+  assert.equal(await variables(yaml, { branch: 'main' }, ['TO']), 'live');
+});
+
+test('a pull request is refused if a condition reads a field that Skein lacks', async () => {
+  const yaml = imported('[push, pull_request]', '{ run: a, if: github.event.pull_request.draft }');
+  await compiled(yaml, MAIN);
+  await assert.rejects(compiled(yaml, REVIEW), /github_event_name/);
+});
+
+test('the run number is asked for if a called script reads it, and is otherwise unset', async () => {
+  const files = { 'ci/build.sh': 'echo "1.0.$GITHUB_RUN_NUMBER"' };
+  const yaml = imported('push', '{ run: ./ci/build.sh }', files);
+  await assert.rejects(compiled(yaml, MAIN), /github_run_number/);
+  assert.doesNotMatch(imported('push'), /GITHUB_RUN_NUMBER|GITHUB_STEP_SUMMARY/);
+});
+
+test('an unsupported step for tags stops its job only for a tag, and stays as a comment', async () => {
+  const release = `{ uses: acme/release@v1, with: { a: b }, if: "github.ref_type == 'tag' && runner.os == 'Linux'" }`;
+  const yaml = imported('push', `{ run: make }, ${release}`);
+  assert.match(yaml, /- run: make\n +# - uses: acme\/release@v1\n +# +with:\n +# +a: b\n +# +if: /);
+  const [onBranch, onTag] = [await compiled(yaml, MAIN), await compiled(yaml, TAG)];
+  assert.equal(onBranch.modules[0]!.condition?.under, 0);
+  assert.equal(onBranch.modules[1]!.action.type, 'steps');
+  assert.match(JSON.stringify(onTag.modules[1]!.action), /did not run/);
+});
