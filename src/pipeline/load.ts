@@ -17,7 +17,7 @@ import { decodeText } from './text/decode-text.ts';
 import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
 import { NOWHERE, Problems, refuseFile } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
-import { baseDirectory, currentBoundary, readFile, stat } from './files/disk.ts';
+import { baseDirectory, currentBoundary, readFile, stat } from './disk.ts';
 
 export interface PipelineText {
   /** The pipeline in YAML or JSON. */

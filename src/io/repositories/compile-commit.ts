@@ -16,7 +16,7 @@ import { compileRun } from '../../pipeline/compile/compile.ts';
 import { withOrigin } from '../../pipeline/compile/origin.ts';
 import type { GitDetail } from '../../pipeline/expressions/git-values.ts';
 import type { PipelineOn } from '../../pipeline/fields/pipeline/on/on.ts';
-import { allowedPath, confinedTo } from '../../pipeline/files/disk.ts';
+import { allowedPath, confinedTo } from '../../pipeline/disk.ts';
 import { isWithin } from '../../pipeline/files/links.ts';
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 import { isLfsPointer } from '../../pipeline/files/source-warnings.ts';

@@ -21,7 +21,7 @@ import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
 import { filesIn } from '../files/selected-files.ts';
-import { createReadStream } from '../files/disk.ts';
+import { createReadStream } from '../disk.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;

@@ -11,7 +11,7 @@ import { isFile } from '../reusable/load.ts';
 import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
-import { currentBoundary } from '../files/disk.ts';
+import { currentBoundary } from '../disk.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
 
 export interface FunctionFileOptions {

@@ -12,13 +12,20 @@ export const gitDetails = {
 export type GitDetail = (typeof gitDetails)[keyof typeof gitDetails];
 
 /** These are known to be empty unless a followed repository has started the run. */
-export const eventNames: readonly string[] = [
-  'event',
-  'pull-request',
-  'head-branch',
-  'base-branch',
-  'fork',
-];
+export function eventValues({
+  event,
+  pullRequest,
+}: Partial<GitFacts>): Readonly<Record<string, string | number | boolean>> {
+  return {
+    event: event ?? '',
+    'pull-request': pullRequest?.number ?? '',
+    'head-branch': pullRequest?.head ?? '',
+    'base-branch': pullRequest?.base ?? '',
+    fork: pullRequest?.isFork ?? false,
+  };
+}
+
+export const eventNames: readonly string[] = Object.keys(eventValues({}));
 
 export const gitNames: readonly string[] = [
   'branch',
@@ -31,7 +38,7 @@ export const gitNames: readonly string[] = [
 ];
 
 export function gitValues(facts: GitFacts): Readonly<Record<string, string | number | boolean>> {
-  const { branch, tag, commit, dirty, event = '', pullRequest } = facts;
+  const { branch, tag, commit, dirty } = facts;
   const details = Object.entries(gitDetails).map(
     ([name, key]) => [name, facts[key] ?? ''] as const,
   );
@@ -42,11 +49,7 @@ export function gitValues(facts: GitFacts): Readonly<Record<string, string | num
     dirty,
     ...Object.fromEntries(details),
     ref: facts.ref || (branch === '' ? tag && `refs/tags/${tag}` : `refs/heads/${branch}`),
-    event,
-    'pull-request': pullRequest?.number ?? '',
-    'head-branch': pullRequest?.head ?? '',
-    'base-branch': pullRequest?.base ?? '',
-    fork: pullRequest?.isFork ?? false,
+    ...eventValues(facts),
   };
 }
 

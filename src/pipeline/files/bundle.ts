@@ -9,7 +9,7 @@ import { decodeText } from '../text/decode-text.ts';
 import { BUNDLE_BYTES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 import { boundaryPlugins, confinedFailure } from './confined-bundler.ts';
-import { readFile } from './disk.ts';
+import { readFile } from '../disk.ts';
 
 export interface Bundle {
   /** The SHA-256 of `source`, in hex. */

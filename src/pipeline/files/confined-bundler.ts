@@ -3,7 +3,7 @@ import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, Plugin } from 'esbuild';
 import { errorMessage, SkeinError, tryOr } from '../../errors.ts';
-import { allowedPath, confinedTo, currentBoundary, existsSync, readFile } from './disk.ts';
+import { allowedPath, confinedTo, currentBoundary, existsSync, readFile } from '../disk.ts';
 
 export function boundaryPlugins(): Plugin[] {
   const boundary = currentBoundary();

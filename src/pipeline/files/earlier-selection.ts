@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { rebased } from './ignore-patterns.ts';
 import { IgnoreRules, matcherOf, patternFrom, splitGlob } from './ignore-rules.ts';
 import { toSlashes } from './source-filter.ts';
-import { existsSync, lstatSync, readdirSync } from './disk.ts';
+import { existsSync, lstatSync, readdirSync } from '../disk.ts';
 
 const ENTRIES_PER_TURN = 500;
 /**

@@ -16,7 +16,7 @@ import {
   isEnvironmentPath,
   parseEnvironment,
 } from '../fields/module/action/read-packages.ts';
-import { readFile } from './disk.ts';
+import { readFile } from '../disk.ts';
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 

@@ -22,7 +22,7 @@ import {
   readdir,
   realpathSync,
   statSync,
-} from './disk.ts';
+} from '../disk.ts';
 
 /**
  * A local file and its metadata at the time it was found. The upload fails if the file changes

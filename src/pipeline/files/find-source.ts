@@ -19,7 +19,7 @@ import { selectionNotices } from './selection-notices.ts';
 import { BY_OUT, SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
 import { contentWarnings, isLfsPointer, listOfPaths } from './source-warnings.ts';
-import { accessSync, allowedPath, lstatSync, readlinkSync } from './disk.ts';
+import { accessSync, allowedPath, lstatSync, readlinkSync } from '../disk.ts';
 
 /** A local source file and its metadata at the time it was found. */
 export interface LocalFile {

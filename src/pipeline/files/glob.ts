@@ -14,7 +14,7 @@ import {
   type Alternative,
   type PathMatcher,
 } from '../../core/patterns/pattern.ts';
-import { lstat, readdir } from './disk.ts';
+import { lstat, readdir } from '../disk.ts';
 
 export type FileKind = Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>;
 

@@ -8,7 +8,7 @@ import ignore, { type Ignore } from 'ignore';
 import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
 import { IGNORES_CASE } from './glob.ts';
 import { IGNORED_BY_DEFAULT, patternsIn, rebased } from './ignore-patterns.ts';
-import { existsSync, readFileSync, statSync } from './disk.ts';
+import { existsSync, readFileSync, statSync } from '../disk.ts';
 
 const options = { ignorecase: IGNORES_CASE };
 

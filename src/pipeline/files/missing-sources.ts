@@ -13,7 +13,7 @@ import { scanShell } from '../shell/scanner.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
-import { existsSync, lstatSync } from './disk.ts';
+import { existsSync, lstatSync } from '../disk.ts';
 
 /** Programs that run the file named by their first non-option argument. */
 const interpreters = new RegExp(`^(?:${interpreterPattern('missing-sources')}|source|[.])$`);

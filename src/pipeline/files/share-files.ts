@@ -7,7 +7,7 @@ import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
 import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
-import { existsSync } from './disk.ts';
+import { existsSync } from '../disk.ts';
 
 interface Wanted {
   /** With `any`, the result is a tree unless the path names one file. */

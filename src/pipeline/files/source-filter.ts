@@ -10,7 +10,7 @@ import { globalIgnoreFile, VisibleFiles } from '../git/visible-files.ts';
 import { quote } from '../text/problems.ts';
 import { exclusionsFrom, IgnoreRules, type GitView } from './ignore-rules.ts';
 import { SourceProblem } from './source-problem.ts';
-import { readdirSync } from './disk.ts';
+import { readdirSync } from '../disk.ts';
 
 /** What excludes an entry, if it is not an ignore file. */
 export const BY_SOURCE = '`source`';

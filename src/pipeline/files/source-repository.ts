@@ -6,7 +6,7 @@ import { sizeText } from '../../core/text/size.ts';
 import { writeRepository } from '../git/portable-repository.ts';
 import { checkoutOf, GitFailure } from '../git/run-git.ts';
 import { SOURCE_BYTES_MAX } from '../limits.ts';
-import { currentBoundary } from './disk.ts';
+import { currentBoundary } from '../disk.ts';
 import type { FoundSource } from './find-source.ts';
 import { toSlashes } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';

@@ -1,7 +1,7 @@
 /** Detects source files that are probably not what the user expects. */
 import { commaList } from '../../core/text/list.ts';
 import { printable, quote } from '../text/problems.ts';
-import { readFileSync } from './disk.ts';
+import { readFileSync } from '../disk.ts';
 
 /** The maximum number of files that a message lists. */
 const NAMED_MAX = 3;

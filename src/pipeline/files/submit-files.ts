@@ -24,7 +24,7 @@ import {
 import type { BlobPlace } from './param-files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { listGiven, type Lister } from './share-files.ts';
-import { accessSync, open } from './disk.ts';
+import { accessSync, open } from '../disk.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {

@@ -4,7 +4,7 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
-import { currentBoundary } from './disk.ts';
+import { currentBoundary } from '../disk.ts';
 import { findSource, type FoundSource, type LocalFile, type SourceOptions } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { findInCheckout } from './remote-source.ts';

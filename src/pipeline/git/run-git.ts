@@ -5,7 +5,7 @@ import path from 'node:path';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
 import { tryOr } from '../../errors.ts';
 import { failureText, runProgram } from '../../process/run-program.ts';
-import { allowedPath, currentBoundary } from '../files/disk.ts';
+import { allowedPath, currentBoundary } from '../disk.ts';
 
 /** git is stopped if it prints more than this, or runs for longer. */
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;

@@ -5,12 +5,17 @@ import { SkeinError } from '../../errors.ts';
 import type { Json } from '../../records/json.ts';
 import type { GitFacts } from '../../records/run.ts';
 import { Scope } from '../expressions/expressions.ts';
-import { eventNames, gitNames, gitValues, whyUnknown } from '../expressions/git-values.ts';
+import {
+  eventNames,
+  eventValues,
+  gitNames,
+  gitValues,
+  whyUnknown,
+} from '../expressions/git-values.ts';
 import { Meter } from '../expressions/meter.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { parseExpression, parseTemplate, childrenOf } from '../expressions/syntax.ts';
 import { dataOf, LazyMap, textOf, type Value } from '../expressions/values.ts';
-import { NO_CHECKOUT } from '../git/facts.ts';
 import { quote } from '../text/problems.ts';
 import { paramValue } from './resolve.ts';
 import {
@@ -61,7 +66,7 @@ export function computedDefault(
     );
   provide('git', gitNames, (key) => {
     if (typeof git === 'string')
-      return eventNames.includes(key) ? gitValues(NO_CHECKOUT)[key]! : stop({ unknown: git });
+      return eventNames.includes(key) ? eventValues({})[key]! : stop({ unknown: git });
     const why = whyUnknown(key, git);
     if (why !== undefined) stop({ unknown: `its default reads \`git.${key}\`, but ${why}` });
     return gitValues(git)[key]!;

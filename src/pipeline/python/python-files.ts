@@ -1,7 +1,7 @@
 /** Where the Python bundler reads from: the local disk, or files that arrived with a request. */
 import path from 'node:path';
 import { isPythonPath } from '../fields/module/action/action.ts';
-import { readFile, readdir, stat } from '../files/disk.ts';
+import { readFile, readdir, stat } from '../disk.ts';
 
 /** Paths are absolute. */
 export interface PythonFiles {

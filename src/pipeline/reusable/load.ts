@@ -10,7 +10,7 @@ import type { Pipeline } from '../model.ts';
 import { entryOf, type InputMap, type InputNode } from '../text/input.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 import { suggestFile } from './suggest-file.ts';
-import { stat } from '../files/disk.ts';
+import { stat } from '../disk.ts';
 
 /** The reusable pipelines, by their path as written in `uses`. */
 export type ReusablePipelines = ReadonlyMap<string, Pipeline>;

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { didYouMean } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
-import { readdir } from '../files/disk.ts';
+import { readdir } from '../disk.ts';
 
 /**
  * Returns a "did you mean" hint with a similarly named file in the same directory, or undefined if

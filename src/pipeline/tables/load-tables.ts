@@ -20,7 +20,7 @@ import { readTable } from './read/read-table.ts';
 import { TABLE_BYTES_MAX, TableProblem } from './read/table.ts';
 import { withRowFiles } from './row-files.ts';
 import { usedColumns } from './used-columns.ts';
-import { readFile } from '../files/disk.ts';
+import { readFile } from '../disk.ts';
 
 export interface TableSources extends GivenParams {
   readonly wanted: readonly ParamFiles[];

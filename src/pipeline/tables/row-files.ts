@@ -17,7 +17,7 @@ import { readGivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { fileColumnsOf, type TableSpec } from '../params/table-spec.ts';
 import { TableProblem, type Table } from './read/table.ts';
-import { accessSync, statSync } from '../files/disk.ts';
+import { accessSync, statSync } from '../disk.ts';
 
 /** What the paths in a table are resolved against. */
 export interface TableSite {

@@ -241,7 +241,7 @@ test(
     const app = checkout(folder, 'app', {
       ...Object.fromEntries(cases.map(([text], at) => [`${at}.yaml`, text])),
       'ci/import.ts': `export { default } from "${out}/k.json";`,
-      'map.ts': `export default 1;\n//# ${'sourceMappingURL'}=${up}/k.json`,
+      'map.ts': `export default 1;\n//# sourceMappingURL=${up}/k.json`,
       'config/f.ts': 'export default 1;',
       'config/tsconfig.json': JSON.stringify({ extends: `${out}/key` }),
       'ci/bad.yaml': 'modules:\n  a: { rum: x }',

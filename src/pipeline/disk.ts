@@ -5,8 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import fs from 'node:fs';
 import path from 'node:path';
-import { SkeinError, tryOr } from '../../errors.ts';
-import { isWithin } from './links.ts';
+import { SkeinError, tryOr } from '../errors.ts';
 
 export interface Boundary {
   /** The real path of the checkout. */
@@ -42,10 +41,11 @@ export function allowedPath(file: string, access: Access): string {
   const boundary = currentBoundary();
   if (boundary === undefined) return file;
   const { root, pointers } = boundary;
+  const isInside = (each: string): boolean => (each + path.sep).startsWith(root + path.sep);
   const place = path.resolve(root, file);
   const followed = access === 'entry' && place !== root ? path.dirname(place) : place;
-  const real = isWithin(root, place) ? nearestReal(followed) : place;
-  if (!isWithin(root, real))
+  const real = isInside(place) ? nearestReal(followed) : place;
+  if (!isInside(real))
     throw new SkeinError('PIPELINE_INVALID', 'the path leads outside the repository');
   if (access === 'content' && pointers.has(real))
     throw new SkeinError(
