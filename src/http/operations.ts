@@ -10,6 +10,7 @@ import { hookOperations } from './automation/hooks.ts';
 import { receiverOperations } from './automation/receivers.ts';
 import { secretOperations } from './automation/secrets.ts';
 import { backfillOperations } from './automation/backfills.ts';
+import { repositoryOperations } from './automation/repositories.ts';
 import { triggerOperations } from './automation/triggers.ts';
 import { clientOperations } from './client/client-route.ts';
 import { compatOperations } from './compat/routes.ts';
@@ -59,6 +60,7 @@ export const operations = [
   ...placementOperations,
   ...retentionOperations,
   ...triggerOperations,
+  ...repositoryOperations,
   ...backfillOperations,
   ...nodeOperations,
   ...linkOperations,

@@ -3,6 +3,7 @@ import type { NodeId } from '../core/lib/ids.ts';
 import type { NodeOptions } from '../options.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { NodeApi } from '../runtime/api.ts';
+import type { Followed, FollowRequest } from './automation/follow-types.ts';
 import type { NodeBlobs } from './blobs/node-blobs.ts';
 
 /**
@@ -53,6 +54,8 @@ export interface RunningNode {
   readonly newHttpToken?: string;
   readonly socketPath: string;
   readonly dataDir: string;
+  /** Adds or updates a trigger that follows a repository, as `skein trigger add --repo` does. */
+  follow?(request: FollowRequest): Promise<Followed>;
   /** Stops the node. Idempotent; `now` overrides a `drain` in progress. */
   stop(mode: StopMode): Promise<void>;
   /** Resolves when the node has stopped for any reason. Never rejects. */

@@ -24,6 +24,7 @@ import { createNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
+import { follower } from './automation/follow.ts';
 import { triggerCompiler } from './automation/trigger-compiler.ts';
 import { programName } from './program-name.ts';
 import { COMMIT, VERSION } from '../version.ts';
@@ -250,6 +251,13 @@ async function assemble(
   const receiving = { triggers: api.triggers, blobs, observer, node: name, secretOf };
   const webhooks = await startWebhooks(receiving, options, basis.certificate);
   opened.push(() => webhooks.close());
+  const secrets = new ClusterSecrets(runtime);
+  // The first address is the one for this host, so the second suits other people better.
+  const urls = () => ({
+    web: runtime.context.capabilities.httpUrls?.slice(0, 2).at(-1),
+    hooks: webhooks.url,
+  });
+  const follow = follower({ triggers: api.triggers, repositories, secrets, secretOf, urls });
   const auditOutbox = new AuditOutbox(runtime, auditFile(dataDir.path));
   const http =
     access === undefined
@@ -289,7 +297,8 @@ async function assemble(
           sessionSecret: basis.identity.privateKey.raw,
           clusterAccess: new ClusterAccess(runtime, auditOutbox),
           httpWorkers: runtime.httpWorkers,
-          secrets: new ClusterSecrets(runtime),
+          secrets,
+          follow,
           isTrusted: access.isTrusted,
           userOf: access.userOf,
           traceRatio: basis.traces?.ratio,
@@ -344,6 +353,7 @@ async function assemble(
     ...(access?.newToken === undefined ? {} : { newHttpToken: access.newToken }),
     socketPath: dataDir.socketPath,
     dataDir: dataDir.path,
+    follow: (request) => follow(request, name),
     stop: stopper(parts, exit.resolve, closed),
     exited: exit.promise,
   };

@@ -12,6 +12,7 @@ import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { auditEntries } from '../../src/core/cell/state/audit.ts';
 import { isAudited } from '../../src/http/auth/audit-hook.ts';
 import { operations } from '../../src/http/operations.ts';
+import { follower } from '../../src/io/automation/follow.ts';
 import { ClusterAccess } from '../../src/runtime/client/cluster-access.ts';
 import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
@@ -55,7 +56,17 @@ function entriesOf(node: SimNode): string[] {
 function serveWithoutFollowUp(cluster: Cluster, node: SimNode) {
   const clusterAccess = new ClusterAccess(node.runtime!);
   clusterAccess.record = async () => undefined;
-  return serve(cluster, node, { clusterAccess });
+  const follow = follower({
+    triggers: createNodeApi(node.runtime!).triggers,
+    repositories: {
+      list: async () => ({ defaultBranch: '', refs: [], pullRequests: [] }),
+      prepare: () => assert.fail('the repository is empty'),
+    },
+    secrets: { limitOf: async () => undefined },
+    secretOf: async () => '',
+    urls: () => ({}),
+  });
+  return serve(cluster, node, { clusterAccess, follow });
 }
 
 test('every audited route commits its entry together with its write [full]', async () => {
@@ -109,6 +120,7 @@ test('every audited route commits its entry together with its write [full]', asy
   await check(`POST ${trigger}/backfills`, 'triggers.backfill t', { from, includeUnknown: true });
   await check(`POST ${trigger}/backfills:cancel`, 'triggers.cancelBackfill t');
   await check(`DELETE ${trigger}`, 'triggers.remove t');
+  await check('POST /api/v1/triggers:follow', 'triggers.add app', { url: '/app.git', pollMs: 0 });
 
   for (const verb of ['pause', 'resume']) {
     await check(`POST /api/v1/queue:${verb}`, `queue.${verb}`);

@@ -22,13 +22,14 @@ export function checkScope({ name, limits }: Identity, { role, scoped }: Require
 
 /**
  * Checks the start of a trigger. A parameter can choose a command, an image or a condition, so the
- * token must name each one that it sets.
+ * token must name each one that it sets. A ref chooses the whole pipeline.
  * @throws SkeinError UNAUTHORISED
  */
 export function checkStart(
   { name, limits }: Identity,
   trigger: Pick<TriggerView, 'name' | 'sameName'>,
   params: object = {},
+  ref?: string,
 ): void {
   const scope = limits?.scope;
   if (scope === undefined) return;
@@ -39,6 +40,10 @@ export function checkStart(
       `A merge has left several triggers named ${trigger.name}, so the token ${name} applies to none of them`,
       { hint: 'Ask an administrator to keep only one, with `skein trigger remove ID`.' },
     );
+  if (ref !== undefined)
+    throw new SkeinError('UNAUTHORISED', `The token ${name} may start only the default branch`, {
+      hint: 'Omit --ref, or ask an administrator for a runner token without a scope.',
+    });
   const param = Object.keys(params).find((one) => !scope.params.includes(one));
   if (param !== undefined)
     throw new SkeinError(

@@ -5,6 +5,11 @@ import { nextTimes } from '../../core/schedule/cron.ts';
 import { dayRuleWarnings } from '../../core/schedule/day-rule.ts';
 import { registeredParams } from '../../pipeline/compile/origin.ts';
 import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts';
+import {
+  repositorySettings,
+  type RepositorySettings,
+} from '../../records/automation/repository.ts';
+import { schemaOf } from '../../records/json-schema.ts';
 import { skipReasons } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../../runtime/api.ts';
 import {
@@ -63,6 +68,9 @@ const summaryShape = {
       overlap: z.string(),
       catchUpMs: count,
       expectMs: count.exactOptional(),
+      repository: (
+        schemaOf(repositorySettings, z.never()) as z.ZodType<RepositorySettings, RepositorySettings>
+      ).exactOptional(),
     })
     .meta({ description: 'The settings under `on`' }),
   paused: z.strictObject({ reason: z.string(), by: z.string(), at: time }).nullable(),
@@ -90,6 +98,17 @@ const summaryShape = {
     })
     .exactOptional()
     .meta({ description: 'The state of `on.files`' }),
+  repository: z
+    .strictObject({
+      queued: count.meta({ description: 'The number of commits that wait to be fetched' }),
+      queue: z
+        .array(z.strictObject({ event: z.string(), ref: z.string(), commit: z.string() }))
+        .meta({ description: 'The first of them' }),
+      pollProblem: z.string().meta({ description: 'Why the last poll failed, or empty' }),
+      warnings: z.array(z.string()),
+    })
+    .exactOptional()
+    .meta({ description: 'The state of a followed repository' }),
   problems: z
     .array(z.strictObject(triggerProblemShape))
     .exactOptional()
@@ -128,7 +147,7 @@ export const triggerSchema = z
 export type TriggerJson = z.infer<typeof triggerSchema>;
 
 export function presentTriggerSummary(
-  { by, on, last, lastFired, succeededAt, ...trigger }: TriggerSummary,
+  { by, on, last, lastFired, succeededAt, repository, ...trigger }: TriggerSummary,
   now: number,
   nextCount = 1,
 ): TriggerSummaryJson {
@@ -137,6 +156,18 @@ export function presentTriggerSummary(
   const view = declaredFields(summarySchema, {
     ...trigger,
     ...(warnings.length > 0 && { warnings }),
+    ...(repository && {
+      repository: {
+        queued: repository.queued,
+        queue: repository.queue.map(({ event, revision: { ref, commit } }) => ({
+          event,
+          ref,
+          commit,
+        })),
+        pollProblem: repository.pollProblem,
+        warnings: repository.warnings,
+      },
+    }),
     updatedBy: by,
     on: { ...on, catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
     next: next.map((at) => timeText(at)!),
@@ -148,7 +179,8 @@ export function presentTriggerSummary(
 }
 
 export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
-  const params = registeredParams(trigger.spec, trigger.placeholders);
+  const params =
+    trigger.on.repository?.params ?? registeredParams(trigger.spec, trigger.placeholders);
   return {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
     pipeline: trigger.spec.name,

@@ -4,6 +4,8 @@ import * as z from 'zod';
 import { isSourceParam } from '../../core/cell/spec/source.ts';
 import { summaryModule } from '../../core/cell/spec/summary-spec.ts';
 import { SkeinError } from '../../errors.ts';
+import { paramsAsText } from '../../pipeline/params/as-text.ts';
+import { REF_LENGTH_MAX } from '../../pipeline/text/ref-names.ts';
 import { PARAMS_MAX } from '../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../pipeline/compile/trigger-name.ts';
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../records/automation/secret.ts';
@@ -12,7 +14,7 @@ import { triggerSettings, type TriggerSettings } from '../../records/automation/
 import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
-import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
+import { fireTrigger, triggersOf, withStoredPipeline } from '../../io/automation/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
 import { checkNoSlotLimit, checkStart } from '../auth/token-scope.ts';
 import { authoredView, textOfRun } from '../routes/run-origin.ts';
@@ -67,6 +69,9 @@ const addBodySchema = z
       description: 'The parameters in `spec` whose values are not from defaults. By default, all',
     }),
   })
+  .refine(({ on }) => on?.repository === undefined, {
+    message: 'to follow a repository, use POST /api/v1/triggers:follow',
+  })
   .refine(
     ({ on = ONLY_BY_HAND, placeholders = [] }) =>
       !(on.schedule[0] && placeholders[0]) || placeholders.some(isSourceParam),
@@ -103,6 +108,12 @@ export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
 const runBodySchema = z
   .strictObject({
     params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
+    ref: z
+      .string()
+      .min(1)
+      .max(REF_LENGTH_MAX)
+      .exactOptional()
+      .meta({ description: 'The branch, tag or `pull/NUMBER` of a followed repository' }),
     expectedVersion: z.string().min(1).max(64).exactOptional().meta({
       description: 'The `version` that the trigger must have when the run starts',
     }),
@@ -157,7 +168,9 @@ export const triggerOperations = [
     summary: 'Get the pipeline file of a trigger',
     answer: pipelineSchema,
     handle: async ({ api, blobs }, { params, query }) => {
-      const { spec } = await triggersOf(api).get(params.trigger, readOptions(api, query));
+      const { spec } = withStoredPipeline(
+        await triggersOf(api).get(params.trigger, readOptions(api, query)),
+      );
       return { text: (await textOfRun(spec, blobs)) ?? null, ...(await authoredView(spec, blobs)) };
     },
   }),
@@ -203,18 +216,32 @@ export const triggerOperations = [
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
       const triggers = triggersOf(api);
       const trigger = await triggers.get(params.trigger);
-      checkStart(callerOf(request), trigger, body?.params);
+      checkStart(callerOf(request), trigger, body?.params, body?.ref);
       const { requestKey = randomUUID(), isAbandoned } = write;
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
-      const { expectedVersion, ...changes } = body ?? {};
-      const answer = await fireTrigger(
-        triggers,
-        blobs,
-        trigger,
-        { occasion, by, isAbandoned, expectedVersion },
-        { ...changes, plainParams: plainParamsOf(request), secretOf },
-      );
+      const { expectedVersion, ref, ...changes } = body ?? {};
+      if (ref !== undefined && trigger.on.repository === undefined)
+        throw new SkeinError('REQUEST_INVALID', `trigger ${trigger.name} follows no repository`, {
+          hint: 'Omit --ref.',
+        });
+      const answer = trigger.on.repository
+        ? await triggers.build!({
+            trigger: trigger.id,
+            ...(expectedVersion && { version: expectedVersion }),
+            ...(ref && { ref }),
+            params: paramsAsText(changes.params ?? {}),
+            requestKey,
+            by,
+            isAbandoned,
+          })
+        : await fireTrigger(
+            triggers,
+            blobs,
+            trigger,
+            { occasion, by, isAbandoned, expectedVersion },
+            { ...changes, plainParams: plainParamsOf(request), secretOf },
+          );
       if (answer.outcome === 'skipped')
         throw new SkeinError(
           'REQUEST_INVALID',

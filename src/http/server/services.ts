@@ -4,6 +4,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Observer } from '../../ports/observer.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
+import type { Follow } from '../../io/automation/follow.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';
 import type { ServedApi } from '../../runtime/node-api.ts';
@@ -145,6 +146,11 @@ export interface HttpInit {
    * @default they are refused
    */
   readonly webhooks?: WebhookReceiver;
+  /**
+   * Registers a followed repository.
+   * @default such requests are refused
+   */
+  readonly follow?: Follow;
   /** Reads a secret that the node itself needs. The value must never reach a response. */
   readonly secretOf?: SecretReader;
   /**

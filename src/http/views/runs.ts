@@ -105,6 +105,14 @@ export const runSummaryShape = {
       message: z.string().exactOptional().meta({
         description: 'The first line of the commit message, if the pipeline reads `git.message`',
       }),
+      event: z
+        .enum(['push', 'tag', 'pull-request', 'schedule', 'manual'])
+        .exactOptional()
+        .meta({ description: 'Why a followed repository started the run' }),
+      pullRequest: z
+        .strictObject({ number: count, head: z.string(), base: z.string(), isFork: z.boolean() })
+        .exactOptional()
+        .meta({ description: 'The pull request, which proposes the branch `head` for `base`' }),
     })
     .exactOptional()
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
@@ -144,12 +152,9 @@ const logRef = z
     size: count,
     cut: count.meta({ description: 'Number of bytes dropped from the log' }),
     cutAt: count,
-    summary: z
-      .strictObject({ cid: z.string(), size: count })
-      .exactOptional()
-      .meta({
-        description: 'The blob with the Markdown that the module wrote to `$SKEIN_SUMMARY`',
-      }),
+    summary: z.strictObject({ cid: z.string(), size: count }).exactOptional().meta({
+      description: 'The blob with the Markdown that the module wrote to `$SKEIN_SUMMARY`',
+    }),
   })
   .nullable()
   .meta({ description: 'The blob with the full log; null if `tail` is the full log' });

@@ -32,6 +32,20 @@ export function triggersOf({ triggers }: NodeApi): TriggerApi {
 }
 
 /**
+ * Returns a trigger whose `spec` is a real pipeline.
+ * @throws SkeinError REQUEST_INVALID if it follows a repository, and so has only a stand-in.
+ */
+export function withStoredPipeline(trigger: TriggerView): TriggerView {
+  const { repository } = trigger.on;
+  if (repository === undefined) return trigger;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `The trigger ${trigger.name} stores no pipeline: it runs ${repository.file} of each commit in ${repository.url}`,
+    { status: 409, hint: 'To change its settings, run `skein trigger add --repo` again.' },
+  );
+}
+
+/**
  * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
  * something or the registered run has placeholders or files on a share.
  * @throws SkeinError TRIGGER_CHANGED if the trigger does not have `expectedVersion`, and as
@@ -45,7 +59,7 @@ export async function fireTrigger(
   { secretOf, ...changes }: Occasional = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {
-    const { name, id, version, spec, placeholders = [] } = trigger;
+    const { name, id, version, spec, placeholders = [] } = withStoredPipeline(trigger);
     if (version !== (expectedVersion ?? version))
       return earlierAnswer(triggers, {
         ...request,

@@ -2,6 +2,7 @@
 import { isSkeinError } from '../../errors.ts';
 import { SECRET_REFERENCE } from '../../records/automation/notifications.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
+import { secretsOfRepository } from './follow-settings.ts';
 
 /** Returns the names of the triggers that use the secret, sorted. */
 export async function triggersUsing(triggers: TriggerApi, secret: string): Promise<string[]> {
@@ -32,6 +33,7 @@ function secretsOf({ on, sourceSecret, spec }: TriggerView): string[] {
   return [
     on.webhook?.secret,
     sourceSecret,
+    ...(on.repository ? secretsOfRepository(on.repository) : []),
     ...spec.modules.flatMap(({ secrets }) => secrets ?? []),
     ...references.map(([, name]) => name),
   ].filter((name) => name !== undefined);

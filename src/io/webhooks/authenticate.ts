@@ -1,6 +1,7 @@
 /** Finds the webhook that a delivery is for, without telling strangers which triggers exist. */
 import { randomBytes } from 'node:crypto';
 import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { Forge } from '../../records/automation/repository.ts';
 import type { WebhookSettings } from '../../records/automation/webhook.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
 import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
@@ -18,9 +19,14 @@ export interface AuthenticateInit {
   readonly onVerdict: (trigger: TriggerView, isValid: boolean) => void;
 }
 
-export interface Authenticated {
+/** The webhook of a followed repository. */
+interface RepositoryHook extends Pick<WebhookSettings, 'provider' | 'secret'> {
+  readonly forge: Forge;
+}
+
+export interface Authenticated<Settings = WebhookSettings | RepositoryHook> {
   readonly trigger: TriggerView;
-  readonly settings: WebhookSettings;
+  readonly settings: Settings;
   /** Identifies the delivery and its redeliveries. */
   readonly id: string;
   /** The sender's address, for the audit log. */
@@ -39,7 +45,7 @@ export async function authenticate(
     if (error.data['status'] !== 404) onProblem(error.message);
     return undefined;
   });
-  const settings = trigger?.on.webhook;
+  const settings = trigger && webhookOf(trigger);
   // An unknown name goes through the same steps, so that it takes about as long.
   const secret = await secretOf(settings?.secret ?? '', trigger).catch((error: unknown) => {
     if (!isSkeinError(error, 'SECRET_UNAVAILABLE')) throw error;
@@ -59,6 +65,12 @@ export async function authenticate(
     `The timestamp of the delivery is more than ${DELIVERY_AGE_MS_MAX / 60_000} minutes from this node's time`,
     { hint: 'Sign it again, and check the clocks of the sender and the node.' },
   );
+}
+
+function webhookOf({ on }: TriggerView): Authenticated['settings'] | undefined {
+  if (on.repository === undefined) return on.webhook;
+  const { forge, webhookSecret: secret } = on.repository;
+  return forge && secret !== '' ? { provider: forge.kind, secret, forge } : undefined;
 }
 
 export function notAuthenticated(): SkeinError {

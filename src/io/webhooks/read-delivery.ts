@@ -57,11 +57,18 @@ export function readDelivery(
 }
 
 /** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
-function parse(payload: Uint8Array, read: (text: string) => Json = JSON.parse): Json | undefined {
+export function parse(
+  payload: Uint8Array,
+  read: (text: string) => Json = JSON.parse,
+): Json | undefined {
   return tryOr(() => read(new TextDecoder().decode(payload)), undefined);
 }
 
-function eventOf(provider: WebhookProvider, delivery: Delivery, json: Json | undefined): string {
+export function eventOf(
+  provider: WebhookProvider,
+  delivery: Delivery,
+  json: Json | undefined,
+): string {
   const named = (path: string): string => {
     const value = fieldOf(json, path);
     return typeof value === 'string' ? value : '';

@@ -7,20 +7,31 @@ import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import { errorMessage, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { isObjectId } from '../../pipeline/text/ref-names.ts';
+import type { Forge } from '../../records/automation/repository.ts';
+import type { WebhookSettings } from '../../records/automation/webhook.ts';
 import { COMPILE_RETRY_MS_MAX } from '../../records/automation/trigger-limits.ts';
 import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
 import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
+import { revisionsOfDelivery, textOf } from '../forges/revisions.ts';
 import {
   authenticate,
   notAuthenticated,
   type Authenticated,
   type AuthenticateInit,
 } from './authenticate.ts';
-import type { Delivery } from './delivery.ts';
+import { payloadOf, type Delivery } from './delivery.ts';
 import { DELIVERIES_PENDING_MAX, DELIVERY_ANSWER_MS, DELIVERY_RETRY_MS_MAX } from './limits.ts';
-import { pushedRefOf, readDelivery, type Push, type WantedDelivery } from './read-delivery.ts';
+import {
+  eventOf,
+  parse,
+  pushedRefOf,
+  readDelivery,
+  type Push,
+  type WantedDelivery,
+} from './read-delivery.ts';
 import { SignatureRecord } from './signature-record.ts';
 
 export interface ReceiverInit {
@@ -102,13 +113,25 @@ export class WebhookReceiver {
     };
     for (let restarts = 0; ; restarts++) {
       const hook = await this.#retried(() => authenticate(init, name, delivery, receivedAtMs));
+      const { settings } = hook;
+      if ('forge' in settings) {
+        const reported = await this.#report(hook, settings.forge, delivery).catch(
+          (error: unknown) => {
+            this.#warn(`a delivery for trigger ${name} was refused: ${errorMessage(error)}`);
+            throw error;
+          },
+        );
+        if (reported !== 'changed') return reported;
+        if (restarts < RESTARTS_MAX) continue;
+        throw new SkeinError('TRIGGER_CHANGED', 'the trigger was edited in the meantime');
+      }
       let answer: FireAnswer;
       let push: Push | undefined;
       try {
-        const wanted = readDelivery(hook.settings, delivery);
+        const wanted = readDelivery(settings, delivery);
         if (typeof wanted === 'string') return { status: 'ignored', reason: wanted };
         push = wanted.push;
-        answer = await this.#enqueue(hook, wanted, onRecorded);
+        answer = await this.#enqueue({ ...hook, settings }, wanted, onRecorded);
         if (answer.outcome === 'skipped' && answer.reason === 'changed') {
           if (restarts < RESTARTS_MAX) continue;
           throw new SkeinError('REQUEST_INVALID', answer.message, { status: 409 });
@@ -120,9 +143,31 @@ export class WebhookReceiver {
     }
   }
 
+  /** Stores the revisions of a delivery for a followed repository. The leader then builds them. */
+  async #report(
+    { trigger }: Authenticated,
+    forge: Forge,
+    delivery: Delivery,
+  ): Promise<DeliveryAnswer | 'changed'> {
+    const json = parse(payloadOf(delivery));
+    const revisions = revisionsOfDelivery(forge, eventOf(forge.kind, delivery, json), json);
+    if (typeof revisions === 'string') return { status: 'ignored', reason: revisions };
+    const before = textOf(json, 'before');
+    const request = { trigger, revisions, ...(isObjectId(before) && { before }) };
+    const answer = await this.#retried(() => this.#init.triggers.report!(request));
+    if (answer === 'removed') throw notAuthenticated();
+    if (answer === 'changed') return answer;
+    return answer === 'known'
+      ? { status: 'ignored', reason: 'the cluster already knows of this change' }
+      : {
+          status: 'pending',
+          reason: 'the change is queued; `skein trigger view` shows the outcome',
+        };
+  }
+
   /** Runs start in the order of their deliveries, so that a slow fetch cannot put an old commit last. */
   #enqueue(
-    hook: Authenticated,
+    hook: Authenticated<WebhookSettings>,
     wanted: WantedDelivery,
     onRecorded: (work: string) => void,
   ): Promise<FireAnswer> {
@@ -144,7 +189,7 @@ export class WebhookReceiver {
   }
 
   async #start(
-    hook: Authenticated,
+    hook: Authenticated<WebhookSettings>,
     wanted: WantedDelivery,
     turn: Promise<unknown>,
     onRecorded: (work: string) => void,
@@ -178,7 +223,7 @@ export class WebhookReceiver {
 
   /** Returns undefined if the delivery changes nothing in the registered run. */
   async #compile(
-    { trigger, settings }: Authenticated,
+    { trigger, settings }: Authenticated<WebhookSettings>,
     { payload, params: mapped, plainParams, push }: WantedDelivery,
   ): Promise<RunSpec | undefined> {
     const { blobs, secretOf } = this.#init;

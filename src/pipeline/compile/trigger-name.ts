@@ -19,3 +19,9 @@ export function checkTriggerName(name: string): void {
     `Choose a name, for example with --name ${similar}.`,
   );
 }
+
+/** Returns the default name of a trigger that follows a repository: the end of its path. */
+export function nameOfRepository(url: string): string {
+  const last = url.split(/[/:]/).findLast((part) => part !== '' && part !== '.git') ?? '';
+  return last.replace(/\.git$/, '');
+}

@@ -51,7 +51,9 @@ function triggerSource(known: TriggerJson): Source {
   const trigger = known.id;
   const load = async () => {
     const current = await get('triggers/{trigger}', { trigger });
-    const { text } = await get('triggers/{trigger}/pipeline', { trigger });
+    const { text } = current.on.repository
+      ? { text: null }
+      : await get('triggers/{trigger}/pipeline', { trigger });
     return {
       text,
       file: current.file ?? '',
@@ -59,7 +61,8 @@ function triggerSource(known: TriggerJson): Source {
       version: current.version,
     };
   };
-  return { from: `triggers/${trigger}`, label: `Trigger ${known.name}`, load, trigger };
+  const label = `${known.on.repository ? 'Default branch of' : 'Trigger'} ${known.name}`;
+  return { from: `triggers/${trigger}`, label, load, trigger };
 }
 
 function runSource(known: HistoryRunJson): Source {

@@ -57,7 +57,12 @@ export function InProgress({
                 <div>
                   <RunLink run={run} />
                   <span class="sub clip">
-                    {[run.git?.branch, run.paramSummary].filter(Boolean).join(' · ') ||
+                    {[
+                      run.git?.pullRequest ? `#${run.git.pullRequest.number}` : run.git?.branch,
+                      run.paramSummary,
+                    ]
+                      .filter(Boolean)
+                      .join(' · ') ||
                       (run.startedBy && `Started by ${run.startedBy}`)}
                   </span>
                 </div>

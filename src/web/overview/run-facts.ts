@@ -11,9 +11,11 @@ export function elapsedMs({ submittedAt, finishedAt }: Times, now: number): numb
   return Math.max(0, Math.floor((now - start) / 1000) * 1000);
 }
 
-/** Returns the tag or branch and the commit, such as `main 0e53ee8`, or '' if there is none. */
+/** Returns the ref and the commit, such as `main 0e53ee8`, or '' if there is none. */
 export function commitText({ git }: Pick<RunSummaryJson, 'git'>): string {
-  return git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}`.trim() : '';
+  if (git === undefined) return '';
+  const ref = git.pullRequest ? `#${git.pullRequest.number}` : git.tag || git.branch;
+  return `${ref} ${git.commit.slice(0, 7)}`.trim();
 }
 
 /** Splits a run's `paramSummary` into names and values. */

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { roughDuration, shortDuration } from '../../core/text/duration.ts';
+import { pullRequestText } from '../../core/text/repository.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
@@ -118,6 +119,11 @@ export function OriginFacts({ run }: { run: Origin }) {
   return (
     <>
       <Trigger run={run} />
+      {git?.pullRequest && (
+        <Fact name="Pull request">
+          <bdi class="clip">{pullRequestText(git.pullRequest)}</bdi>
+        </Fact>
+      )}
       {git === undefined ? null : (
         <Fact name="Commit">
           <Icon name="commit" />
@@ -135,14 +141,17 @@ const triggerKinds: Readonly<Record<string, readonly [IconName, string] | undefi
   webhook: ['hook', 'Webhook'],
   files: ['folder', 'Watched directory'],
   manual: ['terminal', 'Manual'],
+  push: ['commit', 'Push'],
+  tag: ['commit', 'Tag'],
+  'pull-request': ['commit', 'Pull request'],
 };
 
-function Trigger({ run: { trigger, startedBy } }: { run: Origin }) {
+function Trigger({ run: { trigger, startedBy, git } }: { run: Origin }) {
   if (trigger === undefined && startedBy === undefined) return null;
   const [icon, word] =
     trigger === undefined
       ? (['terminal', 'Manual'] as const)
-      : (triggerKinds[trigger.kind] ?? ['hook', 'Trigger']);
+      : (triggerKinds[git?.event ?? trigger.kind] ?? ['hook', 'Trigger']);
   return (
     <Fact name="Trigger">
       <Icon name={icon} />

@@ -62,7 +62,7 @@ export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome
   const { outcome, reason = '', kind, time, result } = occasion;
   if (outcome === 'failed' || outcome === 'refused')
     return { occasion, state: 'failed', tone: 'bad', word: 'Not started', detail: reason };
-  if (outcome === 'paused')
+  if (outcome === 'paused' || outcome === 'ignored')
     return { occasion, state: 'skipped', tone: 'idle', word: 'Skipped', detail: reason };
   if (outcome !== 'fired')
     return { occasion, state: 'skipped', tone: 'warn', word: 'Skipped', detail: reason };

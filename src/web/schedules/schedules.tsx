@@ -1,10 +1,11 @@
-/** The Schedules page: schedules, webhooks and watched folders. */
+/** The Schedules page: schedules, repositories, webhooks and watched folders. */
 import { useSignal } from '@preact/signals';
 import { grouped } from '../../core/text/count.ts';
 import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
 import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { settingsOf } from './history.tsx';
@@ -20,7 +21,8 @@ const FormPart = lazy(() => import('./trigger-form.tsx'));
 
 export function Schedules() {
   const edit = query('edit');
-  if (edit === '' && query('new') === '') return <TriggerList />;
+  if ((edit === '' && query('new') === '') || query('tab') === 'repositories')
+    return <TriggerList />;
   const kind = triggerKinds.find(({ id }) => id === query('tab')) ?? triggerKinds[0]!;
   return (
     <FormPart>{({ TriggerForm }) => <TriggerForm key={edit} kind={kind} edit={edit} />}</FormPart>
@@ -41,9 +43,11 @@ function TriggerList() {
   return (
     <Page>
       <PageHeader title="Schedules">
-        <Button class="primary" icon="plus" role="runner" to={`/schedules?tab=${kind.id}&new=1`}>
-          New {kind.noun}
-        </Button>
+        {kind.id !== 'repositories' && (
+          <Button class="primary" icon="plus" role="runner" to={`/schedules?tab=${kind.id}&new=1`}>
+            New {kind.noun}
+          </Button>
+        )}
       </PageHeader>
       <Tabs label="Kinds of triggers" tabs={tabs} current={kind.id} />
       {error === '' ? null : (
@@ -80,7 +84,7 @@ function Triggers({
     return (
       <Card>
         <Empty icon={kind.icon} title={`No ${kind.noun}s yet`}>
-          {kind.about}
+          <InlineCodeText text={kind.about} />
         </Empty>
       </Card>
     );

@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { formatDuration, roughDuration, shortDuration } from '../../core/text/duration.ts';
+import { queueLines, repositoryFacts } from '../../core/text/repository.ts';
 import type {
   OccasionJson,
   TriggerJson,
@@ -17,7 +18,7 @@ import { Dialog } from '../ui/dialog.tsx';
 import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
-import { Card, Empty } from '../ui/layout.tsx';
+import { Banner, Card, Empty } from '../ui/layout.tsx';
 import { triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
@@ -55,6 +56,11 @@ export function TriggerDetails({
   return (
     <>
       <TriggerProblems trigger={trigger} />
+      {trigger.repository?.warnings.map((warning) => (
+        <Banner key={warning} state="warning" title={`Warning about ${trigger.name}`}>
+          <InlineCodeText text={warning} />
+        </Banner>
+      ))}
       <div class="columns trigger-details">
         <Card
           title={trigger.name}
@@ -145,23 +151,29 @@ function HistoryTable({ outcomes }: { outcomes: readonly Outcome[] }) {
 }
 
 function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[] {
-  const { schedule, overlap, catchUpMs, expectMs, webhook, files } = settingsOf(trigger);
+  const { schedule, overlap, catchUpMs, expectMs, webhook, files, repository } =
+    settingsOf(trigger);
   const { paused, next, name, updatedBy } = trigger;
   const params = paramTexts(trigger);
   const isScheduled = schedule.length > 0;
   const usual = isScheduled ? 'skip' : 'allow';
   return [
+    ...(repository ? repositoryFacts(repository) : []),
+    ['Queued', trigger.repository && queueLines(trigger.repository).join(', ')],
     ['Parameters', Object.keys(params).length > 0 && <Params params={params} />],
     ['Paused by', paused && `${paused.by}${paused.reason && `: ${paused.reason}`}`],
     schedule.length > 1
       ? ['Schedules', schedule.map(({ cron, timezone }) => `${cron} (${timezone})`).join(', ')]
       : ['Time zone', schedule[0]?.timezone],
-    ['Address', webhook && <code>{`${location.origin}/hooks/${name}`}</code>],
+    [
+      'Address',
+      (webhook ?? repository?.webhookSecret) && <code>{`${location.origin}/hooks/${name}`}</code>,
+    ],
     ['Secret', webhook && <code>{webhook.secret}</code>],
     ['Branches', webhook?.branches.join(', ')],
     ['Tags', webhook?.tags.join(', ')],
     ['A file is complete', files && `After ${shortDuration(files.settledMs)} without changes`],
-    ['If still running', overlaps[overlap === 'default' ? usual : overlap]],
+    ['If still running', !repository && overlaps[overlap === 'default' ? usual : overlap]],
     ['If missed', isScheduled && `Catch up within ${roughDuration(catchUpMs)}`],
     ['Must succeed', expectMs ? `Every ${formatDuration(expectMs)}` : ''],
     ['Last success', when(trigger.lastSuccessAt ?? null, now.value)],
@@ -180,20 +192,23 @@ function Configuration({ kind, trigger }: { kind: TriggerKind; trigger: TriggerJ
   const isOpen = useSignal(false);
   const { name, id, sameName, file, pipeline } = trigger;
   const key = encodeURIComponent(sameName.length === 0 ? name : id);
+  const hasPipeline = trigger.on.repository === undefined;
   const edit = (
     <Button class="small" role="runner" to={`/schedules?tab=${kind.id}&edit=${key}`}>
       Edit
     </Button>
   );
   return (
-    <Card title="Configuration" actions={edit}>
+    <Card title="Configuration" actions={hasPipeline ? edit : undefined}>
       <ul class="list configuration">
-        <li>
-          <span class="muted">Pipeline</span>
-          <button type="button" class="link" onClick={() => (isOpen.value = true)}>
-            {file ?? pipeline}
-          </button>
-        </li>
+        {hasPipeline && (
+          <li>
+            <span class="muted">Pipeline</span>
+            <button type="button" class="link" onClick={() => (isOpen.value = true)}>
+              {file ?? pipeline}
+            </button>
+          </li>
+        )}
         {factsOf(trigger).map(([label, value]) =>
           value ? (
             <li key={label}>

@@ -3,7 +3,7 @@ import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import type { IconName } from '../ui/icon.tsx';
 
 export interface TriggerKind {
-  readonly id: 'schedules' | 'webhooks' | 'folders' | 'other';
+  readonly id: 'schedules' | 'repositories' | 'webhooks' | 'folders' | 'other';
   readonly label: string;
   readonly noun: string;
   readonly icon: IconName;
@@ -22,6 +22,16 @@ export const triggerKinds: readonly TriggerKind[] = [
     columns: ['Repeats', 'Next run'],
     includes: ({ schedule }) => schedule.length > 0,
     about: 'A schedule starts a pipeline at fixed times, even if one of your nodes is off.',
+  },
+  {
+    id: 'repositories',
+    label: 'Repositories',
+    noun: 'repository trigger',
+    icon: 'commit',
+    columns: ['Repository', 'State'],
+    includes: ({ repository }) => repository !== undefined,
+    about:
+      'Each push, tag and pull request runs the pipeline of its own commit. To follow a repository, run `skein trigger add --repo URL`.',
   },
   {
     id: 'webhooks',
@@ -48,7 +58,8 @@ export const triggerKinds: readonly TriggerKind[] = [
     noun: 'trigger',
     icon: 'play',
     columns: ['Started by', 'State'],
-    includes: ({ schedule, webhook, files }) => schedule.length === 0 && !webhook && !files,
+    includes: ({ schedule, webhook, files, repository }) =>
+      schedule.length === 0 && !webhook && !files && !repository,
     about: 'A stored pipeline without a schedule starts when you click Run now.',
   },
 ];

@@ -132,7 +132,14 @@ function PauseSwitch({ trigger }: { trigger: TriggerSummaryJson }) {
 }
 
 function Cause({ kind, trigger }: CellProps) {
-  const { schedule, webhook, files, jobs } = settingsOf(trigger);
+  const { schedule, webhook, files, jobs, repository } = settingsOf(trigger);
+  if (kind.id === 'repositories')
+    return (
+      <>
+        <code title={repository!.url}>{repository!.forge?.project ?? repository!.url}</code>
+        <span class="sub">{repository!.file}</span>
+      </>
+    );
   if (kind.id === 'webhooks')
     return (
       <>
@@ -160,7 +167,7 @@ function Cause({ kind, trigger }: CellProps) {
   );
 }
 
-function Next({ kind, trigger: { paused, next, watch, liveRuns } }: CellProps) {
+function Next({ kind, trigger: { paused, next, watch, repository, liveRuns } }: CellProps) {
   if (paused !== null)
     return (
       <>
@@ -180,6 +187,15 @@ function Next({ kind, trigger: { paused, next, watch, liveRuns } }: CellProps) {
         {watch.watchers.length === 0 ? 'Not watched' : `Watched by ${watch.watchers.join(', ')}`}
         <span class={watch.problems.length === 0 ? 'sub' : 'sub clip toned warn'}>
           {watch.problems[0] ?? `${groupedCount(watch.seen, 'file')} seen`}
+        </span>
+      </>
+    );
+  if (repository?.pollProblem)
+    return (
+      <>
+        Polling fails
+        <span class="sub clip toned warn" title={repository.pollProblem}>
+          {repository.pollProblem}
         </span>
       </>
     );

@@ -4,20 +4,57 @@ import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { pluralize } from '../../../core/text/count.ts';
 import { formatList } from '../../../core/text/list.ts';
+import { repositoryFacts } from '../../../core/text/repository.ts';
 import type { TriggerJson } from '../../../http/automation/trigger-views.ts';
+import type { Client } from '../../client/client.ts';
 import { oneLine, shortLine } from '../../output/format.ts';
 
 const VALUE_WIDTH = 60;
+
+/** Returns the trigger that adding this name would replace. */
+export async function triggerBefore(
+  client: Client,
+  name: string,
+  id: string | undefined,
+): Promise<TriggerJson | undefined> {
+  const { triggers } = await client.call('GET /api/v1/triggers');
+  const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
+  return existing && client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id });
+}
+
+export function outcomeText(
+  before: TriggerJson | undefined,
+  { name, version }: TriggerJson,
+): string {
+  if (before === undefined) return `Added the trigger ${name}`;
+  return before.version === version
+    ? `The trigger ${name} is unchanged`
+    : `Updated the trigger ${name}`;
+}
 
 /** Returns one sentence for each notable difference between two versions of a trigger. */
 export function changeNotes(before: TriggerJson, after: TriggerJson): string[] {
   if (before.version === after.version) return [];
   return [
+    ...repositoryNotes(before, after),
     ...fileNotes(before, after),
     ...scheduleNotes(before, after),
     ...paramNotes(before, after),
     ...earlierRunNotes(before, after),
   ].map(oneLine);
+}
+
+function repositoryNotes(before: TriggerJson, after: TriggerJson): string[] {
+  const [old, current] = [before.on.repository, after.on.repository];
+  if (current === undefined) return old ? [`It no longer follows ${old.url}.`] : [];
+  if (old === undefined) return ['The repository has replaced its stored pipeline.'];
+  const earlier = new Map(repositoryFacts(old));
+  return repositoryFacts(current)
+    .filter(([label, text]) => text !== earlier.get(label))
+    .map(
+      ([label, text]) =>
+        `${label} changed from ${earlier.get(label) || 'none'} to ${text || 'none'}.`,
+    );
 }
 
 function fileNotes(before: TriggerJson, after: TriggerJson): string[] {
@@ -56,6 +93,7 @@ function paramNotes(before: TriggerJson, after: TriggerJson): string[] {
 }
 
 function earlierRunNotes(before: TriggerJson, { on, liveRuns }: TriggerJson): string[] {
+  if (on.repository !== undefined) return [];
   const runs = liveRuns.filter((run) => before.liveRuns.includes(run));
   const ids = runs.map((run) => parseRunId(run).short);
   const overlap = on.overlap === 'default' && on.schedule.length > 0 ? 'skip' : on.overlap;

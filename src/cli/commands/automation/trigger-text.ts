@@ -2,6 +2,7 @@
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { pathOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
+import { queueLines, repositoryFacts } from '../../../core/text/repository.ts';
 import { rejectionsText } from '../../../core/text/trigger-problem.ts';
 import type {
   OccasionJson,
@@ -16,6 +17,8 @@ const HEAD_WIDTH = 12;
 const CAUSE_WIDTH = 80;
 const VALUE_WIDTH = 200;
 
+type Row = readonly [label: string, lines: readonly string[]];
+
 /** Returns one phrase for each thing that starts the trigger. */
 function causesOf({ name, on }: TriggerSummaryJson): string[] {
   const { webhook, files, jobs } = on as {
@@ -23,7 +26,10 @@ function causesOf({ name, on }: TriggerSummaryJson): string[] {
     files?: { path: string };
     jobs?: string[];
   };
+  const { repository } = on;
   const causes = [
+    ...(repository ? [`commits in ${repository.forge?.project ?? repository.url}`] : []),
+    ...(repository?.webhookSecret ? [`webhook at /hooks/${name}`] : []),
     ...on.schedule.map(({ cron, timezone }) => `${cron} (${timezone})`),
     ...(webhook === undefined ? [] : [`${webhook.provider} webhook at /hooks/${name}`]),
     ...(files === undefined ? [] : [`files in ${files.path}`]),
@@ -84,18 +90,18 @@ export function nextSentence(trigger: TriggerJson): string {
 
 /** @param runs The recent runs of the trigger's pipeline, for a node that reports no results. */
 export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs']): string {
-  const { name, id, on, paused, params, history, watch } = trigger;
+  const { name, id, on, paused, params, history, watch, repository } = trigger;
   const isScheduled = on.schedule.length > 0;
   const overlap = on.overlap === 'default' ? (isScheduled ? 'skip' : 'allow') : on.overlap;
   const state =
     paused === null
       ? stateOf(trigger)
       : `paused by ${paused.by} at ${localTime(paused.at)}${paused.reason && `: ${paused.reason}`}`;
-  const rows: (readonly [string, readonly string[]])[] = [
+  const rows: Row[] = [
     ['Trigger', [`${name} (${id})`]],
     ['State', [state]],
     ['Conflict', conflictLines(trigger)],
-    ['Pipeline', [`${trigger.pipeline}, added by ${trigger.updatedBy}`]],
+    ...sourceRows(trigger),
     [
       'Parameters',
       Object.keys(params).map((key) => `${key}: ${shortLine(paramText(params, key), VALUE_WIDTH)}`),
@@ -103,10 +109,16 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['On', causesOf(trigger)],
     ['Watchers', watch?.watchers ?? []],
     ['Seen files', watch === undefined ? [] : [String(watch.seen)]],
+    ['Queued', repository ? queueLines(repository) : []],
+    [
+      'Unfinished',
+      repository && trigger.liveRuns[0] ? [trigger.liveRuns.map(shortId).join(', ')] : [],
+    ],
+    ['Warning', repository?.warnings ?? []],
     ['Problem', problemLines(trigger)],
     ['Rejected', rejectedLines(trigger)],
     ['Expect', on.expectMs === undefined ? [] : [`a success every ${formatDuration(on.expectMs)}`]],
-    ['Overlap', [overlap]],
+    ['Overlap', repository ? [] : [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
     ['Succeeded', trigger.lastSuccessAt === undefined ? [] : [localTime(trigger.lastSuccessAt)]],
     ['Next', trigger.next.map(minuteText)],
@@ -115,16 +127,24 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     lines.map((text, at) => `${(at === 0 ? `${label}:` : '').padEnd(HEAD_WIDTH)}${oneLine(text)}`),
   );
   const past =
-    history.length === 0 ? 'It has not fired yet.' : table(history, historyColumns(runs), false);
+    history.length === 0
+      ? 'It has not fired yet.'
+      : table(history, historyColumns(runs, repository !== undefined), false);
   return `${head.join('\n')}\n\n${past}`;
 }
 
-/** What the watchers report is shown at once, before it has lasted long enough to be a problem. */
-function problemLines({ problems = [], watch }: TriggerSummaryJson): string[] {
+function sourceRows({ on: { repository }, pipeline, updatedBy }: TriggerJson): Row[] {
+  if (repository === undefined) return [['Pipeline', [`${pipeline}, added by ${updatedBy}`]]];
+  const facts = [...repositoryFacts(repository), ['Added by', updatedBy] as const];
+  return facts.map(([label, text]) => [label, text === '' ? [] : [text]]);
+}
+
+/** What watchers and polls report is shown at once, before it has lasted long enough to be a problem. */
+function problemLines({ problems = [], watch, repository }: TriggerSummaryJson): string[] {
   const messages = problems.map(({ message }) => message);
-  const early = (watch?.problems ?? []).filter(
-    (text) => !messages.some((one) => one.includes(text)),
-  );
+  const early = (
+    repository?.pollProblem ? [repository.pollProblem] : (watch?.problems ?? [])
+  ).filter((text) => !messages.some((one) => one.includes(text)));
   return [...messages, ...early];
 }
 
@@ -145,14 +165,19 @@ function conflictLines({ conflicts, sameName }: TriggerJson): string[] {
   ];
 }
 
-function causeText({ kind, id, subject, rerunOf, backfill }: OccasionJson): string {
+function causeText(
+  { kind, id, subject, rerunOf, backfill }: OccasionJson,
+  isBuild: boolean,
+): string {
   if (backfill === true) return 'backfill';
   if (rerunOf !== undefined) return `rerun of ${shortId(rerunOf)}${subject ? `, ${subject}` : ''}`;
+  // A polled commit also has the kind `webhook`.
+  if (isBuild && subject) return kind === 'webhook' ? subject : `${kind}, ${subject}`;
   if (kind === 'schedule' || kind === 'manual') return kind;
   return kind === 'files' ? `files ${pathOfOccasion(id)}` : `${kind} ${subject ?? id}`;
 }
 
-function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
+function historyColumns(runs: RunListJson['runs'], isBuild: boolean): Column<OccasionJson>[] {
   const phases = new Map(runs.map(({ runId, phase }) => [runId, phase]));
   return [
     {
@@ -160,7 +185,7 @@ function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
       cell: ({ since, time }) =>
         since === undefined ? localTime(time) : `${minuteText(since)} to ${minuteText(time)}`,
     },
-    { head: 'CAUSE', cell: (occasion) => shortLine(causeText(occasion), CAUSE_WIDTH) },
+    { head: 'CAUSE', cell: (occasion) => shortLine(causeText(occasion, isBuild), CAUSE_WIDTH) },
     { head: 'RUN', cell: ({ runId = '' }) => shortId(runId) },
     {
       head: 'RESULT',

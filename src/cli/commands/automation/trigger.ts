@@ -13,7 +13,8 @@ import { oneLine } from '../../output/format.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { givenParams } from '../../params.ts';
 import { backfillCommand, latestBackfillText } from './backfill.ts';
-import { changeNotes } from './trigger-changes.ts';
+import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
+import { addRepository, refuseRepositoryOptions, repositoryOptions } from './trigger-repository.ts';
 import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
@@ -23,23 +24,30 @@ import { warnIfUndone } from '../../client/undone-write.ts';
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
 const add = defineCommand({
-  usage: 'add <file>',
-  summary: 'Add a pipeline as a trigger, or update the one with the same name',
+  usage: 'add [file]',
+  summary: 'Add a pipeline or a repository as a trigger, or update one',
   details: [
     'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again. No time of the past fires.',
+    'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
   examples: [
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
+    ['Follow a repository', 'skein trigger add --repo https://github.com/team/app.git'],
   ],
   options: {
-    '--name <name>': "Set the trigger's name; the default is the pipeline's name",
+    '--name <name>':
+      "Set the trigger's name; the default is that of the pipeline or the repository",
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
     ...paramOptions,
+    ...repositoryOptions,
     ...writeOptions,
   },
-  async run({ io, client, write, flags, print }, file) {
+  async run(session, file) {
+    if (file === undefined) return addRepository(session);
+    const { io, client, write, flags, print } = session;
+    refuseRepositoryOptions(flags);
     const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
     const { name = pipeline.name, id } = flags;
     checkTriggerName(name);
@@ -48,7 +56,7 @@ const add = defineCommand({
       import('../../../pipeline/compile/registration.ts'),
       import('../../../pipeline/check/warnings.ts'),
     ]);
-    const { triggers } = await client.call('GET /api/v1/triggers');
+    const before = await triggerBefore(client, name, id);
     const doubts: string[] = [];
     const registration = await uploading(io, client, (place, meter) =>
       compileRegistration(pipeline, given, {
@@ -60,9 +68,6 @@ const add = defineCommand({
     );
     for (const doubt of runWarnings(registration.spec, doubts))
       line(io.stderr, `warning: ${doubt}`);
-    const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
-    const before =
-      existing && (await client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id }));
     const path =
       file === '-'
         ? undefined
@@ -75,13 +80,7 @@ const add = defineCommand({
         return write('POST /api/v1/triggers', { body });
       });
     });
-    const outcome =
-      before === undefined
-        ? `Added the trigger ${name}`
-        : before.version === added.version
-          ? `The trigger ${name} is unchanged`
-          : `Updated the trigger ${name}`;
-    print(added, name, `${outcome}. ${nextSentence(added)}`);
+    print(added, name, `${outcomeText(before, added)}. ${nextSentence(added)}`);
     for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
     await warnOfDayRule(io, added);
   },
@@ -158,14 +157,22 @@ const run = defineCommand({
   summary: 'Start a run of a trigger now, and follow it',
   details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.'],
   arguments: TRIGGER_ARGUMENT,
-  examples: [['Run it once with another parameter', 'skein trigger run backup -p keep=30']],
-  options: { ...followOptions, ...paramOptions, ...writeOptions },
+  examples: [
+    ['Run it once with another parameter', 'skein trigger run backup -p keep=30'],
+    ['Run a branch of a followed repository', 'skein trigger run app --ref release/2'],
+  ],
+  options: {
+    '--ref <name>': 'Run this branch, tag or pull/NUMBER of a followed repository',
+    ...followOptions,
+    ...paramOptions,
+    ...writeOptions,
+  },
   async run({ io, client, write, flags }, trigger) {
     checkLogs(flags);
     const params = await withUploadedFiles(io, client, trigger, await givenParams(flags, io));
     const accepted = await write('POST /api/v1/triggers/{trigger}:run', {
       trigger,
-      body: { params },
+      body: { params, ref: flags.ref },
     });
     if (flags.detach === true) return printDetached(io, accepted, flags.output);
     return followRun(client, io, accepted.runId, followOptionsOf(flags));
@@ -233,7 +240,7 @@ const dismiss = defineCommand({
 export const triggerCommand = defineCommand({
   usage: 'trigger',
   alias: 'schedule',
-  summary: 'Start runs on a schedule, from webhooks or for new files',
+  summary: 'Start runs for schedules, commits, webhooks or new files',
   details: [
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
   ],
@@ -268,6 +275,9 @@ async function withUploadedFiles(
   given: Readonly<Record<string, Json>>,
 ): Promise<Readonly<Record<string, Json>>> {
   if (Object.keys(given).length === 0) return given;
+  const { on } = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+  // Only the commit's pipeline knows the types, and its paths are those of the checkout.
+  if (on.repository !== undefined) return given;
   const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
     await Promise.all([
       import('../../../pipeline/load.ts'),

@@ -14,7 +14,11 @@ export const gitOptions = {
 /** Returns the columns in which at least one of the runs has a value. */
 export function gitColumns<R extends Pick<RunSummaryJson, 'git'>>(runs: readonly R[]): Column<R>[] {
   const columns: Column<R>[] = [
-    { head: 'BRANCH', cell: ({ git }) => oneLine(git?.branch ?? '') },
+    {
+      head: 'BRANCH',
+      cell: ({ git }) =>
+        git?.pullRequest ? `#${git.pullRequest.number}` : oneLine(git?.branch ?? ''),
+    },
     { head: 'TAG', cell: ({ git }) => oneLine(git?.tag ?? '') },
     { head: 'COMMIT', cell: ({ git }) => git?.commit.slice(0, SHORT_COMMIT_LENGTH) ?? '' },
   ];

@@ -2,6 +2,7 @@
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../../records/automation/secret.ts';
 import { PATTERN_LENGTH_MAX } from '../../../records/limits.ts';
 import { isRefName } from '../../text/ref-names.ts';
+import { hasCredentials, isRepositoryUrl, URL_FORM } from '../../text/repository-url.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import type { Problems } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
@@ -28,7 +29,6 @@ export const remoteKeys = {
   },
 } satisfies types.Keys;
 
-const URL_FORM = 'https://HOST/PATH, ssh://HOST/PATH, USER@HOST:PATH or an absolute path';
 const httpUrl = /^https?:\/\//;
 
 /** Returns undefined unless `git` is a string. */
@@ -69,10 +69,7 @@ export function readSecretName(map: Fields, problems: Problems): string | undefi
 
 function urlFault(url: string): string | undefined {
   if (url.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
-  if (/^https?:\/\/[^/]*@|^\w+:\/\/[^/@]*:[^/]*@/.test(url))
+  if (hasCredentials(url))
     return 'contains credentials; store them with `skein secret set` and name the secret in `secret`';
-  const isKnown = /^(?:(?:https?|ssh|git):\/\/[\w[]|file:\/\/\/|\/|\w[\w.-]*@\w[\w.-]*:[^:])/;
-  return isKnown.test(url) && !/\p{Cc}/u.test(url)
-    ? undefined
-    : 'must be true, false or the URL of a repository';
+  return isRepositoryUrl(url) ? undefined : 'must be true, false or the URL of a repository';
 }

@@ -176,9 +176,10 @@ function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy'
 /** A run that reads `git.*` outside a checkout records empty values, which are not shown. */
 export function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
   if (git === undefined || git.commit + git.branch === '') return {};
-  const { branch, tag, commit, dirty } = git;
+  const { branch, tag, commit, dirty, event, pullRequest } = git;
+  const built = { ...(event && { event }), ...(pullRequest && { pullRequest }) };
   const [message = ''] = (git.message ?? '').split('\n', 1);
-  return { git: { branch, tag, commit, dirty, ...(message !== '' && { message }) } };
+  return { git: { branch, tag, commit, dirty, ...(message !== '' && { message }), ...built } };
 }
 
 function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'concurrency'> {
