@@ -148,7 +148,7 @@ function importOne(
     );
   }
   const format = formats.find(({ is }) => is(root))!;
-  const notes = new Notes(sources);
+  const notes = new Notes((offset) => sources.placeOf(offset));
   const draft = (variant ?? format).read(root, { ...context, notes, sources });
   addRemainingTodos(draft, notes);
   draft.lead(`Imported from ${oneLine(file)} (${format.name})`);

@@ -6,7 +6,6 @@ import { excerpt } from '../core/text/phrase.ts';
 import type { InputNode } from '../pipeline/text/input.ts';
 import { quote, type Span } from '../pipeline/text/problems.ts';
 import { textOf, unread, type Unread } from './yaml-access.ts';
-import type { Sources } from './sources.ts';
 
 export interface ImportNote {
   /**
@@ -48,14 +47,16 @@ interface Located {
   readonly span: Span;
 }
 
+type PlaceOf = (offset: number) => Pick<ImportNote, 'file' | 'line'>;
+
 export class Notes {
-  readonly #sources: Sources;
+  readonly #placeOf: PlaceOf;
   readonly #all = new Map<string, ImportNote>();
   /** The reasons that each call of `during` in progress has collected. */
   readonly #collecting: Set<string>[] = [];
 
-  constructor(sources: Sources) {
-    this.#sources = sources;
+  constructor(placeOf: PlaceOf) {
+    this.#placeOf = placeOf;
   }
 
   /** Reports something that could change what runs. Returns a short text for a comment. */
@@ -74,7 +75,7 @@ export class Notes {
   }
 
   #add(level: ImportNote['level'], { span }: Located, what: string, instead: string): string {
-    const { file, line } = this.#sources.placeOf(span.start);
+    const { file, line } = this.#placeOf(span.start);
     const note = { level, file, line, what: oneLine(what), instead: oneLine(instead) };
     this.#all.set(JSON.stringify(note), note);
     if (level === 'attention') for (const reasons of this.#collecting) reasons.add(reasonOf(note));

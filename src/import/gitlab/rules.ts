@@ -49,8 +49,9 @@ const SOURCES = new Map([
 ]);
 
 /** Returns when the first matching rule puts the job into the pipeline and satisfies `result`. */
-export function whenRule(rules: readonly Rule[], result = (_: Rule): Condition => true): Condition {
-  return firstOf(rules.map((rule) => [rule.applies, rule.when !== 'never' && result(rule)]));
+export function whenRule(rules: readonly Rule[], result?: (rule: Rule) => Condition): Condition {
+  const holds = (rule: Rule): Condition => rule.when !== 'never' && (result?.(rule) ?? true);
+  return firstOf(rules.map((rule) => [rule.applies, holds(rule)]));
 }
 
 /**
