@@ -21,7 +21,7 @@ const options = {
     parse: positive,
   },
   '--burn': 'Make the modules of a recorded workflow use the CPU instead of sleeping',
-  '--packages': "Install the tools of GitHub's setup actions from conda-forge",
+  '--packages': "Convert GitHub's setup actions into conda-forge packages",
   '--out <file>': 'Write to this file instead of standard output (`-`)',
   '--force': 'Overwrite the output file if it exists',
   '--strict': 'Exit with 1 if anything needs your attention',

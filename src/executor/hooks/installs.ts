@@ -4,9 +4,8 @@
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import type { RunHead } from '../drivers/command/command-job.ts';
-import { temporaryHomeOf } from '../drivers/command/temporary-home.ts';
-import type { ExecutionDirectory } from '../workdir/working-directory.ts';
+import type { JobHead } from '../shared/messages.ts';
+import { temporaryHomeOf, type ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { HookFactory, Variables } from './hook.ts';
 import { writeWrappers } from './install-wrappers.ts';
 import { activation } from './packages.ts';
@@ -45,8 +44,14 @@ const TARGETS = {
   UV_TOOL_DIR: '.local/share/uv/tools',
 };
 
+interface ShellHead extends JobHead {
+  readonly temporaryHome?: boolean;
+  readonly container?: unknown;
+  readonly env?: Variables;
+}
+
 export const installsHook: HookFactory = (head, _id, { init }) => {
-  const { temporaryHome, container, env: own = {} } = head as Partial<RunHead>;
+  const { temporaryHome, container, env: own = {} } = head as ShellHead;
   if (temporaryHome !== true || container !== undefined) return undefined;
   return {
     async beforeStart(folder) {

@@ -282,3 +282,8 @@ function removedNow({ path, folders }: Leftover): boolean {
     return false;
   }
 }
+
+/** Returns the home directory that the shells of a module with `home: temporary` share. */
+export function temporaryHomeOf({ work }: ExecutionDirectory): string {
+  return join(work, '../home');
+}

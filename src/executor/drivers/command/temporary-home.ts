@@ -1,6 +1,5 @@
 /** Gives the shells of one execution a home directory that is deleted with the execution. */
-import { dirname, join } from 'node:path';
-import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { temporaryHomeOf, type ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -21,8 +20,4 @@ export function withTemporaryHome(nodeEnv: Variables, folder: ExecutionDirectory
     HOME: home,
     ...(process.platform === 'win32' && { USERPROFILE: home }),
   };
-}
-
-export function temporaryHomeOf({ work }: ExecutionDirectory): string {
-  return join(dirname(work), 'home');
 }
