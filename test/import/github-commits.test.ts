@@ -92,4 +92,6 @@ test('an unsupported step for tags stops its job only for a tag, and stays as a 
   assert.equal(onBranch.modules[0]!.condition?.under, 0);
   assert.equal(onBranch.modules[1]!.action.type, 'steps');
   assert.match(JSON.stringify(onTag.modules[1]!.action), /did not run/);
+  const readsAll = `{ run: make, if: "contains(needs.*.result, 'skipped')" }`;
+  assert.doesNotMatch(imported('push', `${readsAll}, ${release}`), /todo-a/);
 });

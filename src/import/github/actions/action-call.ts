@@ -7,6 +7,7 @@ import { harmless, type Hints } from '../../notes.ts';
 import { at, has, itemsOf, markRead, textAt, textOf } from '../../yaml-access.ts';
 import type { ActionUse } from '../action-use.ts';
 
+export const ALL_NEEDS = /\bneeds\s*(?:[.[]\s*\*|\))/i;
 export const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
 
 export interface ActionWorkflow extends ImportContext {

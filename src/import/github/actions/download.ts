@@ -10,7 +10,7 @@ import { needOf } from '../../expression-text.ts';
 import { STEPS_PER_EXPANSION } from '../../limits.ts';
 import { at, entriesOf, has, subtreeText, textAt, textsOf } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
-import { actionNameOf, STATUS, stepsOf, type ActionCall } from './action-call.ts';
+import { actionNameOf, ALL_NEEDS, STATUS, stepsOf, type ActionCall } from './action-call.ts';
 import { masked, pathOf, segmentsOf, shellWord } from './paths.ts';
 import { ARTIFACTS_DIRECTORY, ARTIFACTS_OUTPUT, UPLOAD } from './upload.ts';
 
@@ -190,7 +190,7 @@ function directoryOf(call: ActionCall, { id, job }: Producer): string {
   const { module, job: own } = call.use;
   if (id === own.id) return `"$RUNNER_TEMP"/${ARTIFACTS_DIRECTORY}`;
   const isDirect = textsOf(at(own.job, 'needs')).includes(id);
-  if (!isDirect && /\bneeds\s*(?:\.\s*\*|\))/i.test(subtreeText(own.job)))
+  if (!isDirect && ALL_NEEDS.test(subtreeText(own.job)))
     call.refuse('uses', `adds ${id} to \`needs\`, which the job reads as a whole`, 'name the jobs');
   const input = `\${{ ${needOf(id)}.outputs.${ARTIFACTS_OUTPUT} }}`;
   let variable = `ARTIFACTS_${id.toUpperCase().replaceAll(/\W/g, '_')}`;

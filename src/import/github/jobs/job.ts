@@ -7,9 +7,9 @@ import { TIMEOUT_MS_MAX } from '../../../pipeline/limits.ts';
 import { allOf } from '../../expression-text.ts';
 import { Draft } from '../../draft.ts';
 import { oneLine, type Hints } from '../../notes.ts';
-import { at, has, textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
+import { at, has, subtreeText, textOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
 import type { ModuleAdditions } from '../action-use.ts';
-import type { ActionWorkflow } from '../actions/action-call.ts';
+import { ALL_NEEDS, type ActionWorkflow } from '../actions/action-call.ts';
 import { masked } from '../actions/paths.ts';
 import { readJobConcurrency, reportCallConcurrency } from '../concurrency.ts';
 import { StepsReader, type ConditionalTodo } from '../job-steps.ts';
@@ -77,8 +77,9 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
   const start = context.behindCalls.startOf(id, { needs: named, condition: own });
   const needs = [...start.needs];
   const condition = gated(start.condition, needs.length > 0, context.gate);
-  // A skipped module in a called workflow would skip the jobs behind the call.
-  const moved = new Set(context.passedSecrets === undefined ? body.todo?.reasons : []);
+  // A skipped module would skip the jobs behind a called workflow, and would appear in `needs.*`.
+  const isVisible = context.passedSecrets !== undefined || ALL_NEEDS.test(subtreeText(job));
+  const moved = new Set(isVisible ? [] : body.todo?.reasons);
   if (moved.size > 0) {
     const due = allOf([body.todo!.condition, condition ?? []].flat());
     const stop = new Draft()
