@@ -155,7 +155,7 @@ const view = defineCommand({
 const run = defineCommand({
   usage: 'run <trigger>',
   summary: 'Start a run of a trigger now, and follow it',
-  details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.'],
+  details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.', '`--ref push:NAME` runs a branch or tag as if it had been pushed, and replaces that commit status.'],
   arguments: TRIGGER_ARGUMENT,
   examples: [
     ['Run it once with another parameter', 'skein trigger run backup -p keep=30'],
