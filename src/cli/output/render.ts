@@ -7,7 +7,7 @@ import { countsText, isCounted } from '../../core/lib/module-counts.ts';
 import { formatCount, isOrAre } from '../../core/text/count.ts';
 import { clockDuration, secondsText, wholeDuration } from '../../core/text/duration.ts';
 import { commaList, firstLines } from '../../core/text/list.ts';
-import { shellQuoteFile } from '../../core/text/shell-quote.ts';
+import { shellQuote, shellQuoteFile } from '../../core/text/shell-quote.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../http/views/queue.ts';
 import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
@@ -225,12 +225,20 @@ export function summaryBlock(
     );
   if (run.reason !== '' && run.phase !== 'succeeded' && !isExplained)
     lines.push(`   Reason: ${oneLine(run.reason)}`);
-  if (run.phase === 'failed' && !isLocal)
-    lines.push(
-      `   Retry: skein runs rerun ${run.shortId} --failed`,
-      `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${run.shortId}`,
-    );
+  if (run.phase === 'failed' && !isLocal) lines.push(...retryLines(run, file));
   return lines.join('\n');
+}
+
+function retryLines({ shortId, git, trigger, rebuildRef }: RunJson, file: string): string[] {
+  if (trigger !== undefined && rebuildRef !== undefined)
+    return [`   Retry: skein trigger run ${trigger.name} --ref ${oneLine(shellQuote(rebuildRef))}`];
+  const rerun = `   Retry: skein runs rerun ${shortId} --failed`;
+  // In a followed repository, changed files arrive with the next push.
+  if (git?.event !== undefined) return [rerun];
+  return [
+    rerun,
+    `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`,
+  ];
 }
 
 /**

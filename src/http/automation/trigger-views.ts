@@ -183,7 +183,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
     trigger.on.repository?.params ?? registeredParams(trigger.spec, trigger.placeholders);
   return {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
-    pipeline: trigger.spec.name,
+    pipeline: trigger.repository?.pipeline ?? trigger.spec.name,
     ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
     ...(trigger.path !== undefined && { path: trigger.path }),
     params,

@@ -70,7 +70,8 @@ export const specOperations = [
       );
       // Hide the internal input that carries the pipeline's source files.
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
-      return { ...told, module: view.name, inputs };
+      const hidden = spec.occasion?.build?.role === 'problem' && { command: '', written: '' };
+      return { ...told, ...hidden, module: view.name, inputs };
     },
   }),
 ];

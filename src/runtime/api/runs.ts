@@ -79,6 +79,8 @@ export interface RunSummary {
   readonly concurrency?: { readonly group: string; readonly waitsFor: RunId | '' };
   /** The git checkout that the run was submitted from, if any. */
   readonly git?: GitFacts;
+  /** Set if the run only asks for approval of a commit or reports its problem: the ref to run instead of a rerun. */
+  readonly rebuildRef?: string;
   /** Set while a user keeps the run. `at` is in Unix milliseconds. */
   readonly kept?: {
     readonly reason: string;

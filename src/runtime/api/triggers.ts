@@ -45,6 +45,8 @@ export interface WatchView {
 export interface RepositoryView {
   /** Whether the first listing is recorded. Polls build only what has changed since. */
   readonly hasBaseline: boolean;
+  /** The name of the pipeline in the latest retained run that is not a fork's. */
+  readonly pipeline?: string;
   /** The number of revisions that wait to be built. */
   readonly queued: number;
   /** The first of them. The ref of a scheduled time is `HEAD`. */

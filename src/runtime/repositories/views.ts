@@ -1,7 +1,10 @@
 /** Answers the queries about followed repositories. */
 import { repositoryStateOf } from '../../core/cell/occasions/build-queue.ts';
 import { baselineRef, knownRef, repositoryOf } from '../../core/cell/occasions/known-refs.ts';
+import { progressOf } from '../../core/cell/occasions/progress.ts';
 import { triggerRow } from '../../core/cell/occasions/rows.ts';
+import { isForkBuild } from '../../core/cell/secrets/builds.ts';
+import { findRun } from '../../core/cell/state/accessors.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import type { KnownRef } from '../../records/automation/build-queue.ts';
@@ -13,7 +16,11 @@ const QUEUE_SHOWN_MAX = 20;
 export function repositoryView(state: CellState, row: Row): RepositoryView {
   const { baselines, queue, pollProblem, warnings } = repositoryStateOf(state, row);
   const undelivered = problemOf(state, row.id)?.error;
+  const latest = progressOf(state, row.id)
+    .history.map(({ run }) => findRun(state, run)?.spec)
+    .find((spec) => spec?.occasion?.build?.role === 'pipeline' && !isForkBuild(spec));
   return {
+    ...(latest && { pipeline: latest.name }),
     hasBaseline: baselines.includes('refs'),
     queued: queue.length,
     queue: queue.slice(0, QUEUE_SHOWN_MAX).map(({ event, revision }) => ({ event, revision })),

@@ -80,3 +80,9 @@ export async function rerun(
   const { runId } = await write('runs/{run}:rerun', { run, body });
   go(`/runs/${runId}`);
 }
+
+/** Starts the latest commit of a followed repository's ref, and navigates to its run. */
+export async function rebuild(trigger: string, ref: string): Promise<void> {
+  const { runId } = await write('triggers/{trigger}:run', { trigger, body: { ref } });
+  go(`/runs/${runId}`);
+}

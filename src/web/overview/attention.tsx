@@ -8,7 +8,7 @@ import { shortSize } from '../../core/text/size.ts';
 import type { QueueExplanationJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { nodes, now, status } from '../api/cluster.ts';
-import { write, rerun } from '../api/writes.tsx';
+import { write, rebuild, rerun } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { ago, when } from '../ui/format.ts';
@@ -247,9 +247,13 @@ function failures(runs: readonly RunSummaryJson[]): Problem[] {
           <Button
             class="small"
             role="runner"
-            onClick={() => rerun(run.runId, { failedOnly: true })}
+            onClick={() =>
+              run.rebuildRef
+                ? rebuild(run.trigger!.name, run.rebuildRef)
+                : rerun(run.runId, { failedOnly: true })
+            }
           >
-            Re-run failed
+            {run.rebuildRef ? 'Run latest commit' : 'Re-run failed'}
           </Button>
           <Button class="small quiet" onClick={() => dismiss(run.runId)}>
             Dismiss

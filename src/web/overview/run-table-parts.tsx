@@ -12,7 +12,7 @@ import { elapsedMs } from './run-facts.ts';
 
 type Run = Pick<
   RunSummaryJson,
-  'name' | 'phase' | 'rerunOf' | 'trigger' | 'startedBy' | 'submittedAt' | 'finishedAt'
+  'name' | 'phase' | 'rerunOf' | 'trigger' | 'git' | 'startedBy' | 'submittedAt' | 'finishedAt'
 >;
 
 export const PAGE_SIZE = 50;
@@ -134,9 +134,12 @@ export function RunRow(props: {
   );
 }
 
-function StartedBy({ run: { name, rerunOf, trigger, startedBy } }: { run: Run }) {
+function StartedBy({ run: { name, rerunOf, trigger, git, startedBy } }: { run: Run }) {
   const kind = trigger?.kind ?? 'manual';
-  const [text, icon] = triggerKinds.get(kind) ?? [kind, 'play'];
+  const [text, icon] =
+    kind === 'webhook' && git?.event
+      ? (['Commit', 'commit'] as const)
+      : (triggerKinds.get(kind) ?? [kind, 'play']);
   const detail = kind === 'manual' ? startedBy : trigger?.name;
   return (
     <span class="row" title={startedBy}>

@@ -43,9 +43,11 @@ export function Parameters({ table }: { table: RunTableJson }) {
           title="Pipeline"
           note={pipeline.file}
           actions={
-            <Button class="small" role="runner" to={`/new?from=${run.runId}`}>
-              Edit a copy
-            </Button>
+            run.git?.event === undefined && (
+              <Button class="small" role="runner" to={`/new?from=${run.runId}`}>
+                Edit a copy
+              </Button>
+            )
           }
         >
           <pre class="pipeline-text">{pipeline.text}</pre>

@@ -4,7 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { groupedCount } from '../../core/text/count.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { apiUrl } from '../api/api.ts';
-import { write, rerun } from '../api/writes.tsx';
+import { write, rebuild, rerun } from '../api/writes.tsx';
 import { pipelinePath } from '../pages.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -18,7 +18,7 @@ import { setKept } from './run-store.ts';
 const cancelled = signal('');
 
 export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
-  const { runId, finishedAt, phase, paused } = run;
+  const { runId, finishedAt, phase, paused, rebuildRef } = run;
   const isCleaning = cleansUp || cancelled.value === runId;
   const cancelText = isCleaning ? 'Cancel cleanup' : 'Cancel run';
   const act = (verb: 'pause' | 'resume' | 'cancel') => async (): Promise<void> => {
@@ -46,11 +46,13 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
   const isSuccess = phase === 'succeeded';
   /** These buttons move into the menu when the page is narrow. */
   const secondary = (look: string) =>
-    finishedAt === null ? null : (
+    finishedAt === null || rebuildRef ? null : (
       <>
-        <Button class={look} role="runner" to={`/new?from=${runId}`}>
-          Edit and re-run
-        </Button>
+        {run.git?.event === undefined && (
+          <Button class={look} role="runner" to={`/new?from=${runId}`}>
+            Edit and re-run
+          </Button>
+        )}
         {isSuccess ? null : (
           <Button class={look} role="runner" done="Started a new run" onClick={() => rerun(runId)}>
             Re-run all
@@ -87,6 +89,10 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
             {cancelText}
           </Button>
         </>
+      ) : rebuildRef ? (
+        <Button role="runner" onClick={() => rebuild(run.trigger!.name, rebuildRef)}>
+          Run latest commit
+        </Button>
       ) : (
         <Button
           class="primary"
@@ -103,7 +109,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
         </summary>
         <div>
           {secondary('quiet narrow-only')}
-          {finishedAt === null ? null : (
+          {finishedAt === null || rebuildRef ? null : (
             <>
               <a
                 class="button quiet"

@@ -47,9 +47,13 @@ export function useHistory(trigger: TriggerSummaryJson): History {
   const version = JSON.stringify([trigger.version, trigger.last, trigger.liveRuns, trigger.next]);
   const polling = { everyMs: REFRESH_MS, version };
   const { value: detail, error } = useQuery('triggers/{trigger}', triggerParam(trigger), polling);
+  // Each commit of a repository may name its pipeline differently.
   const list = useQuery(
     'runs',
-    detail !== undefined && { limit: RUNS_MAX, name: detail.pipeline },
+    detail !== undefined && {
+      limit: RUNS_MAX,
+      ...(!detail.repository && { name: detail.pipeline }),
+    },
     trigger.liveRuns.length > 0 ? { everyMs: REFRESH_MS / 10, version } : polling,
   );
   if (list.value === undefined && list.error === '') return { detail, outcomes: undefined, error };

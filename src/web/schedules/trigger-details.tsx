@@ -123,7 +123,8 @@ function HistoryTable({ outcomes }: { outcomes: readonly Outcome[] }) {
           <tr key={`${occasion.kind} ${occasion.id} ${occasion.outcome}`}>
             <td>
               {occasion.since ? `${dayAndTime(occasion.since, now.value)} to ` : ''}
-              {dayAndTime(occasion.time, now.value)} <bdi class="muted">{causeOf(occasion)}</bdi>
+              {dayAndTime(occasion.time, now.value)}{' '}
+              <bdi class={occasion.subject ? 'sub' : 'muted'}>{causeOf(occasion)}</bdi>
             </td>
             <td>
               <span class="row">

@@ -147,7 +147,9 @@ function blockerOf(
 
 function keyOf({ id }: TriggerKind, params: PipelineCheckJson['params']): string {
   if (id === 'folders') return folderKey(params);
-  return { schedules: scheduleKey(NIGHTLY), webhooks: WEBHOOK_KEY, other: '' }[id];
+  return { schedules: scheduleKey(NIGHTLY), webhooks: WEBHOOK_KEY, repositories: '', other: '' }[
+    id
+  ];
 }
 
 function NameField({ name, typed }: { name: string; typed: Signal<string | undefined> }) {

@@ -19,14 +19,20 @@ import { until } from '../support/until.ts';
 
 const HOOK_SECRET = 'a-secret-that-only-gitea-knows';
 
-/** Returns a pipeline that notes each of its runs in the ledger. */
+/**
+ * Returns a pipeline that notes in the ledger its version, and any other that its cache has. A saved
+ * cache never changes, so the fork gets a key that no earlier run has used.
+ */
 function pipeline({ ledger }: Cluster, version: string, deploysIf = "git.event == 'tag'") {
   return {
     'skein.yaml': `name: ci
 source: word.txt
 modules:
   test:
-    run: echo "${version} $(cat word.txt) \${{ git.event }} [\${{ git.branch }}]" >> ${ledger}
+    cache: { key: ${version === 'v2' ? 'early' : 'late'}, paths: [deps] }
+    run: |
+      mkdir -p deps && touch deps/${version}
+      echo $(ls deps) "$(cat word.txt) \${{ git.event }} [\${{ git.branch }}]" >> ${ledger}
   deploy:
     needs: test
     if: ${deploysIf}
@@ -214,7 +220,7 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
     assert.deepEqual(noted(), ['fork two pull-request []']);
     const view = await skein(`runs view ${(await runsOf(sha))[0]!.runId}`);
     assert.match(view, /git: pull request #2 \(a fork's main into main\), commit/);
-    assert.match(view, /SECRET_UNAVAILABLE/);
+    assert.match(view, /a fork gets no secrets, but this reads KEY/);
     const all = await owner.api<{ status: string }[]>('GET', `/repos/team/app/statuses/${sha}`);
     assert.ok(
       all.every((one) => one.status !== 'success'),
@@ -224,13 +230,20 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
 
   await step('polls a broken file, and fails its status with the line', async () => {
     assert.match(
-      await add('--token-secret TOKEN --poll 1s'),
-      /Polling changed from off to every 1 ?s/,
+      await add('--token-secret TOKEN --poll 3s'),
+      /Polling changed from off to every 3 ?s/,
     );
     const sha = push('broken', {
       'skein.yaml': 'name: ci\nmodules:\n  test: { run: make, neds: a }\n',
     });
     assert.match((await status(sha, 'push', 'failure')).description, /skein\.yaml:3/);
+    assert.equal(await relay.deliver('push', sha), 200);
+  });
+
+  await step("polls a push, which does not see the fork's cache", async () => {
+    const sha = push('later', pipeline(cluster, 'v3'));
+    await status(sha, 'push', 'success');
+    assert.deepEqual(noted(), ['v3 two push [later]']);
     assert.equal(await relay.deliver('push', sha), 200);
   });
 
@@ -254,6 +267,7 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
         '2 succeeded',
         'broken failed',
         'feature succeeded',
+        'later succeeded',
         'main succeeded',
         'v1.0 succeeded',
       ],

@@ -140,7 +140,9 @@ export function describeExpired(run: HistoryRunJson): string {
   const head = [
     `run ${run.shortId} ${run.name} (${run.runId})`,
     `submitted ${localTime(run.submittedAt)}${startedBy === undefined ? '' : ` by ${startedBy}`}`,
-    ...(trigger ? [`trigger: ${trigger.name} (${trigger.kind}, ${localTime(trigger.time)})`] : []),
+    ...(trigger
+      ? [`trigger: ${trigger.name} (${git?.event ?? trigger.kind}, ${localTime(trigger.time)})`]
+      : []),
     ...(git ? [gitLine(git)] : []),
     ...(run.file === undefined ? [] : [`file: ${run.file}`]),
     ...(params.length === 0 ? [] : ['parameters:']),

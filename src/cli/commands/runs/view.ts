@@ -59,7 +59,9 @@ function startLines(run: RunJson, wide: boolean): string[] {
   return [
     run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
     ...(trigger
-      ? [`trigger: ${oneLine(trigger.name)} (${trigger.kind}, ${localTime(trigger.time)})`]
+      ? [
+          `trigger: ${oneLine(trigger.name)} (${run.git?.event ?? trigger.kind}, ${localTime(trigger.time)})`,
+        ]
       : []),
     ...(params.length === 0 ? [] : ['parameters:']),
     ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),

@@ -68,14 +68,18 @@ export function withGitFacts(spec: RunSpec, { event, revision }: Build): RunSpec
   };
 }
 
+/** Returns the `--ref` of `skein trigger run` that repeats a build with the ref's latest commit. */
+export function rebuildRefOf({ event, revision: { ref, pullRequest } }: Build): string {
+  if (pullRequest !== undefined) return `pull/${pullRequest.number}`;
+  return event === 'push' || event === 'tag' ? `push:${ref}` : ref;
+}
+
 /** Refuses to rerun or resume a run whose success would not come from the commit's pipeline. */
 export function repeatProblem({ spec, shortId }: RunRecord): SpecProblem | undefined {
   const build = spec.occasion?.build;
   if (build === undefined || build.role === 'pipeline') return undefined;
-  const { ref, pullRequest } = build.revision;
-  const prefix = build.event === 'push' || build.event === 'tag' ? 'push:' : '';
-  const wanted = pullRequest ? `pull/${pullRequest.number}` : prefix + ref;
-  const option = ref === 'HEAD' ? '' : ` --ref ${shellQuote(wanted)}`;
+  const wanted = rebuildRefOf(build);
+  const option = wanted === 'HEAD' ? '' : ` --ref ${shellQuote(wanted)}`;
   const what =
     build.role === 'approval'
       ? 'asked for an approval'

@@ -1,4 +1,5 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
+import { rebuildRefOf } from '../../../core/cell/occasions/stand-ins.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { jobOf } from './job-view.ts';
 import { usageFields } from './usage.ts';
@@ -146,6 +147,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     ...approvalsField(run),
     ...concurrencyOf(state, run),
     ...gitOf(run),
+    ...rebuildOf(run),
     ...jobOf(state, run),
     ...(isKept(state, run) && {
       kept: { ...keepOf(state, run)!, ...(isDeletedElsewhere(state, run) && { isDeleted: true }) },
@@ -180,6 +182,13 @@ export function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
   const built = { ...(event && { event }), ...(pullRequest && { pullRequest }) };
   const [message = ''] = (git.message ?? '').split('\n', 1);
   return { git: { branch, tag, commit, dirty, ...(message !== '' && { message }), ...built } };
+}
+
+function rebuildOf({ spec }: RunRecord): Pick<RunSummary, 'rebuildRef'> {
+  const build = spec.occasion?.build;
+  return build === undefined || build.role === 'pipeline'
+    ? {}
+    : { rebuildRef: rebuildRefOf(build) };
 }
 
 function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'concurrency'> {

@@ -88,13 +88,20 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
       await skein('trigger run app --ref v1 -p word=3.10 --logs'),
       /3\.10 on refs\/tags\/v1/,
     );
-    assert.match(await skein('trigger run app', false), /skein\.yaml:2/);
+    assert.match(
+      await skein('trigger run app', false),
+      /skein\.yaml:2.*Retry: skein trigger run app --ref refs\/heads\/main/s,
+    );
     assert.match(await skein('trigger run app --ref lost', false), /lost/);
     assert.match(await skein('trigger view app'), /manual, tag v1, commit \w+ .* succeeded/);
   });
 
   await t.test('never shows the stand-in pipeline', async () => {
     assert.match(await skein('trigger view app --pipeline', false), /stores no pipeline/);
+    const spec = await fetch(
+      `http://127.0.0.1:${httpPort}/api/v1/runs/latest/modules/pipeline/spec`,
+    );
+    assert.match(await spec.text(), /^(?!.*stands in).*"command":""/s);
   });
 
   await t.test('a token that may only start the trigger cannot choose the ref', async () => {
