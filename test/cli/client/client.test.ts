@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, IncomingMessage, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -200,7 +200,7 @@ test('the client sends the API token to TCP endpoints', async (t) => {
 test('reports an interrupted file transfer as a network error [full]', async (t) => {
   const breaking = await serve(t, (_request, response) => {
     response.writeHead(200, { 'content-length': '1000000' }).write('half');
-    setImmediate(() => response.destroy());
+    void setImmediate().then(() => response.destroy());
   });
   const content = await new Client({ endpoints: () => [breaking], reconnectMs: 1000 }).download(
     '/x',
@@ -235,7 +235,7 @@ test('a broken event stream resumes on another node from the last event ID', asy
     (request, response) => {
       asked.push(request.headers['last-event-id']);
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(text);
-      if (breaks) setImmediate(() => response.destroy());
+      if (breaks) void setImmediate().then(() => response.destroy());
       else response.end();
     };
   const first = await serve(
@@ -253,6 +253,24 @@ test('a broken event stream resumes on another node from the last event ID', asy
     data.push(event.data);
   assert.deepEqual(data, ['a', 'b', 'c']);
   assert.deepEqual(asked, ['0', '1']);
+});
+
+test('an event stream reconnects when its node falls silent', async (t) => {
+  const timeouts = t.mock.method(IncomingMessage.prototype, 'setTimeout');
+  const node = await serve(t, (request, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' });
+    if (request.headers['last-event-id'] === '0')
+      response.write('id: 1\nevent: module\ndata: a\n\n');
+    else response.end('event: final\ndata: b\n\n');
+  });
+  const client = new Client({ endpoints: () => [node] });
+  const data: string[] = [];
+  for await (const event of client.events('/events', 0, new AbortController().signal)) {
+    data.push(event.data);
+    // Shorten the timeout that the client has set.
+    if (event.data === 'a') timeouts.mock.calls[0]!.result!.socket.setTimeout(1);
+  }
+  assert.deepEqual(data, ['a', 'b']);
 });
 
 test('an event stream fails if no node is reachable before the timeout', async () => {
