@@ -28,14 +28,22 @@ const FAULTY = / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$/;
 
 const options = { skip: sandboxProblem(), timeout: TEST_MS_MAX };
 
-/** Most pipelines are the same in several releases, and run only once on this build. */
-const known = new Map<string, Result>();
+/**
+ * Most pipelines are the same in several releases. Each runs once on this build, and once on the first
+ * release that has it. A later release has passed this test, so its result is the same.
+ */
+const onThisBuild = new Map<string, Result>();
+const onReleases = new Map<string, Result>();
 
-async function runOnThisBuild(samples: readonly Sample[]): Promise<Result[]> {
+async function runOnce(
+  program: string,
+  samples: readonly Sample[],
+  known: Map<string, Result>,
+): Promise<Result[]> {
   const keyOf = ({ entry, files, params }: Sample): string =>
     JSON.stringify([entry, files, params]);
   const fresh = samples.filter((sample) => !known.has(keyOf(sample)));
-  const results = fresh.length === 0 ? [] : await runInSandbox(script, fresh);
+  const results = fresh.length === 0 ? [] : await runInSandbox(program, fresh);
   for (const [index, result] of results.entries()) known.set(keyOf(fresh[index]!), result);
   return samples.map((sample) => known.get(keyOf(sample))!);
 }
@@ -60,8 +68,8 @@ for (const [commit, successesMin] of Object.entries(SUCCESSES_MIN))
       if (skip !== undefined) return t.skip(skip);
       const { samples, leftOut } = samplesOf(resolve(program, '../..'));
       const [earlier, current] = await Promise.all([
-        runInSandbox(program, samples),
-        runOnThisBuild(samples),
+        runOnce(program, samples, onReleases),
+        runOnce(script, samples, onThisBuild),
       ]);
       const successes = earlier.filter(({ phase }) => phase === 'succeeded').length;
       t.diagnostic(`compared ${samples.length} pipelines, of which ${successes} succeed`);
