@@ -11,13 +11,15 @@ import { parseResults } from '../../support/report.ts';
 import { spawnTied } from '../support/test-node.ts';
 
 const skip = standInProblem();
+/** Without a cache, each test process and supervisor would strip the types of hundreds of files again. */
+const NODE_COMPILE_CACHE = join(import.meta.dirname, '../../../node_modules/.cache/compile');
 
 /** Runs a command that must succeed, and returns its output. */
 async function onMac(t: TestContext, ...command: string[]): Promise<string> {
   const root = mkdtempSync(join(tmpdir(), 'skein-mac-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const [program = '', ...args] = [...createStandIn(root), ...command];
-  const child = spawnTied(program, args, plainEnvironment());
+  const child = spawnTied(program, args, { ...plainEnvironment(), NODE_COMPILE_CACHE });
   let output = '';
   for (const stream of [child.stdout!, child.stderr!])
     stream.setEncoding('utf8').on('data', (text: string) => (output += text));

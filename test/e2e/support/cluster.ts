@@ -11,9 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';
 import type { StatusJson } from '../../../src/http/views/cluster.ts';
 import type { AcceptedJson, RunJson } from '../../../src/http/views/runs.ts';
-import { checkEvidence } from './evidence.ts';
 import { freePort } from './ports.ts';
-import { specOf, type Work } from './pipelines.ts';
+import type { Work } from './pipelines.ts';
 import { MARK, markedProcesses } from './processes.ts';
 import { programsWithoutTools } from './programs.ts';
 import { plainEnvironment } from '../../support/environment.ts';
@@ -291,6 +290,8 @@ export class Cluster {
   // ── Runs ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
   async submit(node: TestNode, work: Work, phase: RunJson['phase'] = 'succeeded'): Promise<string> {
+    // The compiler and the reducer are hundreds of files, which most test processes never need.
+    const { specOf } = await import('./pipelines.ts');
     const spec = await specOf(work);
     const { status, body } = await node.ask('POST', '/api/v1/runs', { spec }, {}, PATIENCE_MS);
     assert.equal(status, 202, JSON.stringify(body));
@@ -329,6 +330,7 @@ export class Cluster {
   /** Waits for every accepted run to finish, then runs the checks in evidence.ts. */
   async check(nodes = this.alive): Promise<void> {
     for (const runId of this.accepted.keys()) await this.final(runId, nodes[0]);
+    const { checkEvidence } = await import('./evidence.ts');
     await checkEvidence({ nodes, accepted: this.accepted, ledger: this.ledger });
     for (const node of nodes) assert.equal(node.errors, '', `stderr of ${node.name}`);
   }
