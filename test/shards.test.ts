@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
 import { parse } from 'yaml';
-import { plainEnvironment } from './support/environment.ts';
+import { plainEnvironment, stepEnvironment } from './support/environment.ts';
+import { PARTS } from './support/files.ts';
 import { filesOfLane, parseLane } from './support/lanes.ts';
 import { planTier, STEPS } from './support/plan.ts';
 
@@ -20,7 +21,7 @@ test('each test file runs in exactly one shard', () => {
       .map((shard) => planTier('quick', STEPS.quick, [], parseLane('--shard', shard)))
       .flatMap(({ background, stages }) => [...background, ...stages.flat()])
       .map(({ command }) => command);
-    for (const part of ['timed', 'timeless', 'e2e']) {
+    for (const part of [...PARTS, 'e2e']) {
       const selected = commands
         .filter((command) => command.includes(part))
         .map((command) => parseLane('--lane', command[command.indexOf('--lane') + 1]))
@@ -68,4 +69,10 @@ test("the repository's pipeline runs every step and every shard of the quick tie
   };
   const { shard } = modules.test.strategy.matrix;
   assert.deepEqual(shard, shardsOf(shard.length));
+});
+
+test('tests do not see the variables of the module in which they run', (t) => {
+  const kept = { PATH: '/bin', SKEIN_EXECUTION: 'a/b' };
+  t.mock.property(process, 'env', { ...kept, SKEIN_RUN_ID: 'r', GIT_CEILING_DIRECTORIES: '/tmp' });
+  assert.deepEqual(stepEnvironment(), kept);
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { isTimed } from './support/files.ts';
+import { partOf } from './support/files.ts';
 
 const root = path.join(import.meta.dirname, '..');
 
@@ -392,7 +392,9 @@ function importsOf({ file, text }: Source): string[] {
 }
 
 test('tests that run in parallel do not use the real clock', () => {
-  const timeless = sources.filter(({ file }) => file.endsWith('.test.ts') && !isTimed(file));
+  const timeless = sources.filter(
+    ({ file }) => file.endsWith('.test.ts') && partOf(file) !== 'timed',
+  );
   assert.ok(timeless.length > 100);
   const found = timeless.flatMap(({ file, lines }) =>
     lines.flatMap((line, index) =>

@@ -4,7 +4,8 @@
  *
  *     --tier quick|full    Run only this tier. Default: all tests.
  *     --part timed         Run only the files that depend on a real clock.
- *     --part timeless      Run only the other files, at the lowest priority. Delays cannot make them fail.
+ *     --part pipeline      Run only the tests of pipeline files, at the lowest priority. Delays cannot make them fail.
+ *     --part timeless      Run only the other files, also at the lowest priority.
  *     --lane 1/2           Run the first of every two files.
  *     --seed N             Generate different values in property tests.
  *
@@ -15,7 +16,7 @@ import { availableParallelism, constants, setPriority } from 'node:os';
 import { run } from 'node:test';
 import { parseArgs } from 'node:util';
 import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
-import { isTimed, longFirst } from './support/files.ts';
+import { longFirst, partOf, PARTS } from './support/files.ts';
 import { filesOfLane, parseLane } from './support/lanes.ts';
 import { report } from './support/report.ts';
 import { mayHaveFullTests, parseTier, tierFilter } from './support/tiers.ts';
@@ -47,13 +48,13 @@ const { values, positionals } = parseArgs({
 });
 const { part } = values;
 const tier = parseTier(values.tier);
-if (part !== undefined && part !== 'timed' && part !== 'timeless')
-  throw new Error(`--part ${part}: expected timed or timeless`);
-if (part === 'timeless') setPriority(constants.priority.PRIORITY_LOW);
+if (part !== undefined && !PARTS.some((known) => known === part))
+  throw new Error(`--part ${part}: expected one of ${PARTS.join(', ')}`);
+const isInBackground = part !== undefined && part !== 'timed';
+if (isInBackground) setPriority(constants.priority.PRIORITY_LOW);
 const patterns = positionals.length > 0 ? positionals : ['test/**/*.test.ts'];
 const all = patterns.flatMap((pattern) => globSync(pattern).sort());
-const ofPart =
-  part === undefined ? all : all.filter((file) => isTimed(file) === (part === 'timed'));
+const ofPart = part === undefined ? all : all.filter((file) => partOf(file) === part);
 if (ofPart.length === 0) throw new Error(`No test file matches ${patterns.join(' ')}`);
 const ofLane = filesOfLane(longFirst(ofPart, LONG), parseLane('--lane', values.lane));
 // Loading a file takes time, and what it keeps in memory slows down every garbage collection.
@@ -64,7 +65,7 @@ process.env['TEST_SEED'] = values.seed;
 process.env['TEST_TIER'] = tier ?? '';
 const chance = new URL('support/chance.ts', import.meta.url).href;
 if (part !== undefined) await import(chance);
-const timeout = part === 'timeless' ? BACKGROUND_TEST_MS_MAX : TEST_MS_MAX;
+const timeout = isInBackground ? BACKGROUND_TEST_MS_MAX : TEST_MS_MAX;
 const tests = run({
   timeout,
   ...tierFilter(tier),

@@ -2,12 +2,12 @@
 import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { main } from '../../src/cli/main.ts';
 import type { RunJson } from '../../src/http/views/runs.ts';
 import { runInProcess } from '../e2e/support/cli-in-process.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
+import { nodeProgram } from '../support/built.ts';
 import type { Case } from './case.ts';
 import { createCheckout } from './checkout.ts';
 import type { Finished } from './offline.ts';
@@ -31,7 +31,7 @@ export class Skein {
   readonly #cluster = new Cluster({
     profile: 'default',
     slots: 4,
-    program: fileURLToPath(new URL('../../src/node.ts', import.meta.url)),
+    program: nodeProgram,
   });
   readonly #checkout = join(this.#cluster.root, 'app');
   readonly #traceFile = join(this.#cluster.root, 'trace');

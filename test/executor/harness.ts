@@ -21,6 +21,7 @@ import type { Clock } from '../../src/ports/clock.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Note } from '../../src/ports/observer.ts';
 import type { StepSpec } from '../../src/records/steps.ts';
+import { supervisorProgram } from '../support/built.ts';
 
 export const realClock: Clock = {
   now: () => performance.now(),
@@ -128,6 +129,7 @@ export function bench(t: TestContext, options: Partial<ExecutorInit> = {}): Benc
     nodeId: 'peer-a',
     clock: realClock,
     observer: { notify: (note) => notes.push(note) },
+    supervisorProgram,
     ...options,
   });
   return { executor, workDir, notes, run: (execution) => runOn(executor, execution) };

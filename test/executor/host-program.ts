@@ -4,6 +4,7 @@
  * sets the fence deadline to one second from now. It reports to its parent over IPC.
  */
 import { createExecutor } from '../../src/executor/node/executor.ts';
+import { supervisorProgram } from '../support/built.ts';
 import { fixtures, functions } from './drivers/fixtures.ts';
 import { realClock } from './harness.ts';
 
@@ -17,6 +18,7 @@ const executor = createExecutor({
   nodeId: 'peer-a',
   clock: realClock,
   observer: { notify: () => {} },
+  supervisorProgram,
   registered: functions,
   maxLaunchers: fixture.maxLaunchers ?? Infinity,
 });

@@ -4,6 +4,15 @@
 const NETWORK_SETTINGS =
   /^NODE_(?:EXTRA_CA_CERTS|TLS_REJECT_UNAUTHORIZED|USE_(?:SYSTEM_CA|ENV_PROXY))$/;
 
+/**
+ * Returns the environment for the steps of `npm test`, without the variables of the user's cluster or of the module in
+ * which the tests run. `SKEIN_EXECUTION` stays, because that module's node finds its processes by it.
+ */
+export function stepEnvironment(): NodeJS.ProcessEnv {
+  const foreign = /^(?:SKEIN_(?!EXECUTION$|BUILD_COMMIT$)|GIT_CEILING_DIRECTORIES$)/;
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !foreign.test(name)));
+}
+
 /** Returns this process's environment without the variables that would configure or instrument a node. */
 export function plainEnvironment(): Record<string, string> {
   const kept = Object.entries(process.env).filter(

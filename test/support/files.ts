@@ -23,16 +23,26 @@ const TIMED = [
   'test/sim/html/browser.test.ts',
 ];
 
+/**
+ * These unit tests start git or a shell thousands of times. The cost of a fork grows with the parent's memory, so they do
+ * not share a process with the simulator.
+ */
+const PIPELINE = ['test/import/', 'test/pipeline/'];
+
 /** The end-to-end files of the quick tier. They need no browser, no root and no network. */
 export const QUICK_END_TO_END = [
   'test/e2e/runs/conditions.e2e.ts',
   'test/e2e/files/two-nodes.group.ts',
 ];
 
-/** Returns whether a unit test file depends on a real clock. All other files use virtual time or none. */
-export function isTimed(file: string): boolean {
+export const PARTS = ['timed', 'pipeline', 'timeless'] as const;
+export type Part = (typeof PARTS)[number];
+
+/** Returns the part of a unit test file. Only `timed` files depend on a real clock. */
+export function partOf(file: string): Part {
   const name = nameOf(file);
-  return TIMED.some((timed) => name.startsWith(timed));
+  if (TIMED.some((prefix) => name.startsWith(prefix))) return 'timed';
+  return PIPELINE.some((prefix) => name.startsWith(prefix)) ? 'pipeline' : 'timeless';
 }
 
 export function isEndToEnd(file: string): boolean {

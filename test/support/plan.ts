@@ -1,6 +1,6 @@
 /** Decides which steps `npm test` runs, and in which order. */
 import { totalmem } from 'node:os';
-import { isEndToEnd } from './files.ts';
+import { isEndToEnd, type Part } from './files.ts';
 import { formatLane, halvesOf, type Lane } from './lanes.ts';
 import type { Step } from './step.ts';
 import type { Tier } from './tiers.ts';
@@ -32,8 +32,8 @@ export function planTier(
 ): Plan {
   const ifSelected = (name: string, ...steps: Step[]): Step[] =>
     names.includes(name) ? steps : [];
-  const unit = (part: string): Step[] =>
-    halvesOf(shard)
+  const unit = (part: Part, lanes: readonly Lane[]): Step[] =>
+    lanes
       .map(formatLane)
       .flatMap((lane) =>
         ifSelected(
@@ -48,15 +48,20 @@ export function planTier(
     detached: true,
   };
   const needsBuild = ['build', 'check', 'e2e'].some((name) => names.includes(name));
+  const afterBuild = (step: Step): Step =>
+    needsBuild ? { ...step, env: { TEST_BUILT: '1' } } : step;
   return {
-    background: unit('timeless'),
+    background: [...unit('timeless', halvesOf(shard)), ...unit('pipeline', [shard])],
     stages: [
       ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
         ifSelected(name, { ...script(name), env: GO_SETTINGS }),
       ),
       needsBuild ? [script('build')] : [],
-      [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],
-      ifSelected('e2e', script('e2e', ['--tier', tier, '--lane', formatLane(shard)])),
+      [
+        ...unit('timed', halvesOf(shard)).map(afterBuild),
+        ...(checks.length > 0 ? ifSelected('check', check) : []),
+      ],
+      ifSelected('e2e', afterBuild(script('e2e', ['--tier', tier, '--lane', formatLane(shard)]))),
     ],
   };
 }

@@ -3,11 +3,15 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { stepEnvironment } from './environment.ts';
 import { parseResults, type Results } from './report.ts';
 import { killDescendants, STEP_MS_MAX } from './time-limits.ts';
 
 /** The tests start hundreds of Node.js processes. The compile cache saves each of them from compiling the same code. */
-const env = { NODE_COMPILE_CACHE: path.resolve('node_modules/.cache/compile'), ...process.env };
+const env = {
+  NODE_COMPILE_CACHE: path.resolve('node_modules/.cache/compile'),
+  ...stepEnvironment(),
+};
 
 const EXCERPT_LINES = 30;
 const TAIL_LENGTH = 1_000_000;

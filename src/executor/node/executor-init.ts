@@ -58,4 +58,9 @@ export interface ExecutorInit {
    * @default 30000
    */
   readonly supervisorIdleMs?: number;
+  /**
+   * The supervisor's entry point, which must be built from the same source as this executor.
+   * @default the one that belongs to this program
+   */
+  readonly supervisorProgram?: string | undefined;
 }

@@ -77,7 +77,7 @@ export class SupervisedExecutions {
     this.#init = init;
     this.#events = events;
     this.#link = new SupervisorLink({
-      program: programPath('supervisor'),
+      program: init.supervisorProgram ?? programPath('supervisor'),
       workDir: init.workDir,
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
       launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),

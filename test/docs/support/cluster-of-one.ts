@@ -1,14 +1,11 @@
-/**
- * Starts a node from the source tree in temporary directories, for running the commands in the
- * documentation.
- */
+/** Starts a node in temporary directories, for running the commands in the documentation. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { repository } from './pages.ts';
+import { nodeProgram } from '../../support/built.ts';
 import { plainEnvironment } from '../../support/environment.ts';
 
 export type Environment = Readonly<Record<string, string>>;
@@ -44,7 +41,7 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
     '--slots',
     '8',
   ];
-  const child = spawn(process.execPath, [path.join(repository, 'src/node.ts'), ...args], {
+  const child = spawn(process.execPath, [nodeProgram, ...args], {
     env: privately(env),
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -17,6 +17,7 @@ import type { Execution, ExecutionCache, ExecutionInput } from '../../../../src/
 import type { Note } from '../../../../src/ports/observer.ts';
 import { programPath } from '../../../../src/programs.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
+import { supervisorProgram } from '../../../support/built.ts';
 import { realClock, runOn, temporaryFolder, type ExecutionOptions } from '../../harness.ts';
 
 /** The ID of the module user and of its group. It needs no entry in the user database. */
@@ -81,6 +82,7 @@ export function lab(t: TestContext, workDir?: string): Lab {
   const files = executorFileStore(store, { crossesMounts: true });
   const notes: Note[] = [];
   const executor = createExecutor({
+    supervisorProgram,
     workDir: place.workDir,
     nodeName: 'node-a',
     nodeId: 'peer-a',
