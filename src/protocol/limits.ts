@@ -77,8 +77,6 @@ export const PATH_LENGTH_MAX = 1024;
  * about 500 characters.
  */
 export const TREE_BYTES_MAX = 64 * 1024 * 1024;
-/** Maximum number of programs that the leader can ask nodes to look for at one time. */
-export const WANTED_TOOLS_MAX = 64;
 /** Caches on one node. @limit files The oldest are evicted first. */
 export const CACHES_MAX = 1_000;
 /**

@@ -11,6 +11,7 @@ import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
 import { UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec/types.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
+import { WANTED_TOOLS_MAX } from '../core/lib/wanted-tool.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
@@ -48,7 +49,6 @@ import {
   SNAPSHOT_CHUNK_BYTES,
   TEXT_LENGTH_MAX,
   BEACON_CONDITIONS_MAX,
-  WANTED_TOOLS_MAX,
 } from './limits.ts';
 import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';

@@ -2,10 +2,9 @@
 import { isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
+import { WANTED_TOOLS_MAX, type FoundTools, type WantedTool } from '../../core/lib/wanted-tool.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { ListedNode } from '../../pipeline/compile/skip-unplaceable.ts';
-import { WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
 import type { Client } from './client.ts';
 
 export async function probedNodes(client: Client, spec: RunSpec): Promise<ListedNode[]> {

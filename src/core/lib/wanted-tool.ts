@@ -12,3 +12,6 @@ export interface FoundTools {
   readonly found: readonly { readonly name: string; readonly version: string }[];
   readonly missing: readonly string[];
 }
+
+/** Maximum number of programs that a node can be asked to look for at one time. */
+export const WANTED_TOOLS_MAX = 64;

@@ -1,7 +1,8 @@
 /** Routes for cluster status, nodes and draining. */
 import * as z from 'zod';
+import { WANTED_TOOLS_MAX } from '../../core/lib/wanted-tool.ts';
 import { SkeinError } from '../../errors.ts';
-import { NAME_LENGTH_MAX, WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
+import { NAME_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { NodeApi, NodeView, WriteOptions } from '../../runtime/api.ts';
 import { vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';

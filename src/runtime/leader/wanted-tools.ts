@@ -5,8 +5,7 @@ import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
-import type { WantedTool } from '../../core/lib/wanted-tool.ts';
-import { WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
+import { WANTED_TOOLS_MAX, type WantedTool } from '../../core/lib/wanted-tool.ts';
 
 /**
  * Caches the required tools for each run's immutable module list. Each tool name maps to whether

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SOURCE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { WANTED_TOOLS_MAX } from '../../../src/protocol/limits.ts';
+import { WANTED_TOOLS_MAX } from '../../../src/core/lib/wanted-tool.ts';
 import { wantedTools } from '../../../src/runtime/leader/wanted-tools.ts';
 import { module, TestCell, type ModuleSketch } from '../../core/cell/support/cells.ts';
 

@@ -1,11 +1,13 @@
 /** `skein runs summary`: the Markdown that a run's modules wrote to `$SKEIN_SUMMARY`. */
 import { text } from 'node:stream/consumers';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { availableRun } from '../../client/available.ts';
 import { listedName } from '../../client/module-name.ts';
 import { defineCommand } from '../../command.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line } from '../../io.ts';
 import { connectionOptions } from '../../options.ts';
+import { oneLine, titleOf } from '../../output/format.ts';
 
 export const summaries = defineCommand({
   usage: 'summary <run> [module]',
@@ -19,28 +21,29 @@ export const summaries = defineCommand({
   ],
   options: connectionOptions,
   async run({ io, client }, run, module) {
-    const table = await client.call('GET /api/v1/runs/{run}/table', { run });
-    const { name: names, itemOf } = table.modules;
-    const wanted =
-      module === undefined
-        ? undefined
-        : names.indexOf(await listedName(client, table.run.runId, module));
-    if (wanted === -1)
+    const { runId, moduleList } = await availableRun(client, run);
+    const wanted = module === undefined ? undefined : await listedName(client, runId, module);
+    const named = moduleList.filter(
+      ({ name, item }) => wanted === undefined || name === wanted || item?.of === wanted,
+    );
+    if (named.length === 0)
       throw new SkeinError('MODULE_NOT_FOUND', `The run has no module named ${module}`, {
         hint: 'List its modules with `skein runs view`.',
       });
-    const chosen = (table.summaries ?? []).filter(
-      ({ module: at }) => wanted === undefined || at === wanted || itemOf[at] === wanted,
+    const chosen = named.flatMap((each) =>
+      each.log?.summary
+        ? [{ name: each.name, title: oneLine(titleOf(each)), cid: each.log.summary.cid }]
+        : [],
     );
     if (chosen.length === 0) line(io.stderr, 'No summaries.');
     let isComplete = true;
-    for (const { module: at, cid } of chosen) {
+    for (const { name, title, cid } of chosen) {
       try {
         const markdown = await text(await client.download(`/api/v1/blobs/${cid}/content`));
-        io.stdout.writeData(at === wanted ? markdown : `# ${names[at]}\n\n${markdown}\n`);
+        io.stdout.writeData(name === wanted ? markdown : `# ${title}\n\n${markdown}\n`);
       } catch (error) {
         if (!isSkeinError(error) || !error.code.startsWith('BLOB_')) throw error;
-        line(io.stderr, `The summary of ${names[at]} could not be loaded: ${error.message}`);
+        line(io.stderr, `The summary of ${title} could not be loaded: ${error.message}`);
         isComplete = false;
       }
     }
