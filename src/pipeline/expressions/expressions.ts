@@ -183,6 +183,7 @@ export class Scope {
     try {
       return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
     } catch (error) {
+      if (error instanceof DeniedSecret) throw error;
       if (!this.#hasSecrets || !functionsOf(expression).some(quotesArgument)) throw error;
     }
     throw new Error(
@@ -190,6 +191,8 @@ export class Scope {
     );
   }
 }
+
+class DeniedSecret extends Error {}
 
 /** A secret that is denied is an error when it is read, so that it never passes for an empty one. */
 function guardedSecrets(
@@ -200,7 +203,7 @@ function guardedSecrets(
     meter,
     () => Object.keys(secrets),
     (name) => {
-      if (Object.hasOwn(deniedSecrets, name)) throw new Error(deniedSecrets[name]);
+      if (Object.hasOwn(deniedSecrets, name)) throw new DeniedSecret(deniedSecrets[name]);
       return Object.hasOwn(secrets, name) ? new data.StringData(secrets[name]!) : undefined;
     },
   );

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { keyOf } from '../../../src/core/cell/lookups/keys.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
+import { write } from '../../../src/core/cell/notifications/rows.ts';
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord, SessionRecord } from '../../../src/core/cell/state/state.ts';
 import { submitterOf } from '../../../src/core/cell/submitter.ts';
@@ -65,6 +66,8 @@ test('reading a denied secret is an error, even if the node has such a variable'
   const message = /the branch topic may not use the secret KEY.*--allow-secret '?KEY=topic/;
   assert.throws(() => evaluateEnv({ A: '${{ secrets.KEY }}' }, context), message);
   assert.deepEqual(evaluateEnv({ A: "${{ false && secrets.KEY || 'x' }}" }, context), { A: 'x' });
+  const formatted = { A: "${{ format('Bearer {0}', secrets.KEY) }}" };
+  assert.throws(() => evaluateEnv(formatted, { ...context, secrets: { OTHER: 'x' } }), message);
   const secrets = [{ name: 'KEY', value: 'of the node' }];
   assert.throws(() => secretEnvironment({ ...denied, secrets }, 'n'), message);
 });
@@ -87,6 +90,53 @@ test("a commit's pipeline cannot be repeated as an ordinary run", () => {
   ci.cell.apply({ type: 'cancel', run, reason: '' });
   ci.change('remove');
   assert.match(JSON.stringify(ci.rerun(run)), refusal);
+});
+
+test('an ordinary run cannot take the results of a build', () => {
+  const { ci, build } = following({});
+  for (const {
+    number: run,
+    runId,
+    spec: { trigger },
+  } of [pull('f'), branch('b')].map(build)) {
+    ci.cell.apply({ type: 'cancel', run, reason: '' });
+    for (const more of [{}, { trigger: trigger! }]) {
+      const resumed = { ...spec([module('test')]), ...more, resumes: { run: runId, modules: [] } };
+      const reply = ci.cell.apply({ type: 'submit', requestKey: 'resume', spec: resumed });
+      assert.match(JSON.stringify(reply), /cannot be resumed/);
+    }
+  }
+});
+
+test("a commit's pipeline cannot be registered as another trigger", () => {
+  const { ci, build } = following({});
+  const copy = { ...spec([module('test')]), git: build(pull('f')).spec.git! };
+  assert.match(JSON.stringify(ci.put({}, copy, 'copy')), /cannot be made from/);
+});
+
+test("a fork cannot call a function in the node's own process", () => {
+  const { build } = following({ action: { type: 'registered', function: 'deploy' } });
+  assert.match(build(pull('f')).spec.occasion!.build!.problem, /cannot call a registered function/);
+  assert.equal(build(branch('b')).spec.occasion!.build!.role, 'pipeline');
+});
+
+test("a fork's run does not clear the delivery problems of its pipeline", () => {
+  const { ci, build } = following({});
+  const {
+    number: run,
+    spec: { name: pipeline },
+  } = build(pull('f'));
+  write(ci.cell.state, 'undelivered', 'hook', {
+    name: '',
+    pipeline,
+    display: 'hook',
+    error: 'refused',
+    isFinal: true,
+    failed: 1,
+    dropped: 0,
+  });
+  ci.cell.apply({ type: 'cancel', run, reason: '' });
+  assert.equal(ci.cell.state.tables.undelivered.rows.size, 1);
 });
 
 test('only builds with the same secrets share caches and processes, and forks share none', () => {

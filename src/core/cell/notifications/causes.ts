@@ -2,6 +2,7 @@
 import type { EventName, Occurrence } from '../../../records/automation/notifications.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CommandOf } from '../spec/commands.ts';
+import { isForkBuild } from '../secrets/builds.ts';
 import { supports } from '../spec/level.ts';
 import { ok, type Applied } from '../spec/reply.ts';
 import { moduleName } from '../state/accessors.ts';
@@ -30,7 +31,8 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (isApprovalRun(run)) return;
-  if (state.tables.undelivered.rows.size > 0) forgetUnlisted(state, run);
+  // A fork's run has lost its `notify`, so it does not show what the pipeline lists.
+  if (state.tables.undelivered.rows.size > 0 && !isForkBuild(run.spec)) forgetUnlisted(state, run);
   if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;

@@ -41,7 +41,7 @@ import { setStarter } from '../state/users/user.ts';
 import { actor } from '../../../records/access.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { tokenIdOf } from '../submitter.ts';
-import { buildRefusal } from '../secrets/builds.ts';
+import { buildRefusal, resumeProblem } from '../secrets/builds.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { indexRun } from '../state/requests/duplicates.ts';
@@ -119,8 +119,8 @@ function* prepareSpec(
   if ('code' in checked) return checked;
   if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
     return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
-  const before = spec.trigger && spec.resumes && findRun(state, spec.resumes.run);
-  const unrepeatable = before && repeatProblem(before);
+  const before = spec.resumes && findRun(state, spec.resumes.run);
+  const unrepeatable = before && (repeatProblem(before) ?? resumeProblem(before));
   if (unrepeatable !== undefined) return unrepeatable;
   if (!supports(state.level, 'everyNode') && spec.modules.some(runsOnEveryNode))
     return { code: 'REQUEST_INVALID', message: needsNewer(EVERY_NODE_FEATURE).message };

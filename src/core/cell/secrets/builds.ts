@@ -6,9 +6,10 @@ import { isSelected } from '../../patterns/ref-patterns.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { ordinaryRun } from '../spec/policy.ts';
+import type { SpecProblem } from '../spec/run-spec.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { clip } from '../state/mutate.ts';
-import type { CellState } from '../state/state.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
 
 /** A pull request from the repository itself counts as its own branch, not as its base. */
 function grantee({ ref, pullRequest }: Revision): { isTag: boolean; name: string } | undefined {
@@ -39,7 +40,7 @@ export function secretDenial({ occasion }: RunSpec, secret: string): string | un
   if (build === undefined || build.secrets.includes(secret)) return undefined;
   const to = grantee(build.revision);
   if (to === undefined)
-    return `a pull request from a fork gets no secrets, but this reads ${secret}; skip it with \`if: git.event != 'pull-request'\``;
+    return `a pull request from a fork gets no secrets, but this reads ${secret}; skip it with \`if: git.fork == false\``;
   const grant = shellQuote(`${secret}=${to.isTag ? 'tag:' : ''}${to.name}`);
   return `the ${to.isTag ? 'tag' : 'branch'} ${to.name} may not use the secret ${secret}; skip this with \`if\`, or add the trigger again with \`--allow-secret ${grant}\``;
 }
@@ -73,6 +74,22 @@ export function withBuildOfRerun(state: CellState, spec: RunSpec, before: RunSpe
   return { ...spec, occasion: { ...occasion, build: { ...build, secrets } } };
 }
 
+/** A resumed run is an ordinary one, which would use a commit's results with every secret and cache. */
+export function resumeProblem({ spec, shortId }: RunRecord): SpecProblem | undefined {
+  return (
+    spec.occasion?.build && {
+      code: 'REQUEST_INVALID',
+      message: `run ${shortId} built a commit of a followed repository, so it cannot be resumed; push your changes, or retry it with \`skein runs rerun ${shortId} --failed\``,
+    }
+  );
+}
+
+/** These actions run inside a program that has credentials of its own. */
+const deniedToForks: Readonly<Record<string, string>> = {
+  worker: 'use a worker',
+  registered: 'call a registered function',
+};
+
 /** Returns why a run with the pipeline of a commit must be refused, if it must. */
 export function buildRefusal(spec: RunSpec): string | undefined {
   if (spec.occasion?.build === undefined)
@@ -88,10 +105,12 @@ export function buildRefusal(spec: RunSpec): string | undefined {
   const isSkipped = (at: number): boolean => spec.modules[at]!.condition?.under === 0;
   const outside = spec.modules.find(({ action, publishes, needs }, at) =>
     // A publisher first needs the module whose outputs it copies.
-    publishes === undefined ? action.type === 'worker' && !isSkipped(at) : !isSkipped(needs[0]!),
+    publishes === undefined
+      ? action.type in deniedToForks && !isSkipped(at)
+      : !isSkipped(needs[0]!),
   );
   return (
     outside &&
-    `module "${outside.name}": a pull request from a fork cannot ${outside.publishes ? 'publish to a share' : 'use a worker'}; skip it with \`if: git.event != 'pull-request'\``
+    `module "${outside.name}": a pull request from a fork cannot ${outside.publishes ? 'publish to a share' : deniedToForks[outside.action.type]}; skip it with \`if: git.fork == false\``
   );
 }

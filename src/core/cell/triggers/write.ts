@@ -98,6 +98,11 @@ function put(state: CellState, command: Write): Reply {
     return refuse('REQUEST_INVALID', 'the trigger is not valid');
   const problem = specProblem(spec);
   if (problem !== undefined) return refuse(problem.code, problem.message);
+  if (spec.git?.event !== undefined)
+    return refuse(
+      'REQUEST_INVALID',
+      'a trigger cannot be made from the run of a followed repository; register the file with `skein trigger add FILE`',
+    );
   const unusable = triggerSecretsProblem(state, name, value, spec);
   if (unusable !== undefined) return refuse('SECRET_UNAVAILABLE', unusable);
   const table = state.tables.triggers;

@@ -13,6 +13,7 @@ import { applyDecision } from '../../../core/cell/rules/decide.ts';
 import { begin, endModule, releaseBehind } from '../../../core/cell/rules/finish.ts';
 import { isResumed } from '../../../core/cell/rules/resume.ts';
 import { reused, reusedOutcome } from '../../../core/cell/rules/reuse.ts';
+import { resumeProblem } from '../../../core/cell/secrets/builds.ts';
 import { secretsProblem } from '../../../core/cell/secrets/lookup.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import { sentence, shownNote } from '../../../core/cell/spec/sentences.ts';
@@ -69,6 +70,8 @@ export function* dryRun(
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return new SkeinError('SECRET_UNAVAILABLE', unusable);
   const before = spec.resumes && findRun(state, spec.resumes.run);
+  const refusal = before && resumeProblem(before);
+  if (refusal !== undefined) return new SkeinError(refusal.code, refusal.message);
   const seen = before
     ? { ...state, runs: new Map(state.runs).set(before.number, fill(before)) }
     : state;
