@@ -12,6 +12,8 @@ export interface Boundary {
   readonly root: string;
   /** The real paths of its Git LFS pointers, which must not stand in for their content. */
   readonly pointers: ReadonlySet<string>;
+  /** The paths of its tsconfig.json and jsconfig.json files. */
+  readonly tsconfigs: readonly string[];
 }
 
 const boundaries = new AsyncLocalStorage<Boundary>();

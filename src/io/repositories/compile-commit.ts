@@ -25,7 +25,14 @@ import { withGiven } from '../../pipeline/params/given.ts';
 import { Problems } from '../../pipeline/text/problems.ts';
 import type { BuildRequest, PreparedBuild } from '../../ports/repositories.ts';
 import type { GitFacts } from '../../records/run.ts';
-import { changedFiles, whyExcluded, type Comparison } from './filters.ts';
+import {
+  changedFiles,
+  excludesAll,
+  isFiltered,
+  refuseDirectories,
+  whyExcluded,
+  type Comparison,
+} from './filters.ts';
 import { localGit } from './remote.ts';
 
 export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'schedules'>> {
@@ -43,7 +50,7 @@ export type CompiledCommit = Pick<PreparedBuild, 'outcome' | 'warnings'>;
 /** @throws SkeinError as `loadPipeline` and `compileRun` do */
 export function compileCommit(task: CommitTask, store: BlobPlace): Promise<CompiledCommit> {
   const { root, lfsFiles, git } = task;
-  seal(root);
+  const tsconfigs = seal(root);
   const pointers = new Set(
     lfsFiles.filter((file) => tryOr(() => isLfsPointer(file, lstatSync(file).size), false)),
   );
@@ -54,7 +61,7 @@ export function compileCommit(task: CommitTask, store: BlobPlace): Promise<Compi
     ...(git.pullRequest?.isFork && { shares: { list: refuseShares, read: refuseShares } }),
     putFiles: async (files) => store.putFiles(files.map((file) => allowedPath(file, 'content'))),
   };
-  return confinedTo({ root, pointers }, () => compile(task, place));
+  return confinedTo({ root, pointers, tsconfigs }, () => compile(task, place));
 }
 
 async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledCommit> {
@@ -62,6 +69,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
   const pipeline = await loadPipeline(file);
   const { on, origin } = pipeline;
   const warnings = new Set(on && unusedEvents(on, task));
+  if (on !== undefined && isFiltered(git.event)) refuseDirectories(on, file);
   const reason = await whyExcluded(on, git, () =>
     changedFiles(localGit(root), git.commit, task.comparison),
   );
@@ -100,6 +108,11 @@ function unusedEvents(on: PipelineOn, { file, schedules }: CommitTask): string[]
     expect: on.expectMs,
   });
   return [
+    ...(excludesAll(on)
+      ? [
+          `${file}: no commit starts a run, because \`on\` has neither \`push\` nor \`pull-request\``,
+        ]
+      : []),
     ...unregistered.map(
       ({ cron, timezone }) =>
         `${file}: \`on.schedule\` starts no runs until the trigger is added with --schedule "${cron}" --timezone ${timezone}`,
@@ -115,17 +128,23 @@ function targetOf(link: string): string {
   return tryOr(() => realpathSync.native(link), written);
 }
 
-/** Makes a checkout independent of this node's umask and of the files around it. */
-function seal(root: string): void {
+/**
+ * Makes a checkout independent of this node's umask and of the files around it.
+ * @returns The paths of the bundler's configuration files.
+ */
+function seal(root: string): string[] {
+  const tsconfigs: string[] = [];
   // The bundler looks for these two in every parent directory.
   const outside = path.join(root, '..', 'package.json');
   for (const file of [outside, path.join(root, '..', 'tsconfig.json')]) writeFileSync(file, '{}');
   const directories = [root];
   for (const directory of directories)
     for (const entry of readdirSync(directory, { withFileTypes: true })) {
-      // A name that is not UTF-8 cannot be opened, and is reported if the pipeline needs it.
-      if (entry.name === '.git' || entry.name.includes('\ufffd')) continue;
       const file = path.join(directory, entry.name);
+      // A name that is not UTF-8 cannot be opened, and is reported if the pipeline needs it.
+      if (entry.name.includes('\ufffd') && !tryOr(() => lstatSync(file), undefined)) continue;
+      if (entry.name === '.git') continue;
+      if (/^[jt]sconfig\.json$/i.test(entry.name)) tsconfigs.push(file);
       if (entry.isDirectory()) directories.push(file);
       if (!entry.isSymbolicLink()) chmodSync(file, statSync(file).mode & 0o100 ? 0o755 : 0o644);
       else if (!isWithin(root, targetOf(file))) {
@@ -134,4 +153,5 @@ function seal(root: string): void {
         symlinkSync(outside, file);
       }
     }
+  return tsconfigs;
 }

@@ -1,9 +1,12 @@
 /** Decides whether a commit starts a run. The rules are those of GitHub Actions. */
 import { isSelected } from '../../core/patterns/ref-patterns.ts';
+import { tryOr } from '../../errors.ts';
+import { readdirSync } from '../../pipeline/disk.ts';
 import type { PipelineOn } from '../../pipeline/fields/pipeline/on/on.ts';
 import type { Git } from '../../pipeline/git/remote-checkout.ts';
 import { recordsOf } from '../../pipeline/git/run-git.ts';
 import { SUBMODULE_MODE } from '../../pipeline/git/visible-files.ts';
+import { quote, refuseFile } from '../../pipeline/text/problems.ts';
 import type { BuildEvent } from '../../records/automation/repository.ts';
 import type { GitFacts } from '../../records/run.ts';
 
@@ -26,6 +29,29 @@ export function skipMarkerIn(message: string): string | undefined {
   return marker.exec(message)?.[0];
 }
 
+/** Whether `on` names events, but none that a commit causes. */
+export function excludesAll(on: PipelineOn): boolean {
+  return !(on.push ?? on.pullRequest) && (on.schedule[0] ?? on.webhook ?? on.files) !== undefined;
+}
+
+/**
+ * Unlike in `source`, the name of a directory matches nothing, so its changes would never run.
+ * @throws SkeinError PIPELINE_INVALID
+ */
+export function refuseDirectories({ push, pullRequest }: PipelineOn, file: string): void {
+  for (const [key, filter] of Object.entries({ push, 'pull-request': pullRequest }))
+    for (const pattern of filter?.paths ?? []) {
+      const names = tryOr(() => readdirSync(pattern), [] as string[]);
+      const isSubmodule = names.includes('.git');
+      const meant = `${pattern}/**`;
+      if (names.length > 0 && !isSubmodule && !filter!.paths!.includes(meant))
+        refuseFile(
+          file,
+          `\`on.${key}.paths\` names the directory ${quote(pattern)}, but patterns match only files; write ${quote(meant)}`,
+        );
+    }
+}
+
 /**
  * Returns why `on` excludes a commit, or undefined if it runs.
  * @param changes Lists the changed files, if they are known.
@@ -36,7 +62,7 @@ export async function whyExcluded(
   changes: () => Promise<readonly string[] | undefined>,
 ): Promise<string | undefined> {
   if (on === undefined || !isFiltered(event)) return undefined;
-  if (!(on.push ?? on.pullRequest ?? on.schedule[0] ?? on.webhook ?? on.files)) return undefined;
+  if (!(on.push ?? on.pullRequest) && !excludesAll(on)) return undefined;
   const [key, filter] = pullRequest ? ['pull-request', on.pullRequest] : ['push', on.push];
   if (filter === undefined) return `\`on\` has no \`${key}\``;
   const { branches, tags, paths } = filter;

@@ -121,7 +121,10 @@ async function build(
   const marker = isFiltered(event) ? skipMarkerIn(message) : undefined;
   if (marker !== undefined)
     return only({ type: 'ignored', reason: `the commit message has ${marker}` });
-  await checkout.fill(root, submodules, pullRequest?.isFork ? { url: remote.url } : remote);
+  const top = path.posix.normalize(file).split('/')[0]!;
+  // A branch without the pipeline, such as gh-pages, must not fail because of its submodules.
+  if (!(await isMissing(path.join(root, top))))
+    await checkout.fill(root, submodules, pullRequest?.isFork ? { url: remote.url } : remote);
   if (await isMissing(path.join(root, file))) {
     const reason = `the commit has no ${file}`;
     const isOptional = isFiltered(event) && ref !== `refs/heads/${defaultBranch}`;

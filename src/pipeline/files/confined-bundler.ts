@@ -4,10 +4,13 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, Plugin } from 'esbuild';
 import { errorMessage, SkeinError, tryOr } from '../../errors.ts';
 import { allowedPath, confinedTo, currentBoundary, existsSync, readFile } from '../disk.ts';
+import { refuseOutsideBases } from './tsconfig-bases.ts';
 
+/** @throws SkeinError BUNDLE_FAILED if no plugin could keep the bundler inside. */
 export function boundaryPlugins(): Plugin[] {
   const boundary = currentBoundary();
   if (boundary === undefined) return [];
+  refuseOutsideBases();
   const check = async (file: string): Promise<undefined> => {
     const text = await readFile(file, 'utf8');
     // The bundler merges the source map that a file names into its own.

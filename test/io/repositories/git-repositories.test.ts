@@ -11,9 +11,13 @@ import {
   utimesSync,
 } from 'node:fs';
 import path from 'node:path';
-import test, { type TestContext } from 'node:test';
+import test, { after, mock, type TestContext } from 'node:test';
+import type { SkeinError } from '../../../src/errors.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
+import type { CommitTask } from '../../../src/io/repositories/compile-commit.ts';
 import { GitRepositories } from '../../../src/io/repositories/git-repositories.ts';
+import { problemText } from '../../../src/io/repositories/messages.ts';
+import { SubmissionThreads } from '../../../src/io/submissions/threads.ts';
 import type { BuildRequest, PreparedBuild } from '../../../src/ports/repositories.ts';
 import { checkout, commit, git, home, skip, write } from '../../pipeline/git/checkout.ts';
 import { serve } from '../../pipeline/git/server.ts';
@@ -22,15 +26,27 @@ const MODULES = 'modules: { a: { run: "true" } }\n';
 const PLAIN = `source: .\n${MODULES}`;
 const LOGIN = 'x-access-token:token';
 
+/** The uploaded files, by their paths in the checkout. */
+const files = new Map<string, string>();
+const place = new DryRunUploads();
+const putFiles = place.putFiles.bind(place);
+place.putFiles = (names) => {
+  for (const name of names) files.set(name.split('/app/')[1]!, readFileSync(name, 'utf8'));
+  return putFiles(names);
+};
+// Loading the compiler takes seconds, so all nodes take turns on one thread.
+const threads = new SubmissionThreads({ place });
+const compile = threads.compileCommit.bind(threads);
+let turn: Promise<unknown> = Promise.resolve();
+const compiled = mock.method(SubmissionThreads.prototype, 'compileCommit', (task: CommitTask) => {
+  const result = turn.then(() => compile(task));
+  turn = result.catch(() => undefined);
+  return result;
+});
+after(() => threads.close());
+
 function follow(t: TestContext, directory: string, url: string) {
-  /** The uploaded files, by their paths in the checkout. */
-  const files = new Map<string, string>();
-  const place = new DryRunUploads();
-  const putFiles = place.putFiles.bind(place);
-  place.putFiles = (names) => {
-    for (const name of names) files.set(name.split('/app/')[1]!, readFileSync(name, 'utf8'));
-    return putFiles(names);
-  };
+  files.clear();
   const node = new GitRepositories({ directory, place, secretOf: async () => 'token' });
   node.start();
   t.after(() => node.close());
@@ -56,7 +72,7 @@ function follow(t: TestContext, directory: string, url: string) {
       previous: '',
       ...more,
     });
-  return { files, prepare, list: () => node.list(repository) };
+  return { prepare, list: () => node.list(repository) };
 }
 
 async function said(prepared: Promise<PreparedBuild>): Promise<string> {
@@ -122,6 +138,24 @@ test(
   },
 );
 
+test('a filter that silently excludes every push is reported [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  const app = checkout(folder, 'app', {
+    'skein.yaml': `on: { push: { paths: [src/a, src] } }\n${MODULES}`,
+    'nightly.yaml': `on: { schedule: "@daily" }\n${MODULES}`,
+    'src/a': 'a',
+  });
+  const { prepare } = follow(t, `${folder}/node`, app);
+  assert.equal(
+    await said(prepare()),
+    'invalid: skein.yaml: `on.push.paths` names the directory `src`, but patterns match only files; write `src/**`',
+  );
+  assert.match(
+    (await prepare('HEAD', {}, 'nightly.yaml')).warnings.join(),
+    /no commit starts a run/,
+  );
+});
+
 test(
   'a mirror is incremental, survives damage, and does not show in the run [full]',
   { skip },
@@ -139,7 +173,7 @@ test(
     });
     const sent = { bytes: 0 };
     const url = `${await serve(t, folder, LOGIN, sent)}/app`;
-    const { prepare, files } = follow(t, `${folder}/node`, url);
+    const { prepare } = follow(t, `${folder}/node`, url);
     assert.deepEqual(await Promise.all([said(prepare()), said(prepare())]), ['run', 'run']);
     const mirror = globSync(`${folder}/node/mirrors/*`)[0]!;
     for (const end of 'ab') commit(app, { large: large + end });
@@ -187,7 +221,7 @@ test(
       `${await serve(t, folder, undefined)}/deep`,
     );
     addSubmodule(app, lib, '../lib');
-    const { prepare, files } = follow(t, `${folder}/node`, `${own}/app`);
+    const { prepare } = follow(t, `${folder}/node`, `${own}/app`);
     assert.equal(await said(prepare('', pull(app, false))), 'run');
     assert.deepEqual([files.get('lib/a'), files.get('lib/deep/b')], ['private', 'public']);
     write(folder, { '.netrc': 'machine 127.0.0.1 login x-access-token password token\n' });
@@ -197,6 +231,9 @@ test(
       await said(prepare()),
       'invalid: .gitmodules: submodule `lib` is a path on the node',
     );
+    git(app, 'branch', 'pages');
+    assert.equal(await said(prepare('pages', {}, 'x.yaml')), 'ignored: the commit has no x.yaml');
+    assert.match(await said(prepare('pages', {}, 'lib/x.yaml')), /^invalid: .gitmodules/);
   },
 );
 
@@ -209,6 +246,7 @@ test(
       'out/key': 'KEY=hunter2',
       'out/p.yaml': MODULES,
       'out/k.json': '"hunter2"',
+      'out/base.json': '{}',
       'out/f.py': 'def f(): pass',
     });
     const out = `${folder}/out`;
@@ -232,7 +270,6 @@ test(
       [uses(`${up}/f.py#f`), /does not exist/],
       [uses('./ci/import.ts'), /^ci\/import.ts:1:\d+ .*outside the/m],
       [uses('./map.ts'), outside],
-      [uses('./config/f.ts'), outside],
       [uses('./ci/bad.yaml'), /^invalid: ci\/bad.yaml:2:/],
       [`source: { git: ${folder}/app }\n${MODULES}`, /cannot have a URL/],
       [`source: a.bin\n${MODULES}`, /^invalid: a.bin is stored in Git LFS/],
@@ -242,8 +279,8 @@ test(
       ...Object.fromEntries(cases.map(([text], at) => [`${at}.yaml`, text])),
       'ci/import.ts': `export { default } from "${out}/k.json";`,
       'map.ts': `export default 1;\n//# sourceMappingURL=${up}/k.json`,
+      'config.yaml': uses('./config/f.ts'),
       'config/f.ts': 'export default 1;',
-      'config/tsconfig.json': JSON.stringify({ extends: `${out}/key` }),
       'ci/bad.yaml': 'modules:\n  a: { rum: x }',
       'ci/pipeline.ts': 'throw new Error("evaluated");',
       // git takes a directory with these entries for a repository, and obeys its settings.
@@ -259,14 +296,32 @@ test(
     git(app, 'add', 'link');
     git(app, 'commit', '-qm', 'Link');
     git(app, 'config', '--global', 'filter.lfs.smudge', 'echo filtered');
-    const { prepare, files } = follow(t, `${folder}/node`, app);
+    const { prepare } = follow(t, `${folder}/node`, app);
     const bare = await said(prepare('HEAD', {}, 'bare/p.yaml'));
     assert.deepEqual([bare, existsSync(`${out}/ran`)], ['run', false]);
+    // The cases that test only the compiler share a checkout.
+    const root = `${folder}/node/checkouts/shared/app`;
+    git(folder, 'clone', '-q', app, root);
+    const [task] = compiled.mock.calls.at(-1)!.arguments;
+    const check = (file: string): Promise<string> =>
+      compile({ ...task!, root, file }).then(
+        ({ outcome }) => outcome.type,
+        (error: unknown) => problemText(root, error as SkeinError),
+      );
     for (const [at, [, expected]] of cases.entries()) {
-      const text = await said(prepare('HEAD', {}, `${at}.yaml`));
+      const file = `${at}.yaml`;
+      const isWhole = expected.source.startsWith('^invalid');
+      const text = await (isWhole ? said(prepare('HEAD', {}, file)) : check(file));
       assert.match(text, expected);
       assert.doesNotMatch(text + [...files.values()].join(), /hunter2|checkouts/);
     }
-    assert.match(await said(prepare('HEAD', {}, 'ci')), /must be YAML or JSON/);
+    assert.match(await check('ci'), /must be YAML or JSON/);
+    write(root, { 'config/tsconfig.json': `{ // "extends": "/"\n"extends": ["../base",], }` });
+    for (const base of [`${out}/base.json`, `${out}/key`, `${up}/absent`, `x/../../${up}/base`]) {
+      write(root, { 'base.json': JSON.stringify({ extends: base }) });
+      assert.equal(await check('config.yaml'), 'base.json extends a file outside the repository');
+    }
+    write(root, { 'base.json': '{ "extends": "@tsconfig/node22" }' });
+    assert.equal(await check('config.yaml'), 'run');
   },
 );
