@@ -19,6 +19,7 @@ const LONG = [
   'e2e/automation/schedules',
   'hosts/',
   'e2e/web/page',
+  'e2e/automation/repositories',
   'e2e/cluster/crash',
   'e2e/releases/upgrade',
   'e2e/releases/released-pipelines',

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { checkout, commit, git, home, skip, write } from '../../pipeline/git/checkout.ts';
@@ -18,6 +19,8 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 const HOOK_SECRET = 'a-secret-that-only-gitea-knows';
+/** Reading a status starts git in Gitea, so it is done less often than other checks. */
+const STATUS_EVERY_MS = 500;
 
 /**
  * Returns a pipeline that notes in the ledger its version, and any other that its cache has. A saved
@@ -139,6 +142,7 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
     (await (await cluster.leader()).get<RunListJson>(`/api/v1/runs?commit=${sha}`)).runs;
   const status = (sha: string, event: string, wanted: string) =>
     until(`the status ${wanted} for the ${event}`, async () => {
+      await pause(STATUS_EVERY_MS);
       const all = await gitea.statuses('team/app', sha);
       const found = all.find(({ context }) => context === `skein/app/${event}`);
       assert.equal(found?.status, wanted, JSON.stringify(all));
