@@ -26,6 +26,7 @@ const states: Record<StatusState, { usual: string; gitlab: string; words: string
   replaced: { usual: 'error', gitlab: 'canceled', words: 'was replaced by a newer run' },
   cancelled: { usual: 'error', gitlab: 'canceled', words: 'was cancelled' },
   failed: { usual: 'failure', gitlab: 'failed', words: 'failed' },
+  skipped: { usual: 'error', gitlab: 'canceled', words: 'was approved, but nothing ran' },
   succeeded: { usual: 'success', gitlab: 'success', words: 'succeeded' },
 };
 

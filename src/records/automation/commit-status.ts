@@ -1,13 +1,22 @@
 /** Declares the statuses that runs give to commits. See docs/automation/commit-statuses.md. */
 import { NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
-import { choice, optional, struct, text, values, whole, type Infer } from '../shape.ts';
-import { buildEvent, buildRole, revision, type Revision } from './repository.ts';
+import { choice, flag, list, struct, text, values, whole, type Infer } from '../shape.ts';
+import {
+  buildEvent,
+  buildRole,
+  forge,
+  revision,
+  URL_LENGTH_MAX,
+  type Revision,
+} from './repository.ts';
 
 /** Commit statuses that a cluster remembers. Delivered ones are forgotten first. @limit triggers */
 export const COMMIT_STATUSES_MAX = 4000;
 export const EARLIER_REQUESTS_MAX = 8;
+/** Further branches or tags whose runs the status of one commit keeps track of. @limit triggers */
+export const OTHER_REFS_MAX = 16;
 
-/** The delays after which a delivered result is checked, in case a late request has replaced it. */
+/** The delays after which a delivered status is checked, in case a late request has replaced it. */
 export const STATUS_CHECKS_MS: readonly number[] = [30_000, 600_000];
 
 const pendingStates = ['waiting', 'approved', 'running'] as const;
@@ -17,6 +26,8 @@ export const statusStates = [
   'replaced',
   'cancelled',
   'failed',
+  // The commit was approved, but its pipeline will not run.
+  'skipped',
   'succeeded',
 ] as const;
 export type StatusState = (typeof statusStates)[number];
@@ -32,8 +43,11 @@ const runStatus = {
   runId: name,
   shortId: name,
   state: choice(...statusStates),
-  /** Why the run failed, or ''. */
+  /** Why the run failed or the commit was skipped, or ''. */
   reason: text(NOTIFICATION_TEXT_LENGTH_MAX),
+  submittedAt: time,
+  /** The `request` of the ref's earlier runs of this commit. */
+  earlier: values(name, EARLIER_REQUESTS_MAX),
 } as const;
 
 /** A row of the table `commitStatuses`: what the forge should show for a commit and a context. */
@@ -42,11 +56,10 @@ export const commitStatus = struct({
   trigger: name,
   event: buildEvent,
   ...runStatus,
-  submittedAt: time,
-  /** The `request` of the runs that had this row before. */
-  earlier: values(name, EARLIER_REQUESTS_MAX),
-  /** The run of another ref with this commit. It counts again if the newer run is cancelled. */
-  displaced: optional(struct(runStatus)),
+  /** The latest runs of the other refs with this commit, which the shown run outranks. */
+  others: list(struct(runStatus), OTHER_REFS_MAX),
+  /** The trigger's last settings, with which its runs still report after its removal. */
+  target: struct({ forge, tokenSecret: name, webUrl: text(URL_LENGTH_MAX), isTrusted: flag }),
   /** The number of deliveries and checks that are done. The status is owed while it is 0. */
   rounds: whole(0, 255),
   /** When the row last changed, in log time. */

@@ -27,7 +27,8 @@ export const REPOSITORY_POLL_MS_MIN = 1000;
 /** Longest interval at which a repository is polled. @limit triggers */
 export const REPOSITORY_POLL_MS_MAX = 24 * 3_600_000;
 export const BUILD_PROBLEM_LENGTH_MAX = 4096;
-const URL_LENGTH_MAX = 1024;
+export const PRECEDING_BUILDS_MAX = 8;
+export const URL_LENGTH_MAX = 1024;
 
 const name = text(NAME_LENGTH_MAX, 1);
 const names = values(name, REPOSITORY_ENTRIES_MAX);
@@ -113,5 +114,7 @@ export const build = struct({
   secrets: names,
   /** Set if a user gave the run parameters. Its result then says nothing about the commit. */
   hasOwnParams: added(6, flag),
+  /** Identifies earlier builds of the ref, which gives a merge their order. */
+  after: added(6, values(name, PRECEDING_BUILDS_MAX)),
 });
 export type Build = Infer<typeof build>;

@@ -3,12 +3,7 @@
  * they have no order, so results go first and a failing status holds up no other.
  */
 import { parseKey } from '../../core/cell/notifications/outbox.ts';
-import {
-  deliveryKey,
-  statusAt,
-  statusDueAt,
-  statusSettings,
-} from '../../core/cell/notifications/statuses.ts';
+import { deliveryKey, statusAt, statusDueAt } from '../../core/cell/notifications/statuses.ts';
 import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import { shownReason } from '../../core/cell/spec/sentences.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
@@ -20,7 +15,7 @@ import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { openSecret } from '../secrets/open-secret.ts';
-import { triggerSecret } from '../secrets/trigger-secrets.ts';
+import { secretFor } from '../secrets/trigger-secrets.ts';
 import { limitedAttempt, retryDelayMs, type Send } from './attempt.ts';
 import { FORGE_BACKOFF_MS_MAX, GITHUB_SPACING_MS, STATUS_OWED_MS_MAX } from './limits.ts';
 
@@ -104,11 +99,9 @@ export class StatusDelivery {
     const { state } = this.#replica;
     const { notifier, sealer } = this.#context.ports;
     const status = statusAt(state, row)!;
-    const id = parseKey(row).receiver;
-    const settings = statusSettings(state, status.trigger, id);
-    if (settings === undefined || notifier?.sendStatus === undefined) return;
-    const { forge, tokenSecret: secret, version, webUrl = '' } = settings;
-    const sealed = triggerSecret(state, { secret, name: status.trigger, id, version });
+    if (notifier?.sendStatus === undefined) return;
+    const { forge, tokenSecret, webUrl, isTrusted } = status.target;
+    const sealed = secretFor(state, tokenSecret, isTrusted ? status.trigger : undefined);
     const token = sealed instanceof SkeinError ? sealed : openSecret(sealer, sealed);
     const shown = { ...status, reason: shownReason(status.reason) };
     const send: Send =

@@ -34,6 +34,15 @@ export function triggerSecret(
 ): SealedSecret | SkeinError {
   const row = triggerRow(state, name, id);
   const trusted = row?.versions[0].id === version ? trustedName(state, name, row) : undefined;
+  return secretFor(state, secret, trusted);
+}
+
+/** @param trusted The name of the trigger that needs the secret, if an admin wrote it. */
+export function secretFor(
+  state: CellState,
+  secret: string,
+  trusted: string | undefined,
+): SealedSecret | SkeinError {
   if (!isWithheld(state, secret, trusted)) return sealedSecret(state, secret, trusted);
   return new SkeinError('SECRET_UNAVAILABLE', describeLimit(state, secret));
 }

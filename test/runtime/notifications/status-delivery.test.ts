@@ -71,6 +71,14 @@ test('the answer to a pending status does not settle the result that has replace
   assert.deepEqual(pass(100), ['succeeded']);
 });
 
+test('a run still reports its result after its trigger is removed', () => {
+  const ci = new Reporting();
+  const run = ci.build();
+  ci.change('remove');
+  ci.end(run, succeeded());
+  assert.deepEqual(lead(ci)(100), ['succeeded']);
+});
+
 test('a pending status that timed out is not repeated, and the result is checked twice', () => {
   const ci = new Reporting();
   const pass = lead(ci, ({ state }) => (state === 'running' ? undefined : DELIVERED));

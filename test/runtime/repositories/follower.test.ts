@@ -274,6 +274,48 @@ test('a merge pauses the effects of a commit if the other side has started a new
   a.work().hasRuns('c running', 'b paused');
 });
 
+function split(a: Following): Following {
+  const b = new Following(a.server, copyOf(a.cell));
+  goOn(b.cell, ['a'], { agreed: a.cell.index });
+  return b;
+}
+
+test('a merge pauses an older commit that it queues behind a newer one, whatever the clocks say', () => {
+  const a = unpolled();
+  a.server.outcome = () => pipeline('queue', true);
+  const b = split(a.push(branch('b')).work());
+  b.cell.now += HOUR;
+  b.push(branch('c')).work();
+  a.push(branch('d')).work();
+  handOver(b.cell.state, a.cell);
+  a.work().hasRuns('b', 'd', 'c paused');
+});
+
+test("a force-push back to the other side's commit runs after a merge", () => {
+  const a = unpolled();
+  const b = split(a);
+  b.push(branch('b')).work();
+  a.cell.now += HOUR;
+  a.push(branch('c')).work();
+  handOver(b.cell.state, a.cell);
+  a.work().push(branch('b'), 'c').work().hasRuns('c', 'b', 'b');
+});
+
+test('triggers that both sides added under one name build once if they are equal', () => {
+  for (const [file, count] of [
+    ['skein.yaml', 1],
+    ['other.yaml', 2],
+  ] as const) {
+    const a = new Following();
+    const b = split(a);
+    a.follow();
+    b.follow({ file, webUrl: 'http://b.test' });
+    handOver(b.cell.state, a.cell);
+    a.server.push(branch('b'));
+    assert.equal(a.work().runs.length, count);
+  }
+});
+
 /** What happens during a partition, and the runs after the merge. */
 const partitions: Record<string, [(a: Following, b: Following) => unknown, string[]]> = {
   'both sides build a commit': [(a, b) => [a.push(branch('b')).work(), b.work()], ['b']],

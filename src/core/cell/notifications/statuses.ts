@@ -3,22 +3,28 @@
  * one row, which a newer status replaces. The row outlasts its delivery, so that neither an older run
  * nor a merge can bring back an older status. The receiver's ID is that of the trigger.
  */
+import type { QueuedBuild } from '../../../records/automation/build-queue.ts';
 import {
   COMMIT_STATUSES_MAX,
   EARLIER_REQUESTS_MAX,
   gitLabRefOf,
   isPending,
+  OTHER_REFS_MAX,
   STATUS_CHECKS_MS,
   statusStates,
   type CommitStatus,
+  type StatusState,
 } from '../../../records/automation/commit-status.ts';
-import type { Forge, RepositorySettings } from '../../../records/automation/repository.ts';
+import type { Build } from '../../../records/automation/repository.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { resultOf } from '../occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
+import { trustedName } from '../secrets/trust.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied } from '../spec/reply.ts';
+import { sentence } from '../spec/sentences.ts';
 import { clip } from '../state/mutate.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
@@ -27,7 +33,11 @@ import { countDrop, countFailure, parseKey, recordProblem, type Problem } from '
 import { displayAddress } from './receivers.ts';
 import { erase, read } from './rows.ts';
 
-type RunStatus = NonNullable<CommitStatus['displaced']>;
+type RunStatus = CommitStatus['others'][number];
+type Context = Pick<CommitStatus, 'trigger' | 'event' | 'target'>;
+
+/** Each ref may run other modules of a commit, so one's success must not hide another's failure. */
+const PRECEDENCE: readonly StatusState[] = ['succeeded', 'running', 'failed'];
 
 /** A side of a partition that could not fetch a commit must not outrank the side that ran it. */
 const ROLE_RANKS = { approval: 0, problem: 1, pipeline: 2 } as const;
@@ -41,95 +51,172 @@ export function deliveryKey(state: CellState, key: string): string {
   return `${key} ${state.tables.commitStatuses.rows.get(key)![0]!.versions[0].id}`;
 }
 
-/** Returns the settings of a trigger if it exists and sends statuses. */
-export function statusSettings(
+/** Returns where a trigger sends its statuses, if it exists and sends any. */
+function statusTarget(
   state: CellState,
   name: string,
   id: string,
-): (RepositorySettings & { readonly forge: Forge; readonly version: string }) | undefined {
-  const version = triggerRow(state, name, id)?.versions[0];
-  const settings = version && triggerValueOf(version).on.repository;
+): CommitStatus['target'] | undefined {
+  const row = triggerRow(state, name, id);
+  const settings = row && triggerValueOf(row.versions[0]).on.repository;
   if (settings?.forge === undefined || settings.tokenSecret === '') return undefined;
-  return { ...settings, forge: settings.forge, version: version!.id };
+  const { forge, tokenSecret, webUrl = '' } = settings;
+  return { forge, tokenSecret, webUrl, isTrusted: trustedName(state, name, row!) !== undefined };
 }
 
-/** Returns the key of the status that a run reports to, if there is one. */
-function keyOf(state: CellState, { spec: { occasion, trigger } }: RunRecord): string | undefined {
-  if (occasion?.build === undefined || trigger === undefined) return undefined;
-  const { event, revision, hasOwnParams } = occasion.build;
-  const settings = statusSettings(state, trigger.name, occasion.trigger);
-  if (settings === undefined || revision.commit === '' || hasOwnParams === true) return undefined;
-  const ref = settings.forge.kind === 'gitlab' ? gitLabRefOf(revision) : '';
-  return `${occasion.trigger} ${new Hasher().text(revision.commit).text(event).text(ref).hex()}`;
+function keyOf(
+  trigger: string,
+  { event, revision }: Pick<Build, 'event' | 'revision'>,
+  isGitLab: boolean,
+): string {
+  const ref = isGitLab ? gitLabRefOf(revision) : '';
+  return `${trigger} ${new Hasher().text(revision.commit).text(event).text(ref).hex()}`;
 }
 
 function requestOf({ requestKey }: RunRecord): string {
   return new Hasher().text(requestKey).hex().slice(0, 16);
 }
 
-function owe(state: CellState, key: string, status: Omit<CommitStatus, 'rounds' | 'at'>): void {
-  storeCombined(state, 'commitStatuses', key, { ...status, rounds: 0, at: state.now });
+/** Returns the latest run of each ref, starting with the one that is shown. */
+function runsIn(status: CommitStatus): RunStatus[] {
+  const { revision, request, role, runId, shortId, state, reason, submittedAt, earlier } = status;
+  return [
+    { revision, request, role, runId, shortId, state, reason, submittedAt, earlier },
+    ...status.others,
+  ];
 }
 
-/** Makes a new run the one that decides the status of its commit. */
-export function owePendingStatus(state: CellState, run: RunRecord): void {
-  const key = keyOf(state, run);
-  if (key === undefined) return;
-  const { event, revision, role } = run.spec.occasion!.build!;
-  const isApproval = role === 'approval';
-  const before = statusAt(state, key);
-  // A stranger can propose any commit, and must not take away its result.
-  if (isApproval && before !== undefined && before.role !== 'approval') return;
-  const displaced = before && displacedBy(revision.ref, before);
-  owe(state, key, {
-    trigger: run.spec.trigger!.name,
+/** A stranger can propose any commit, so an approval comes after every other run. */
+function rankOf({ role, state }: RunStatus): number {
+  return role === 'approval' ? Number(isPending(state)) - 3 : PRECEDENCE.indexOf(state);
+}
+
+/** @param sent The row as it was. If the new one shows the same, it is not owed again. */
+function store(
+  state: CellState,
+  key: string,
+  { trigger, event, target }: Context,
+  runs: readonly RunStatus[],
+  sent?: CommitStatus,
+): void {
+  const isFollowed = statusTarget(state, trigger, parseKey(key).receiver) !== undefined;
+  const isRanked = !mutant(state.hooks, 'newest-ref-sets-status');
+  const ranked = runs
+    .map((run) =>
+      isFollowed || run.state !== 'approved' ? run : skipped(run, sentence('repositoryUnfollowed')),
+    )
+    .sort((a, b) => (isRanked && rankOf(b) - rankOf(a)) || b.submittedAt - a.submittedAt);
+  const shown = ranked[0]!;
+  const isSame = sent?.runId === shown.runId && sent.state === shown.state;
+  const { rounds, at } = isSame ? sent : { rounds: 0, at: state.now };
+  const others = ranked.slice(1, 1 + OTHER_REFS_MAX);
+  storeCombined(state, 'commitStatuses', key, {
+    trigger,
     event,
+    target,
+    ...shown,
+    others,
+    rounds,
+    at,
+  });
+}
+
+function skipped(approval: RunStatus, reason: string): RunStatus {
+  return { ...approval, state: 'skipped', reason: clip(reason, NOTIFICATION_TEXT_LENGTH_MAX) };
+}
+
+function pendingOf(run: RunRecord): RunStatus {
+  const { submittedAt, runId, shortId, spec } = run;
+  const { revision, role } = spec.occasion!.build!;
+  const state = role === 'approval' ? 'waiting' : 'running';
+  return {
     revision,
     request: requestOf(run),
-    earlier: before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [],
-    ...(displaced && { displaced }),
     role,
-    submittedAt: run.submittedAt,
-    runId: run.runId,
-    shortId: run.shortId,
-    state: isApproval ? 'waiting' : 'running',
+    runId,
+    shortId,
+    state,
     reason: '',
-  });
-  while (state.tables.commitStatuses.rows.size > COMMIT_STATUSES_MAX) evict(state);
+    submittedAt,
+    earlier: [],
+  };
 }
 
-function displacedBy(ref: string, before: CommitStatus): RunStatus | undefined {
-  const { revision, request, role, runId, shortId, state, reason } = before;
-  if (revision.ref === ref || (isPending(state) && before.displaced)) return before.displaced;
-  return { revision, request, role, runId, shortId, state, reason };
+/** Makes a new run the one that speaks for its ref. */
+export function owePendingStatus(state: CellState, run: RunRecord): void {
+  const { occasion, trigger } = run.spec;
+  if (occasion?.build === undefined || trigger === undefined) return;
+  const { event, revision, role, hasOwnParams } = occasion.build;
+  const target = statusTarget(state, trigger.name, occasion.trigger);
+  if (target === undefined || revision.commit === '' || hasOwnParams === true) return;
+  const key = keyOf(occasion.trigger, occasion.build, target.forge.kind === 'gitlab');
+  const row = statusAt(state, key);
+  const runs = row ? runsIn(row) : [];
+  const before = runs.find((one) => one.revision.ref === revision.ref);
+  if (role === 'approval' && before !== undefined && before.role !== 'approval') return;
+  const earlier = before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [];
+  const own = { ...pendingOf(run), earlier };
+  const context = { trigger: trigger.name, event, target };
+  store(state, key, context, [own, ...runs.filter((one) => one !== before)], row);
+  const { rows } = state.tables.commitStatuses;
+  // A removed trigger of this name would overwrite the same status on the forge.
+  const { id } = parseKey(key);
+  for (const other of rows.keys())
+    if (
+      other.endsWith(id) &&
+      statusAt(state, other)!.trigger === trigger.name &&
+      triggerRow(state, trigger.name, parseKey(other).receiver) === undefined
+    )
+      rows.delete(other);
+  while (rows.size > COMMIT_STATUSES_MAX) evict(state);
+}
+
+/** Changes the runs of a commit. It tries both keys, because the trigger may be gone or edited. */
+function update(
+  state: CellState,
+  trigger: string,
+  build: Pick<Build, 'event' | 'revision'>,
+  change: (runs: RunStatus[]) => RunStatus[],
+): void {
+  for (const key of [keyOf(trigger, build, false), keyOf(trigger, build, true)]) {
+    const row = statusAt(state, key);
+    if (row !== undefined) store(state, key, row, change(runsIn(row)), row);
+  }
 }
 
 /** Records the result of a run and its duplicates. Calling it again matters only if that has changed. */
 export function oweFinalStatus(state: CellState, run: RunRecord): void {
-  const key = keyOf(state, run);
-  const before = key === undefined ? undefined : statusAt(state, key);
-  if (key === undefined || before === undefined) return;
-  const { displaced, ...shown } = before;
-  const hidden = displaced && withResult(state, displaced, run);
-  if (hidden) storeCombined(state, 'commitStatuses', key, { ...before, displaced: hidden });
-  const ended = withResult(state, before, run);
-  if (ended === undefined) return;
-  // A new branch starts at a commit of another, and its first run is often replaced.
-  const isVoid = ended.state === 'cancelled' || ended.state === 'replaced';
-  owe(state, key, isVoid && displaced ? { ...shown, ...displaced } : ended);
+  const { trigger = '', build } = run.spec.occasion ?? {};
+  if (build === undefined || build.hasOwnParams === true) return;
+  update(state, trigger, build, (runs) => {
+    // A failure counts even if the row had no space for its ref.
+    const isMissing =
+      run.phase === 'failed' &&
+      runs.length > OTHER_REFS_MAX &&
+      runs.every(({ revision }) => revision.ref !== build.revision.ref);
+    return (isMissing ? [...runs, pendingOf(run)] : runs).map((one) => withResult(state, one, run));
+  });
 }
 
-/** Returns undefined unless the status belongs to this run, and its result is new. */
-function withResult<T extends RunStatus>(
+/** Ends the pending status of an approved commit that gets no run. */
+export function oweSkippedStatus(
   state: CellState,
-  status: T,
-  run: RunRecord,
-): T | undefined {
-  if (status.request !== requestOf(run)) return undefined;
+  trigger: string,
+  entry: QueuedBuild,
+  reason: string,
+): void {
+  // The entry's occasion has the digest of the approval's request key.
+  update(state, trigger, entry, (runs) =>
+    runs.map((one) => (entry.occasion.includes(one.request) ? skipped(one, reason) : one)),
+  );
+}
+
+function withResult(state: CellState, status: RunStatus, run: RunRecord): RunStatus {
+  if (status.request !== requestOf(run) || status.state === 'skipped') return status;
   const runs = [run, ...runsOfKey(state, run.requestKey)];
   const result = resultOf(runs);
   const next = result === 'succeeded' && status.role === 'approval' ? 'approved' : result;
-  if (next === undefined || next === status.state) return undefined;
+  if (next === undefined || next === status.state) return status;
   const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
   const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
   return {
@@ -152,7 +239,7 @@ function oldest(
 
 function evict(state: CellState): void {
   const spare =
-    oldest(state, (one) => one.rounds > 0 && !['waiting', 'running'].includes(one.state)) ??
+    oldest(state, (one) => one.rounds > 0 && !runsIn(one).some((run) => isPending(run.state))) ??
     oldest(state, (one) => one.role === 'approval');
   const key = spare ?? oldest(state, () => true)!;
   if (spare === undefined) recordProblem(state, problemOf(state, key), countDrop);
@@ -161,8 +248,8 @@ function evict(state: CellState): void {
 
 function problemOf(state: CellState, key: string): Problem {
   const { receiver } = parseKey(key);
-  const { trigger } = statusAt(state, key)!;
-  const display = displayAddress(statusSettings(state, trigger, receiver)?.forge.api ?? '');
+  const { trigger, target } = statusAt(state, key)!;
+  const display = displayAddress(target.forge.api);
   return { receiver, name: '', pipeline: '', display, trigger };
 }
 
@@ -181,6 +268,8 @@ export function statusNotified(
   const rounds = (isDelivered ? status.rounds : STATUS_CHECKS_MS.length) + 1;
   if (command.result !== 'retrying')
     storeCombined(state, 'commitStatuses', key, { ...status, rounds, at: state.now });
+  // Nothing could end the problem of a removed trigger.
+  if (statusTarget(state, status.trigger, receiver) === undefined) return applied;
   if (!isDelivered) recordProblem(state, problemOf(state, key), countFailure(command));
   const problem = read(state, 'undelivered', receiver);
   // The check of an old status says nothing about a newer one that was refused.
@@ -191,25 +280,31 @@ export function statusNotified(
   return applied;
 }
 
-/** Combines the copies that a merge has left, and forgets the triggers that send no statuses. */
+/** Combines the copies that a merge has left, and follows the edits and removals of triggers. */
 export function settleStatuses(state: CellState): void {
   const { commitStatuses, undelivered } = state.tables;
   for (const key of commitStatuses.rows.keys()) {
     const copies = copiesAt(state, 'commitStatuses', key);
-    if (statusSettings(state, copies[0]!.trigger, parseKey(key).receiver) === undefined)
-      commitStatuses.rows.delete(key);
-    // Either cell may have written to the forge last, so the winner is owed again.
-    else if (copies.length > 1) owe(state, key, copies.reduce(newer));
+    const row = copies[0]!;
+    const current = statusTarget(state, row.trigger, parseKey(key).receiver);
+    const target = current ?? row.target;
+    const isOrphan = current === undefined && row.role === 'approval';
+    if (copies.length === 1 && !isOrphan && JSON.stringify(target) === JSON.stringify(row.target))
+      continue;
+    const refs = Map.groupBy(copies.flatMap(runsIn), ({ revision }) => revision.ref);
+    const runs = Array.from(refs.values(), (ofRef) => ofRef.reduce(newer));
+    // Either cell may have written to the forge last, so a combined status is owed again.
+    store(state, key, { ...row, target }, runs, copies.length > 1 ? undefined : row);
   }
   for (const id of undelivered.rows.keys()) {
     const { trigger } = read(state, 'undelivered', id)!;
-    if (trigger !== undefined && statusSettings(state, trigger, id) === undefined)
+    if (trigger !== undefined && statusTarget(state, trigger, id) === undefined)
       erase(state, 'undelivered', id);
   }
 }
 
 /** Clocks decide only between runs that did not know of each other. */
-function newer(a: CommitStatus, b: CommitStatus): CommitStatus {
+function newer(a: RunStatus, b: RunStatus): RunStatus {
   const lead =
     a.request === b.request
       ? statusStates.indexOf(a.state) - statusStates.indexOf(b.state)
@@ -220,7 +315,7 @@ function newer(a: CommitStatus, b: CommitStatus): CommitStatus {
 }
 
 /** Returns the log time from which a status must be sent or checked, or Infinity. */
-export function statusDueAt({ rounds, state, at }: CommitStatus): number {
+export function statusDueAt({ rounds, at }: CommitStatus): number {
   if (rounds === 0) return 0;
-  return isPending(state) ? Infinity : at + (STATUS_CHECKS_MS[rounds - 1] ?? Infinity);
+  return at + (STATUS_CHECKS_MS[rounds - 1] ?? Infinity);
 }

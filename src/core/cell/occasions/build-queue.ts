@@ -9,6 +9,7 @@ import type { BuildEvent, Revision } from '../../../records/automation/repositor
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { findTombstone } from '../state/tombstones.ts';
@@ -84,7 +85,8 @@ export function hasRun(state: CellState, row: Row, kind: TriggerKind, occasion: 
 
 /** Queues the commit of an approval run that has succeeded. Calling it again has no effect. */
 export function queueIfApproved(state: CellState, row: Row, run: RunRecord): void {
-  if (run.phase !== 'succeeded' || !isFired(run) || repositoryOf(row) === undefined) return;
+  const isApproved = run.phase === 'succeeded' || mutant(state.hooks, 'unapproved-fork-runs');
+  if (!isApproved || !isFired(run) || repositoryOf(row) === undefined) return;
   const occasion = `approved/${new Hasher().text(run.requestKey).hex()}`;
   if (!hasRun(state, row, 'webhook', occasion))
     enqueue(
@@ -105,19 +107,22 @@ export function settleRepositories(state: CellState): void {
   const { rows } = state.tables.repositories;
   if (rows.size + state.tables.repositoryRefs.rows.size === 0) return;
   const followed = new Map(followedRepositories(state).map(({ row }) => [row.id, row]));
-  settleRefs(state, new Set(Array.from(followed.values(), sourceOf)));
+  const doubtful = settleRefs(state, new Set(Array.from(followed.values(), sourceOf)));
   for (const id of rows.keys()) if (!followed.has(id)) rows.delete(id);
   for (const row of followed.values()) {
     const source = sourceOf(row);
     const copies = copiesAt(state, 'repositories', row.id);
     const current = copies.filter((copy) => copy.source === source);
-    if (copies.length <= 1 && current.length === copies.length) continue;
+    const checks = doubtful
+      .get(source)!
+      .map(({ ref, commit }) => queuedBuild({ ref, commit }, TRIGGER_TIME_MAX));
+    if (checks.length === 0 && copies.length <= 1 && current.length === copies.length) continue;
+    if (mutant(state.hooks, 'build-queue-not-merged')) copies.length = 0;
+    const entries = [...copies.flatMap(({ queue }) => queue), ...checks];
     updateRepository(state, row, {
       ...(current[0] ?? none),
       source,
-      queue: [
-        ...new Map(copies.flatMap(({ queue }) => queue).map((one) => [one.id, one])).values(),
-      ],
+      queue: Array.from(Map.groupBy(entries, ({ id }) => id).values(), ([first]) => first!),
       baselines: [...new Set(current.flatMap(({ baselines }) => baselines))],
       caughtUpTo: Math.max(0, ...current.map(({ caughtUpTo }) => caughtUpTo)),
     });

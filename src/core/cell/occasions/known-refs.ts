@@ -23,6 +23,11 @@ export function repositoryOf({ versions }: Row): RepositorySettings | undefined 
   return triggerValueOf(versions[0]).on.repository;
 }
 
+/** Returns a text that is equal for triggers that build and report a repository in the same way. */
+export function followedWork(row: Row): string {
+  return JSON.stringify({ ...repositoryOf(row), pollMs: 0, webhookSecret: '', webUrl: '' });
+}
+
 export function sourceOf(row: Row): string {
   return new Hasher().text(row.id).text(repositoryOf(row)!.url).hex();
 }
@@ -110,21 +115,32 @@ function store(state: CellState, key: string, all: Iterable<KnownRef>): void {
   storeCombined(state, 'repositoryRefs', key, { refs: refs.slice(0, REFS_PER_ROW_MAX) });
 }
 
-/** Combines the copies that a merge has left, and drops the refs of all other sources. */
-export function settleRefs(state: CellState, sources: ReadonlySet<string>): void {
+/**
+ * Combines the copies that a merge has left, and drops the refs of all other sources.
+ * @returns The branches and tags whose latest commit only the server can tell, by source.
+ */
+export function settleRefs(
+  state: CellState,
+  sources: ReadonlySet<string>,
+): Map<string, KnownRef[]> {
   const { rows } = state.tables.repositoryRefs;
+  const doubtful = new Map(Array.from(sources, (source): [string, KnownRef[]] => [source, []]));
   for (const [key, [row]] of rows) {
-    if (!sources.has(key.split(' ')[0]!)) rows.delete(key);
+    const ofSource = doubtful.get(key.split(' ')[0]!);
+    if (ofSource === undefined) rows.delete(key);
     else if (row!.versions.length > 1) {
       const all = copiesAt(state, 'repositoryRefs', key).flatMap(({ refs }) => refs);
       const byRef = Map.groupBy(all.sort(newestFirst), ({ ref }) => ref);
-      store(
-        state,
-        key,
-        Array.from(byRef.values(), (copies) => copies.reduce(combine)),
+      const refs = Array.from(byRef.values(), (copies) => copies.reduce(combine));
+      store(state, key, refs);
+      ofSource.push(
+        ...refs.filter(
+          ({ ref, at, unordered }) => at > 0 && unordered.length > 0 && !isPullRef(ref),
+        ),
       );
     }
   }
+  return doubtful;
 }
 
 /** The clocks of two cells do not prove which commit is newer, so both count as handled. */

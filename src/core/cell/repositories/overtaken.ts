@@ -1,35 +1,67 @@
-/** Keeps a merge from releasing the effects of a commit after those of a newer one. */
-import { knownRef, repositoryOf } from '../occasions/known-refs.ts';
-import { triggerRow } from '../occasions/rows.ts';
+/**
+ * Keeps a merge from releasing the effects of a commit after those of a newer one. Clocks prove no
+ * order between cells, so each build names the builds of its ref that its cell had before it.
+ */
+import { PRECEDING_BUILDS_MAX } from '../../../records/automation/repository.ts';
 import { pauseOnce } from '../rules/pause.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
-import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired, refOf, triggerIdOf } from '../state/trigger-runs.ts';
+
+/** Returns `after` for a new build: the builds that no other follows yet, and the latest ones. */
+export function precedingBuilds(state: CellState, trigger: string, ref: string): string[] {
+  const runs = buildsOf(state, trigger, ref).toReversed();
+  const followed = new Set(runs.flatMap(afterOf));
+  const ids = runs.map(idOf);
+  return [...new Set([...ids.filter((id) => !followed.has(id)), ...ids])].slice(
+    0,
+    PRECEDING_BUILDS_MAX,
+  );
+}
 
 /** Pauses instead of cancelling, because the order of two cells' commits may be unknown. */
 export function pauseOvertaken(state: CellState, imported: RunRecord, events: CellEvent[]): void {
   const ref = refOf(imported);
   if (ref === undefined) return;
-  const row = triggerRow(state, imported.spec.trigger!.name, triggerIdOf(imported));
-  if (row === undefined || repositoryOf(row) === undefined) return;
-  const { commit, unordered } = knownRef(state, row, ref);
-  const runs = [...state.runs.values()].filter(
-    (run) => refOf(run) === ref && triggerIdOf(run) === row.id,
-  );
-  const latest = runs.filter(
-    (run) => run.startedAt !== 0 && [commit, ...unordered].includes(commitOf(run)),
-  );
-  for (const run of runs) {
-    const newer = latest.find((other) => commitOf(other) !== commitOf(run));
-    if (newer !== undefined && isFired(run) && awaitsEffects(run))
+  const runs = buildsOf(state, triggerIdOf(imported), ref);
+  const byId = Map.groupBy(runs, idOf);
+  for (const run of runs.filter(awaitsEffects)) {
+    const older = new Set([idOf(run)]);
+    for (const id of older)
+      for (const next of byId.get(id)?.flatMap(afterOf) ?? []) older.add(next);
+    const newer = runs.find(
+      (other) =>
+        !older.has(idOf(other)) && commitOf(other) !== commitOf(run) && isAhead(other, run),
+    );
+    if (newer !== undefined)
       pauseOnce(state, run, 'commit', sentence('commitOvertaken', { run: newer.shortId }), events);
   }
 }
 
+function buildsOf({ runs }: CellState, trigger: string, ref: string): RunRecord[] {
+  return [...runs.values()]
+    .filter((run) => refOf(run) === ref && isFired(run) && triggerIdOf(run) === trigger)
+    .filter(({ spec }) => spec.occasion!.build!.role === 'pipeline')
+    .sort((a, b) => a.number - b.number);
+}
+
+/** A request key ends with a digest or a time. Duplicate runs share it. */
+function idOf({ requestKey }: RunRecord): string {
+  return requestKey.slice(-13);
+}
+
+function afterOf({ spec }: RunRecord): readonly string[] {
+  return spec.occasion!.build!.after ?? [];
+}
+
 function commitOf({ spec }: RunRecord): string {
   return spec.occasion!.subject.commit;
+}
+
+function isAhead({ startedAt, phase, number }: RunRecord, of: RunRecord): boolean {
+  return startedAt !== 0 || (!isRunFinal(phase) && number < of.number);
 }
 
 function awaitsEffects({ modules }: RunRecord): boolean {

@@ -9,6 +9,8 @@ import type { Revision } from '../../../records/automation/repository.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import { struct } from '../../../records/shape.ts';
 import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { oweSkippedStatus } from '../notifications/statuses.ts';
 import {
   enqueue,
   hasRun,
@@ -17,7 +19,13 @@ import {
   repositoryStateOf,
   updateRepository,
 } from '../occasions/build-queue.ts';
-import { isPullRef, knownRef, moveRef, repositoryOf } from '../occasions/known-refs.ts';
+import {
+  followedWork,
+  isPullRef,
+  knownRef,
+  moveRef,
+  repositoryOf,
+} from '../occasions/known-refs.ts';
 import { progressOf } from '../occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../occasions/rows.ts';
 import type { CommandOf } from '../spec/commands.ts';
@@ -125,8 +133,16 @@ function settleApproved(state: CellState, row: Row, command: Settle, entry: Queu
   const { revision, head = revision } = command;
   const id = entry.occasion;
   if (isUsed(state, row, id)) return dropped();
-  if (head.commit !== revision.commit) return supersede(state, command, id);
-  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+  const applied =
+    head.commit === revision.commit
+      ? startBuild(state, row, command, { ...entry, kind: 'webhook', id })
+      : supersede(state, command, id);
+  const { reply } = applied;
+  if (reply.type === 'skipped') {
+    const reason = reply.reason === 'ignored' ? reply.detail : reply.reason;
+    oweSkippedStatus(state, row.id, entry, reason);
+  }
+  return applied;
 }
 
 function settleReported(
@@ -156,7 +172,8 @@ function settleReported(
   const isHandled = known.commit === commit && known.at > 0;
   // Without the server, a redelivery looks like a force-push. The commit keeps its status.
   if ((isHandled || wasSeen) && head === undefined && outcome === 'problem') return fail(id);
-  if (isHandled) return dropped();
+  if (isHandled && isHead && known.unordered.length > 0) moveRef(state, row, known, commit);
+  if (isHandled && !mutant(state.hooks, 'handled-commit-rebuilt')) return dropped();
   // The ref of a pull request outlasts it, so a late delivery looks like a reopening.
   const isReopened = known.commit === '' && pullRequest?.isFork === false && wasSeen;
   if (isReopened || known.unordered.includes(commit)) {
@@ -165,10 +182,32 @@ function settleReported(
   }
   if (wasSeen && !isHead) return dropped();
   const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
-  if (head !== undefined && !isHead && !(follows && isInTime(state, command, known)))
+  const isLate = head !== undefined && !isHead && !(follows && isInTime(state, command, known));
+  if (isLate && !mutant(state.hooks, 'superseded-commit-runs'))
     return supersede(state, command, id);
   moveRef(state, row, known, commit, isHead || follows);
+  if (leaveToEqualTrigger(state, row, command.name, entry, id))
+    return skip(state, fireOf(command, 'webhook', id), 'duplicate');
   return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+/**
+ * Of the equal triggers that a merge has left under one name, the oldest that is not paused builds.
+ * @returns Whether another one has built this commit, or has now got it in its queue.
+ */
+function leaveToEqualTrigger(
+  state: CellState,
+  row: Row,
+  name: string,
+  entry: QueuedBuild,
+  id: string,
+): boolean {
+  const equal = state.tables.triggers.rows
+    .get(name)!
+    .filter((one) => followedWork(one) === followedWork(row));
+  const first = equal.find((one) => !isTriggerPaused(state, one.id))!;
+  if (first !== row) enqueue(state, first, entry);
+  return first !== row || equal.some((one) => hasRun(state, one, 'webhook', id));
 }
 
 /** Whether a commit that is no longer the latest of its ref can still run before that one. */

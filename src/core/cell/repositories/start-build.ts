@@ -5,6 +5,7 @@ import {
   type BuildEvent,
 } from '../../../records/automation/repository.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { repositoryOf } from '../occasions/known-refs.ts';
 import { overlapOf, triggerValueOf } from '../occasions/rows.ts';
 import { approvalRun, namesOf, standInRun, withGitFacts } from '../occasions/stand-ins.ts';
@@ -21,6 +22,7 @@ import { isRunFinal, type CellState } from '../state/state.ts';
 import type { Row } from '../tables/table.ts';
 import { cancelApprovals } from '../triggers/approvals.ts';
 import { skip, start, type Fire } from '../triggers/fire.ts';
+import { precedingBuilds } from './overtaken.ts';
 
 type Settle = CommandOf<'build'>;
 
@@ -84,8 +86,18 @@ export function startBuild(
       return { reply, events: [...cancelled, ...events] };
     }
     case 'run': {
-      const secrets = grantedSecrets(settings, revision);
-      const build = { ...facts, role: 'pipeline', problem: '', secrets } as const;
+      const secrets =
+        mutant(state.hooks, 'fork-gets-secrets') && revision.pullRequest?.isFork
+          ? settings.grants.map(({ secret }) => secret)
+          : grantedSecrets(settings, revision);
+      const after = precedingBuilds(state, row.id, revision.ref);
+      const build = {
+        ...facts,
+        role: 'pipeline',
+        problem: '',
+        secrets,
+        ...(after.length > 0 && { after }),
+      } as const;
       const overlap =
         command.overlap === 'default'
           ? overlapOf(triggerValueOf(row.versions[0]).on, kind)

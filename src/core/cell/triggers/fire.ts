@@ -44,6 +44,7 @@ import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from '../occasions/progress.ts';
 import { dropsFields, keepsStandIn } from '../occasions/older-node.ts';
 import { enqueue, queuedBuild, repositoryStateOf, spaceIn } from '../occasions/build-queue.ts';
+import { followedWork } from '../occasions/known-refs.ts';
 import { outlineOf } from './outline.ts';
 import { advance, record } from './progress.ts';
 import {
@@ -207,9 +208,9 @@ function scheduleSkip(state: CellState, row: Row, command: Fire): SkipReason | u
 function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
   const rows = state.tables.triggers.rows.get(command.name)!;
   if (rows.length === 1 || mutant(state.hooks, 'equal-triggers-both-fire')) return false;
-  const work = ({ versions }: Row): string => {
-    const { on, spec } = triggerValueOf(versions[0]);
-    return JSON.stringify(on.schedule) + spec;
+  const work = (one: Row): string => {
+    const { on, spec } = triggerValueOf(one.versions[0]);
+    return JSON.stringify(on.schedule) + followedWork(one) + spec;
   };
   return rows.some((other, position) => {
     if (other === row || work(other) !== work(row)) return false;

@@ -2,10 +2,15 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { deliveryKey } from '../../../../src/core/cell/notifications/statuses.ts';
+import { standInRun } from '../../../../src/core/cell/occasions/stand-ins.ts';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
-import { storeCombined } from '../../../../src/core/cell/tables/combined.ts';
-import { COMMIT_STATUSES_MAX } from '../../../../src/records/automation/commit-status.ts';
+import { copiesAt, storeCombined } from '../../../../src/core/cell/tables/combined.ts';
+import {
+  COMMIT_STATUSES_MAX,
+  OTHER_REFS_MAX,
+} from '../../../../src/records/automation/commit-status.ts';
 import { deliveryProblems } from '../../../../src/runtime/notifications/views.ts';
+import { finding } from '../../../../src/runtime/repositories/findings.ts';
 import { failed, module, spec, succeeded } from '../support/cells.ts';
 import { handOver, isWhole } from '../support/halves.ts';
 import { branch, Reporting, runOf } from './reporting.ts';
@@ -29,8 +34,51 @@ test('the newest run decides, even if an older one ends later', () => {
   assert.equal(ci.states(), 'running');
   ci.end(rerun, succeeded());
   assert.equal(ci.states(), 'succeeded');
+});
+
+test('a commit stays red while the latest run of any of its refs has failed', () => {
+  const ci = new Reporting();
+  const first = ci.build();
+  ci.end(ci.build(branch('topic')), succeeded());
+  assert.equal(ci.states(), 'running');
+  ci.end(first, failed());
+  ci.end(ci.build(branch('other')), succeeded());
+  assert.equal(ci.states(), 'failed');
+  ci.end(runOf(ci.rerun(first)), succeeded());
+  assert.equal(ci.states(), 'succeeded');
+});
+
+test('a failure counts among more refs than a row remembers', () => {
+  const ci = new Reporting();
+  const runs = Array.from({ length: OTHER_REFS_MAX + 3 }, (_, at) => ci.build(branch(`b${at}`)));
+  ci.end(runs[0]!, failed());
+  assert.equal(ci.states(), 'failed');
+});
+
+test("a trigger that is added again takes over its predecessor's status", () => {
+  const ci = new Reporting();
+  const [run, { on }] = [ci.build(), ci.view()];
   ci.change('remove');
-  assert.equal(ci.states(), '');
+  ci.put(on, standInRun('t'));
+  ci.end(ci.build(), succeeded());
+  ci.end(run, failed());
+  assert.equal(ci.states(), 'succeeded');
+});
+
+test('an approved commit does not stay pending if it is filtered or its trigger is removed', () => {
+  for (const isRemoved of [false, true]) {
+    const ci = new Reporting();
+    const { cell, wall } = ci;
+    const { name, id: row, version } = ci.view();
+    const run = ci.build(pull(1, true), { outcome: 'listed' });
+    cell.apply({ type: 'answer', run, verb: 'approve', name: 'approve', values: {}, by: 'ada' });
+    const { id, repeats, revision } = copiesAt(cell.state, 'repositories', row)[0]!.queue[0]!;
+    const basis = { wall, name, row, version, entry: { id, repeats }, previous: '' };
+    if (isRemoved) ci.change('remove');
+    else cell.apply({ type: 'build', ...basis, ...finding(revision, 'ignored', '[skip ci]') });
+    assert.equal(ci.states(), 'skipped');
+    assert.match(ci.statuses()[0]!.reason, isRemoved ? /no longer followed/ : /skip ci/);
+  }
 });
 
 test('neither a partial rerun nor other parameters or modules turn a commit green', () => {
