@@ -12,6 +12,7 @@ import { isSkeinError } from '../src/errors.ts';
 import type { Clock } from '../src/ports/clock.ts';
 import { isDiskFull } from '../src/ports/disk.ts';
 import type { Note } from '../src/ports/observer.ts';
+import type { Notifier } from '../src/ports/notifier.ts';
 import type { Repositories } from '../src/ports/repositories.ts';
 import { decodeBeacon } from '../src/protocol/bulk-codec.ts';
 import type { Beacon } from '../src/protocol/messages.ts';
@@ -134,6 +135,10 @@ export class Cluster {
   onWakePacket: ((from: SimNode, mac: string) => void) | undefined;
   /** Gives a node its access to followed repositories. It is asked at each call. */
   repositories: ((node: SimNode, clock: Clock) => Repositories) | undefined;
+  /** Receives the commit statuses. */
+  forge:
+    | { statusSender(node: SimNode, process: Process): NonNullable<Notifier['sendStatus']> }
+    | undefined;
   readonly #byId: ReadonlyMap<NodeId, SimNode>;
   readonly #beacons = new Map<string, Beacon>();
   /** All receivers of a gossiped beacon get the same array, which is faster to look up. */
@@ -268,7 +273,10 @@ export class Cluster {
         evaluateCondition,
         imageNames: literalImageNames,
         packages: node.packages.port(process),
-        notifier: this.receivers.notifier(node.name, process),
+        notifier: {
+          ...this.receivers.notifier(node.name, process),
+          sendStatus: (...request) => this.forge!.statusSender(node, process)(...request),
+        },
         compileTrigger: simTriggerCompiler(node, process),
         repositories: {
           list: (repository, done) => this.repositories!(node, process).list(repository, done),

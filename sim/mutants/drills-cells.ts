@@ -43,6 +43,7 @@ import { workGoesAlong } from '../scenarios/merges/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/merges/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/merged-runs/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/automation/notified-again.ts';
+import { followedRepository } from '../scenarios/automation/followed-repository.ts';
 import { triggersInTrouble } from '../scenarios/automation/triggers-in-trouble.ts';
 import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
@@ -170,6 +171,7 @@ export const cellDrills = {
   nobodyLooks,
   notifiedApart,
   triggersInTrouble,
+  followedRepository,
   nodesSleep,
   sleepApart,
   cancelResent,

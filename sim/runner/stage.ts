@@ -31,6 +31,7 @@ export interface StageInit {
 export interface StageSetup {
   readonly nodes: number;
   readonly network?: Partial<NetworkOptions>;
+  readonly timing?: Partial<typeof timingProfiles.default>;
   readonly storage?: StorageTuning;
   readonly blobRetentionMs?: number;
   readonly fullMeshNodesMax?: number;
@@ -87,6 +88,7 @@ export class Stage {
     {
       nodes,
       network = {},
+      timing,
       storage,
       blobRetentionMs,
       fullMeshNodesMax,
@@ -102,7 +104,7 @@ export class Stage {
       seed,
       nodes,
       network: { ...WIRED, ...network },
-      timing: timingProfiles.default,
+      timing: { ...timingProfiles.default, ...timing },
       diskMeanMs,
       slots,
       mutants,

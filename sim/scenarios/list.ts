@@ -60,6 +60,7 @@ import { nodesSleep } from './membership/nodes-sleep.ts';
 import { sleepApart } from './partitions/sleep-apart.ts';
 import { noInbound } from './consensus/no-inbound.ts';
 import { notifiedAgain } from './automation/notified-again.ts';
+import { followedRepository } from './automation/followed-repository.ts';
 import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
 import { packagesApart } from './merged-runs/packages-apart.ts';
@@ -238,6 +239,7 @@ export const scenarios: readonly Scenario[] = [
   notifiedAgain,
   notifiedApart,
   triggersInTrouble,
+  followedRepository,
   cancelResent,
   publishedApart,
   groupApart,

@@ -43,6 +43,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'every-node-apart',
   'failure-apart',
   'flipped-snapshot',
+  'followed-repository',
   'gpus-apart',
   'hand-over-apart',
   'history-apart',

@@ -148,6 +148,8 @@ export class NotificationChecker implements Checker {
     index: number,
   ): void {
     const { receiver, id } = parseKey(key);
+    // L41 checks commit statuses, which use the same command.
+    if (state.tables.commitStatuses.rows.has(`${receiver} ${id}`)) return;
     if (result === 'delivered' && !this.#accepted.has(id))
       this.#report('S72', `notification ${id} is recorded as delivered, but was never accepted`);
     if (result !== 'failed') return;

@@ -42,12 +42,13 @@ export class SecretChecker implements Checker {
     };
   }
 
-  #started({ spec, secrets = [], fence }: Execution, node: NodeId): void {
+  #started({ spec, secrets = [], deniedSecrets = {}, fence }: Execution, node: NodeId): void {
     const names = [...new Set(secrets.map(({ name }) => name))];
     const isWrong = secrets.some(({ name, value }) => !value.startsWith(`${name}=`));
-    const due = (spec.secrets ?? []).filter(
-      (name) => names.includes(name) || spec.variableSecrets?.includes(name) !== true,
-    );
+    // S191 checks which secrets a build is denied.
+    const due = (spec.secrets ?? [])
+      .filter((name) => !(name in deniedSecrets))
+      .filter((name) => names.includes(name) || spec.variableSecrets?.includes(name) !== true);
     if (isWrong || names.join() !== due.join())
       this.#report('S65', `${spec.name} got the secrets ${JSON.stringify(secrets)}`);
     const current = names.map((wanted) => secrets.find(({ name }) => name === wanted)!.value);

@@ -254,13 +254,15 @@ function workOf(module: ModuleRecord): string {
   return `${moduleName(module)} of ${module.run.requestKey}`;
 }
 
-/** Returns the other unfinished runs of the same trigger, except those of backfills. */
+/** Returns the other unfinished runs of the same trigger and ref, except backfills and approvals. */
 function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
   return [...runs.values()].filter(
     (other) =>
       other !== run &&
       !isRunFinal(other.phase) &&
       triggerIdOf(other) === triggerIdOf(run) &&
+      other.spec.occasion?.build?.revision.ref === run.spec.occasion?.build?.revision.ref &&
+      other.spec.occasion?.build?.role !== 'approval' &&
       !isBackfilled(other),
   );
 }

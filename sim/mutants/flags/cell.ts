@@ -742,6 +742,36 @@ export const triggerMutants = [
     breaks: 'A run with `overlap: queue` starts before the earlier one has ended.',
   },
   {
+    name: 'handled-commit-rebuilt',
+    rule: 'triggers',
+    breaks: 'A commit that is reported again runs again.',
+  },
+  {
+    name: 'unapproved-fork-runs',
+    rule: 'triggers',
+    breaks: "A fork's commit is built after a rejection or a cancel.",
+  },
+  {
+    name: 'fork-gets-secrets',
+    rule: 'triggers',
+    breaks: "A fork's commit gets the secrets of the branches.",
+  },
+  {
+    name: 'superseded-commit-runs',
+    rule: 'triggers',
+    breaks: 'A late delivery runs after a newer commit.',
+  },
+  {
+    name: 'build-queue-not-merged',
+    rule: 'triggers',
+    breaks: 'A merge loses the commits that wait to be built.',
+  },
+  {
+    name: 'newest-ref-sets-status',
+    rule: 'triggers',
+    breaks: "One branch's success hides another's failure at the same commit.",
+  },
+  {
     name: 'equal-triggers-both-fire',
     rule: 'triggers',
     breaks: 'Two equal triggers with one name both fire after a merge.',
