@@ -47,11 +47,10 @@ export async function compileRegistration(
   options: CompileOptions & { readonly place: BlobPlace },
 ): Promise<Registration> {
   const { on, params, origin } = pipeline;
+  // It is no error, because an imported workflow has these keys beside its schedule.
   if ((on?.push ?? on?.pullRequest) !== undefined)
-    throw new SkeinError(
-      'PIPELINE_INVALID',
-      `${origin.file} has \`on.${on?.push ? 'push' : 'pull-request'}\`, which starts runs only in a followed repository`,
-      { hint: 'Push the file, and run `skein trigger add --repo URL --file PATH`.' },
+    options.onDoubt?.(
+      `\`on.${on?.push ? 'push' : 'pull-request'}\` starts runs only in a followed repository, so this trigger ignores it; push the file, and run \`skein trigger add --repo URL --file PATH\``,
     );
   // A schedule supplies no parameters, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
@@ -106,11 +105,15 @@ export async function compileRegistration(
   const sourceSecret = pipeline.remote?.secret;
   return {
     spec,
-    ...(on && { on }),
+    ...(on && { on: withoutEvents(on) }),
     placeholders,
     ...(sourceSecret && { sourceSecret }),
     given: givenNames(given, options.beside?.defaultFiles),
   };
+}
+
+function withoutEvents({ push: _push, pullRequest: _pullRequest, ...on }: PipelineOn): PipelineOn {
+  return on;
 }
 
 /** It only warns, because the names of published files are not known before a run. */

@@ -81,13 +81,15 @@ test('a submodule gets the login only on the server of its parent', () => {
   assert.equal(typeof submoduleRemote('../x', { url: 'git@a.test:team/app' }), 'string');
 });
 
-test('a file with `on.push` cannot be registered without its repository', async () => {
-  const registering = compileRegistration(
-    await load('on: push'),
+test('registering a file with `on.push` keeps its schedule, and points to --repo', async () => {
+  const doubts: string[] = [];
+  const { on } = await compileRegistration(
+    await load('on: { push: {}, schedule: "0 3 * * *" }'),
     {},
-    { place: new DryRunUploads() },
+    { place: new DryRunUploads(), onDoubt: (doubt) => void doubts.push(doubt) },
   );
-  await assert.rejects(registering, /`on.push`, which starts runs only in a followed repository/);
+  assert.deepEqual([on!.schedule.length, on!.push], [1, undefined]);
+  assert.match(doubts.join(), /`on.push` starts runs only in a followed repository.*--repo/);
 });
 
 test('the values of an event need no checkout, and are kept when a run is repeated', async () => {
