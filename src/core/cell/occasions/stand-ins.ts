@@ -39,7 +39,7 @@ export function approvalRun(
   { approvers }: RepositorySettings,
   { commit, pullRequest }: Revision,
 ): RunSpec {
-  const question = `Run commit ${commit} of pull request #${pullRequest!.number} for ${pullRequest!.base}? It comes from a fork, so read its changes first.`;
+  const question = `Run commit ${commit} of pull request #${pullRequest!.number} for ${pullRequest!.base}? It comes from a fork, so read its changes first. On a node without --module-user, its code can read the cluster key.`;
   const message = clip(question, WAIT_MESSAGE_LENGTH_MAX);
   return standInRun(name, {
     name: 'approve',
