@@ -8,7 +8,6 @@ import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord, SessionRecord } from '../../../src/core/cell/state/state.ts';
 import { submitterOf } from '../../../src/core/cell/submitter.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
-import type { Fence } from '../../../src/core/lib/ids.ts';
 import { secretEnvironment } from '../../../src/executor/node/variable-secrets.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { Revision } from '../../../src/records/automation/repository.ts';
@@ -29,7 +28,7 @@ function following(own: Partial<ModuleSpec>, more: Partial<RunSpec> = {}) {
     return { type: 'run', spec: run, overlap: 'default' };
   };
   ci.follow({ grants, pollMs: 0 });
-  const itemOf = (run: RunRecord) => assignItemOf(ci.cell.state, run.modules[0]!, 1 as Fence);
+  const itemOf = (run: RunRecord) => assignItemOf(ci.cell.state, run.modules[0]!, 1);
   return {
     ci,
     sent: (run: RunRecord) => itemOf(run).secrets!.list.flatMap(({ sealed }) => sealed),
