@@ -46,7 +46,7 @@ const granted = {
     POST ~/runs ~/runs:preview ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
-    POST /jobs /api/distributed/execute ~/triggers:compile
+    POST /jobs /api/distributed/execute ~/triggers:compile ~/triggers:follow
     POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
     DELETE ~/triggers/{trigger}
     POST ~/runs/{run}:keep ~/runs/{run}:release

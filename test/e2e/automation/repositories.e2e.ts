@@ -16,11 +16,13 @@ import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { startGitea, withoutGitea } from '../support/gitea.ts';
 import { scenario } from '../support/scenario.ts';
-import { until } from '../support/until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 const HOOK_SECRET = 'a-secret-that-only-gitea-knows';
 /** Reading a status starts git in Gitea, so it is done less often than other checks. */
 const STATUS_EVERY_MS = 500;
+/** One status can take an election, a first fetch, the start of the compiler and a run. */
+const STATUS_MS_MAX = 4 * PATIENCE_MS;
 
 /**
  * Returns a pipeline that notes in the ledger its version, and any other that its cache has. A saved
@@ -141,12 +143,18 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
   const runsOf = async (sha: string): Promise<RunListJson['runs']> =>
     (await (await cluster.leader()).get<RunListJson>(`/api/v1/runs?commit=${sha}`)).runs;
   const status = (sha: string, event: string, wanted: string) =>
-    until(`the status ${wanted} for the ${event}`, async () => {
-      await pause(STATUS_EVERY_MS);
-      const all = await gitea.statuses('team/app', sha);
-      const found = all.find(({ context }) => context === `skein/app/${event}`);
-      assert.equal(found?.status, wanted, JSON.stringify(all));
-      return found;
+    until(
+      `the status ${wanted} for the ${event}`,
+      async () => {
+        await pause(STATUS_EVERY_MS);
+        const all = await gitea.statuses('team/app', sha);
+        const found = all.find(({ context }) => context === `skein/app/${event}`);
+        assert.equal(found?.status, wanted, JSON.stringify(all));
+        return found;
+      },
+      STATUS_MS_MAX,
+    ).catch(async (cause: unknown) => {
+      throw new Error(`${String(cause)}\n${await skein('trigger view app')}`, { cause });
     });
   /** Returns the new lines of the ledger. A slow node may lose a module, which then runs again. */
   const noted = (): string[] => {

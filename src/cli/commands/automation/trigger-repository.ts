@@ -10,8 +10,8 @@ import {
   forgeKinds,
   REPOSITORY_POLL_MS_MAX,
   REPOSITORY_POLL_MS_MIN,
-  type RepositorySettings,
-} from '../../../records/automation/repository.ts';
+} from '../../../core/cell/spec/limits.ts';
+import type { FollowRequest } from '../../../io/automation/follow-types.ts';
 import type { Session } from '../../command.ts';
 import { optionOf, type FlagsOf } from '../../flags.ts';
 import { line } from '../../io.ts';
@@ -19,31 +19,31 @@ import { duration, repeatable, type paramOptions, type writeOptions } from '../.
 import { givenParams } from '../../params.ts';
 import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
 
-type Grants = RepositorySettings['grants'];
+type Grants = NonNullable<FollowRequest['grants']>;
 
 export const repositoryOptions = {
   '--repo <url>': 'Follow this git repository, and run the pipeline file of each commit',
   '--file <path>': 'Set the pipeline file in the repository; the default is skein.yaml',
   '--forge <kind>': {
-    help: 'Name the kind of server, unless it is github.com, gitlab.com or codeberg.org',
+    help: 'Set the kind of server, unless it is github.com, gitlab.com or codeberg.org',
     choices: forgeKinds,
   },
   '--forge-api <url>': "Set the root of the forge's API, if it does not follow from --repo",
-  '--token-secret <name>': 'Fetch commits and send statuses with the token in this secret',
+  '--token-secret <name>': 'Use the token in this secret for fetches and statuses',
   '--webhook-secret <name>': 'Accept deliveries that are signed with this secret',
   '--web-url <url>':
-    "Link commit statuses to the web UI at this address; the default is the node's",
+    "Set the address of the web UI that statuses link to; the default is the node's",
   '--poll <interval>': {
-    help: 'Poll this often, or `off`; the default is 1m, or 5m with a webhook',
+    help: 'Set the time between polls, or `off`; the default is 1m, or 5m with a webhook',
     parse: parsePoll,
   },
-  '--schedule <cron>': repeatable('Also run the default branch at these times (repeatable)'),
+  '--schedule <cron>': repeatable('Run the default branch at these times (repeatable)'),
   '--timezone <zone>': 'Set the time zone of --schedule; the default is UTC',
   '--allow-secret <name=refs>': {
-    help: 'Let these branches and tags use a secret, such as KEY=main,tag:v* (repeatable)',
+    help: 'Allow these branches and tags to use a secret, such as KEY=main,tag:v* (repeatable)',
     parse: (text: string, before: Grants = []): Grants => [...before, parseGrant(text)],
   },
-  '--approver <name>': repeatable("Let only this user approve a fork's commits (repeatable)"),
+  '--approver <name>': repeatable("Allow only this user to approve a fork's commits (repeatable)"),
 } as const;
 
 type AddSession = Session<typeof repositoryOptions & typeof paramOptions & typeof writeOptions> & {

@@ -7,6 +7,11 @@ export {
   BACKFILL_PARALLEL_MAX,
   TRIGGER_PATH_LENGTH_MAX,
 } from '../../../records/automation/trigger-limits.ts';
+export {
+  forgeKinds,
+  REPOSITORY_POLL_MS_MAX,
+  REPOSITORY_POLL_MS_MIN,
+} from '../../../records/automation/repository.ts';
 export { DRAINED_NODES_MAX } from '../../../records/tables.ts';
 
 // ── A run ────────────────────────────────────────────────────────────────────────────────────────────────────────
