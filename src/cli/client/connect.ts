@@ -7,7 +7,7 @@ import { line, type CliIo } from '../io.ts';
 
 const STALE_MS_MIN = 3000;
 
-export function clientFor(io: CliIo, flags: EndpointFlags): Client {
+export function clientFor(io: CliIo, flags: EndpointFlags, writeMs?: number): Client {
   // Validate the addresses now, before any request is sent.
   findEndpoints(flags, io);
   let isTold = false;
@@ -19,5 +19,11 @@ export function clientFor(io: CliIo, flags: EndpointFlags): Client {
   };
   const fingerprints = pinnedFingerprints(flags.tlsFingerprint, io.env);
   const warn = (warning: string): void => line(io.stderr, `warning: ${warning}`);
-  return new Client({ endpoints: () => findEndpoints(flags, io), fingerprints, stale, warn });
+  return new Client({
+    endpoints: () => findEndpoints(flags, io),
+    fingerprints,
+    stale,
+    warn,
+    ...(writeMs !== undefined && { writeMs }),
+  });
 }

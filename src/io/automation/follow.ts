@@ -11,8 +11,8 @@ import type { GitRepositories } from '../repositories/git-repositories.ts';
 import { limitationsOf, secretsOfRepository, settingsOf } from './follow-settings.ts';
 import type { Followed, FollowRequest } from './follow-types.ts';
 
-/** The time for trying a repository. The command line waits 35 s for the whole request. */
-const TRIAL_MS_MAX = 20_000;
+/** The time for trying a repository. A slower first fetch is left to the first run. */
+const TRIAL_MS_MAX = 180_000;
 
 interface FollowInit {
   readonly triggers: TriggerApi;

@@ -12,12 +12,17 @@ import {
   REPOSITORY_POLL_MS_MIN,
 } from '../../../core/cell/spec/limits.ts';
 import type { FollowRequest } from '../../../io/automation/follow-types.ts';
+import { clientFor } from '../../client/connect.ts';
+import { writer, type Write } from '../../client/write.ts';
 import type { Session } from '../../command.ts';
 import { optionOf, type FlagsOf } from '../../flags.ts';
-import { line } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 import { duration, repeatable, type paramOptions, type writeOptions } from '../../options.ts';
 import { givenParams } from '../../params.ts';
 import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
+
+/** The timeout of a write for which the node may first have to fetch a whole repository. */
+const FETCHING_WRITE_MS = 15 * 60_000;
 
 type Grants = NonNullable<FollowRequest['grants']>;
 
@@ -62,13 +67,11 @@ export function refuseRepositoryOptions(flags: FlagsOf<typeof repositoryOptions>
   );
 }
 
-export async function addRepository({
-  io,
-  client,
-  write,
-  flags,
-  print,
-}: AddSession): Promise<void> {
+export function fetchingWriter(io: CliIo, flags: FlagsOf<typeof writeOptions>): Write {
+  return writer(io, clientFor(io, flags, FETCHING_WRITE_MS), flags.requestKey);
+}
+
+export async function addRepository({ io, client, flags, print }: AddSession): Promise<void> {
   const { repo: url, id, file, forge, forgeApi, tokenSecret, webhookSecret, timezone } = flags;
   if (url === undefined)
     throw usageError("missing required argument 'file'", 'Give a pipeline file, or --repo URL.');
@@ -89,6 +92,7 @@ export async function addRepository({
       `Choose another name with --name, or replace it with --name ${name}.`,
     );
   const settings = { url, file, forge, forgeApi, tokenSecret, webhookSecret };
+  const write = fetchingWriter(io, flags);
   const added = await write('POST /api/v1/triggers:follow', {
     body: {
       name,

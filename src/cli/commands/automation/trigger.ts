@@ -14,7 +14,12 @@ import { isHumanReadable } from '../../output/output.ts';
 import { givenParams } from '../../params.ts';
 import { backfillCommand, latestBackfillText } from './backfill.ts';
 import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
-import { addRepository, refuseRepositoryOptions, repositoryOptions } from './trigger-repository.ts';
+import {
+  addRepository,
+  fetchingWriter,
+  refuseRepositoryOptions,
+  repositoryOptions,
+} from './trigger-repository.ts';
 import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
@@ -155,7 +160,10 @@ const view = defineCommand({
 const run = defineCommand({
   usage: 'run <trigger>',
   summary: 'Start a run of a trigger now, and follow it',
-  details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.', '`--ref push:NAME` runs a branch or tag as if it had been pushed, and replaces that commit status.'],
+  details: [
+    'It also works while the trigger is paused. Exit codes are those of `skein run`.',
+    '`--ref push:NAME` runs a branch or tag as if it had been pushed, and replaces that commit status.',
+  ],
   arguments: TRIGGER_ARGUMENT,
   examples: [
     ['Run it once with another parameter', 'skein trigger run backup -p keep=30'],
@@ -169,8 +177,12 @@ const run = defineCommand({
   },
   async run({ io, client, write, flags }, trigger) {
     checkLogs(flags);
-    const params = await withUploadedFiles(io, client, trigger, await givenParams(flags, io));
-    const accepted = await write('POST /api/v1/triggers/{trigger}:run', {
+    const given = await givenParams(flags, io);
+    const { on } = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    // Only a commit's pipeline knows the types, and its paths are those of the checkout.
+    const params = on.repository ? given : await withUploadedFiles(io, client, trigger, given);
+    const send = on.repository ? fetchingWriter(io, flags) : write;
+    const accepted = await send('POST /api/v1/triggers/{trigger}:run', {
       trigger,
       body: { params, ref: flags.ref },
     });
@@ -275,9 +287,6 @@ async function withUploadedFiles(
   given: Readonly<Record<string, Json>>,
 ): Promise<Readonly<Record<string, Json>>> {
   if (Object.keys(given).length === 0) return given;
-  const { on } = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
-  // Only the commit's pipeline knows the types, and its paths are those of the checkout.
-  if (on.repository !== undefined) return given;
   const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
     await Promise.all([
       import('../../../pipeline/load.ts'),
