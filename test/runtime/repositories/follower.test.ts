@@ -54,6 +54,12 @@ test('a late delivery is superseded, and leads to the latest commit', () => {
   assert.equal(ci.view().history[1]!.message, 'superseded by commit d');
 });
 
+test('a late delivery does not run because a force-push has returned to its parent', () => {
+  const ci = unpolled().push(branch('d'), 'c').work().push(branch('b'), 'd').work();
+  ci.deliver(branch('c'), 'b');
+  ci.push(branch('e'), 'b').work().hasRuns('d', 'b', 'e');
+});
+
 test('a stale listing undoes no delivery', () => {
   const ci = polled();
   ci.stalled = 'list';

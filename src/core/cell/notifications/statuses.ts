@@ -27,7 +27,7 @@ import { ok, type Applied } from '../spec/reply.ts';
 import { sentence } from '../spec/sentences.ts';
 import { clip } from '../state/mutate.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 import { countDrop, countFailure, parseKey, recordProblem, type Problem } from './outbox.ts';
 import { displayAddress } from './receivers.ts';
@@ -215,6 +215,12 @@ function withResult(state: CellState, status: RunStatus, run: RunRecord): RunSta
   if (status.request !== requestOf(run) || status.state === 'skipped') return status;
   const runs = [run, ...runsOfKey(state, run.requestKey)];
   const result = resultOf(runs);
+  // The other side of a partition may still be asking, for any length of time.
+  const asking =
+    result === undefined &&
+    status.role === 'approval' &&
+    runs.find(({ phase }) => !isRunFinal(phase));
+  if (asking && !isPending(status.state)) return { ...pendingOf(asking), earlier: status.earlier };
   const next = result === 'succeeded' && status.role === 'approval' ? 'approved' : result;
   if (next === undefined || next === status.state) return status;
   const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;

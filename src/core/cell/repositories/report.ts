@@ -110,7 +110,11 @@ function extended(
     const same = ofRef.find(({ id }) => id === entry.id);
     if (same !== undefined) {
       if (from === 'delivery')
-        queue = queue.with(queue.indexOf(same), { ...same, repeats: same.repeats + 1 });
+        queue = queue.with(queue.indexOf(same), {
+          ...same,
+          ...(entry.before && { before: entry.before }),
+          repeats: same.repeats + 1,
+        });
       continue;
     }
     const known = knownRef(state, row, ref);

@@ -182,7 +182,8 @@ function settleReported(
   }
   if (wasSeen && !isHead) return dropped();
   const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
-  const isLate = head !== undefined && !isHead && !(follows && isInTime(state, command, known));
+  const isLate =
+    head !== undefined && !isHead && !(follows && isInTime(state, row, command, known));
   if (isLate && !mutant(state.hooks, 'superseded-commit-runs'))
     return supersede(state, command, id);
   moveRef(state, row, known, commit, isHead || follows);
@@ -211,14 +212,29 @@ function leaveToEqualTrigger(
 }
 
 /** Whether a commit that is no longer the latest of its ref can still run before that one. */
-function isInTime({ runs }: CellState, { row, head, outcome }: Settle, known: KnownRef): boolean {
+function isInTime(
+  state: CellState,
+  row: Row,
+  { revision, head, outcome }: Settle,
+  known: KnownRef,
+): boolean {
   const { ref, commit } = head!;
   if (outcome === 'listed' || commit === '' || commit === known.commit) return false;
+  // After a force-push back, an old commit also follows the last one. Only a new one leads to the head.
+  const handled = new Set([known.commit, ...known.earlier]);
+  const queued = repositoryStateOf(state, row).queue.filter(
+    (one) => one.revision.ref === ref && !handled.has(one.revision.commit),
+  );
+  const successors = Map.groupBy(queued, ({ before }) => before?.commit);
+  const reached = new Set([revision.commit]);
+  for (const from of reached)
+    for (const next of successors.get(from) ?? []) reached.add(next.revision.commit);
+  if (!reached.has(commit)) return false;
   // A schedule or a user may have built the latest commit.
-  return ![...runs.values()].some(
+  return ![...state.runs.values()].some(
     (run) =>
       refOf(run) === ref &&
-      triggerIdOf(run) === row &&
+      triggerIdOf(run) === row.id &&
       run.spec.occasion!.subject.commit === commit,
   );
 }

@@ -180,6 +180,15 @@ for (const [name, play] of Object.entries(partitions))
     }
   });
 
+test('a merge shows the request for approval that only one side has replaced', () => {
+  const a = new Reporting();
+  const b = a.split();
+  for (const side of [a, b]) side.build(pull(1, true), { ...same, outcome: 'listed' });
+  a.build({ ...pull(1, true), commit: 'f' }, { outcome: 'listed' });
+  handOver(b.cell.state, a.cell);
+  assert.equal(a.states(), 'waiting,waiting');
+});
+
 test('a full table forgets delivered results first, and reports any other loss', () => {
   const ci = new Reporting();
   const { state } = ci.cell;
