@@ -289,13 +289,9 @@ export const statusSchema = z
           since: z.string().meta({ description: 'When deliveries began to fail' }),
           failed: count.meta({ description: 'Notifications that were given up' }),
           dropped: count.meta({ description: 'Notifications dropped from the full outbox' }),
-          trigger: z
-            .string()
-            .exactOptional()
-            .meta({
-              description:
-                'The trigger, if the receiver is the forge that gets its commit statuses',
-            }),
+          trigger: z.string().exactOptional().meta({
+            description: 'The trigger, if the receiver is the forge that gets its commit statuses',
+          }),
         }),
       )
       .exactOptional()

@@ -116,13 +116,10 @@ export const runSummaryShape = {
     })
     .exactOptional()
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
-  rebuildRef: z
-    .string()
-    .exactOptional()
-    .meta({
-      description:
-        'Present if the run only asks for approval of a commit or reports its problem. Instead of a rerun, start its trigger with this `ref`',
-    }),
+  rebuildRef: z.string().exactOptional().meta({
+    description:
+      'Present if the run only asks for approval of a commit or reports its problem. Instead of a rerun, start its trigger with this `ref`',
+  }),
   kept: z
     .strictObject({
       reason: z.string(),

@@ -58,6 +58,8 @@ export class Mirrors {
       } catch (error) {
         if (
           error instanceof GitFailure &&
+          // The check reads every object, so it is not repeated throughout an outage.
+          (await succeeds(askServer(mirror, remote, signal))) &&
           !(await succeeds(git('fsck', '--no-dangling'))) &&
           !signal.aborted
         )
@@ -84,6 +86,12 @@ export class Mirrors {
     this.#turns.set(name, turn);
     return result;
   }
+}
+
+async function askServer(mirror: string, remote: Remote, signal: AbortSignal): Promise<void> {
+  // A damaged mirror must not look like a server that is down.
+  const git = await gitFor(remote, path.dirname(mirror), signal);
+  await git('ls-remote', '--', remote.url, 'HEAD');
 }
 
 async function fetchInto(

@@ -90,7 +90,7 @@ function whyNotSaved({ spec, trustedTrigger, isFork, deniedSecrets = {} }: Execu
   if (isFork === true) return 'the commit is from a fork';
   const hasSecrets = spec.secrets?.some((name) => !Object.hasOwn(deniedSecrets, name)) === true;
   // An archive is a blob, which any viewer can download, and tools write credentials into caches.
-  return trustedTrigger !== undefined && hasSecrets ? 'the module may have limited secrets' : '';
+  return trustedTrigger !== undefined && hasSecrets ? 'the module has secrets' : '';
 }
 
 /**

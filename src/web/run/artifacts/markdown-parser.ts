@@ -54,12 +54,10 @@ function nodeOf(token: MarkedToken, depth: number): MarkdownNode | MarkdownNode[
   });
   const row = (cells: readonly Tokens.TableCell[]): MarkdownNode => ({
     tag: 'tr',
-    children: cells
-      .slice(0, COLUMNS_MAX)
-      .map(({ header, tokens, align }) => ({
-        ...element(header ? 'th' : 'td', tokens),
-        ...(align && { align }),
-      })),
+    children: cells.slice(0, COLUMNS_MAX).map(({ header, tokens, align }) => ({
+      ...element(header ? 'th' : 'td', tokens),
+      ...(align && { align }),
+    })),
   });
   switch (token.type) {
     case 'space':
