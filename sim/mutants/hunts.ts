@@ -354,7 +354,7 @@ export const hunts: readonly Hunt[] = [
     seed: '4',
   },
   { mutant: 'unapproved-fork-runs', invariants: ['S191'], drill: 'followedRepository', seed: '1' },
-  { mutant: 'fork-gets-secrets', invariants: ['S191'], drill: 'followedRepository', seed: '2' },
+  { mutant: 'fork-gets-secrets', invariants: ['S191'], drill: 'followedRepository', seed: '4' },
   {
     mutant: 'superseded-commit-runs',
     invariants: ['S192'],
@@ -365,7 +365,7 @@ export const hunts: readonly Hunt[] = [
     mutant: 'build-queue-not-merged',
     invariants: ['L40', 'L41'],
     drill: 'followedRepository',
-    seed: '3',
+    seed: '6',
   },
   { mutant: 'newest-ref-sets-status', invariants: ['L41'], drill: 'followedRepository', seed: '6' },
   { mutant: 'equal-triggers-both-fire', invariants: ['S60'], drill: 'schedulesApart', seed: '1' },
