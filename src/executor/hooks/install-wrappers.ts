@@ -15,13 +15,19 @@ const VERSIONS = ['', '3', ...Array.from({ length: 15 }, (_, at) => `3.${at + 6}
  * Prints the interpreter of a virtual environment on top of the Python that runs it, and creates
  * that environment on first use. Several processes may do so at once. It does without `venv`, which
  * cannot build on another virtual environment.
+ *
+ * A cache may restore `~/.local` in another execution at any time, so the environment is in there,
+ * and none of its files names the execution's directory.
  */
 const ENVIRONMENT = String.raw`
-import os, site, sys
+import binascii, os, site, sys
 
-installs, home = sys.argv[1:]
-name = "python-%d-%x" % (os.stat(sys.prefix).st_ino, sys.hexversion)
-root = installs + "/" + name
+installs, home, starter = sys.argv[1:]
+real = os.path.realpath(sys.executable)
+origin = binascii.crc32(repr([os.path.realpath(sys.prefix), real]).encode())
+name = "python-%d.%d-%x" % (sys.version_info[:2] + (origin,))
+root = home + "/.local/lib/" + name
+created = installs + "/" + name
 python = root + "/bin/" + name
 
 def write(path, text):
@@ -38,8 +44,8 @@ def link(target, path):
     except FileExistsError:
         pass
 
-def search(directories):
-    return "".join("import site; site.addsitedir(%a)\n" % each for each in directories)
+def search(directories, start=""):
+    return "".join("import site; site.addsitedir(%s%a)\n" % (start, each) for each in directories)
 
 def wrap_programs():
     from shlex import quote
@@ -59,25 +65,60 @@ def create():
     ]
     for each in packages + [home + "/.local/bin"]:
         os.makedirs(each, exist_ok=True)
-    real = os.path.realpath(sys.executable)
-    link(home + "/.local/bin", root + "/bin")
+    link("../../bin", root + "/bin")
     link(real, python)
-    link(sys.prefix + "/pip.conf", root + "/pip.conf")
+    if os.path.exists(sys.prefix + "/pip.conf"):
+        link(sys.prefix + "/pip.conf", root + "/pip.conf")
+    with open(installs + "/relocate.py") as file:
+        write(packages[0] + "/_skein_relocate.py", file.read())
+    arguments = (name, os.path.relpath(starter, home + "/.local/bin"))
+    hook = "import atexit, _skein_relocate; atexit.register(_skein_relocate.run, %a, %a)\n"
+    write(packages[0] + "/relocate.pth", hook % arguments)
     # The node's own programs, such as its pytest, must also see what the module installs.
     if sys.prefix != sys.base_prefix:
         write(packages[0] + "/node.pth", search(site.getsitepackages([sys.prefix])))
         wrap_programs()
     elif site.getusersitepackages().startswith(home + "/"):
-        write(site.getusersitepackages() + "/" + name + ".pth", search(packages))
+        relative = ["/" + os.path.relpath(each, site.USER_SITE) for each in packages]
+        write(site.USER_SITE + "/" + name + ".pth", search(relative, "site.USER_SITE + "))
     base = getattr(sys, "_home", None) or os.path.dirname(real)
     settings = (base, str(sys.base_prefix in site.PREFIXES).lower())
     write(root + "/pyvenv.cfg", "home = %s\ninclude-system-site-packages = %s\n" % settings)
+    write(created, "")
 
 if sys.version_info < (3, 6):
     python = sys.executable
-elif not (os.path.exists(root + "/pyvenv.cfg") and os.path.exists(python)):
+elif not all(map(os.path.exists, [created, root + "/pyvenv.cfg", python])):
     create()
 print(python)
+`;
+
+/**
+ * When pip exits, makes the programs that it has installed find their Python by a relative path.
+ * The new header is a docstring, and only one of those may precede an import from `__future__`.
+ */
+const RELOCATE = String.raw`
+import os, sys
+
+def run(name, starter):
+    if "pip._internal" not in sys.modules or os.path.basename(sys.prefix) != name:
+        return
+    import re
+    python = b'"?%s"?' % re.escape(os.fsencode(sys.executable))
+    old = re.compile(b"#!(?:%s|/bin/sh\n'''exec' %s .*\n' ''')\n" % (python, python))
+    words = '"$(dirname "$(readlink -f "$0")")/%s" "$0" "$@"' % starter
+    new = os.fsencode("#!/bin/sh\n'''exec' %s\n' '''\n" % words)
+    for each in list(os.scandir(sys.prefix + "/bin")):
+        if each.is_file(follow_symlinks=False) and os.access(each.path, os.R_OK):
+            with open(each.path, "rb") as file:
+                header = old.match(file.read(4096))
+                rest = header and header.string[header.end():] + file.read()
+            if header and b"__future__" not in rest:
+                partial = "%s/%d" % (sys.prefix, os.getpid())
+                with open(partial, "wb") as file:
+                    file.write(new + rest)
+                os.chmod(partial, 0o755)
+                os.replace(partial, each.path)
 `;
 
 interface Place {
@@ -96,24 +137,38 @@ export async function writeWrappers(place: Place): Promise<string> {
   const bin = join(directory, 'bin');
   const write = (name: string, script: string): Promise<void> =>
     writeFile(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const wrap = async (name: string, python: string, options: string): Promise<void> => {
+    const starter = `../python-of-${name}`;
+    await write(starter, pythonWrapper(python, '', join(bin, starter), place));
+    await write(name, pythonWrapper(python, options, join(bin, starter), place));
+  };
   await mkdir(bin);
+  await writeFile(join(directory, 'relocate.py'), RELOCATE);
   await writeFile(join(directory, 'environment.py'), ENVIRONMENT);
   for (const version of wrapsPython ? VERSIONS : []) {
     const python = findTool(`python${version}`, path);
-    if (python !== undefined) await write(`python${version}`, pythonWrapper(python, '', place));
+    if (python !== undefined) await wrap(`python${version}`, python, '');
     const pip = findTool(`pip${version}`, path);
     const owner = pip && (python ?? findTool('python3', dirname(pip)) ?? findTool('python3', path));
-    if (owner !== undefined) await write(`pip${version}`, pythonWrapper(owner, '-m pip', place));
+    if (owner !== undefined) await wrap(`pip${version}`, owner, '-m pip');
   }
   const npm = findTool('npm', path);
   if (npm !== undefined) await write('npm', await npmWrapper(npm, place));
   return bin;
 }
 
-/** A script's own virtual environment may be cached, so it must not link to the temporary one. */
-function pythonWrapper(python: string, options: string, { directory, home }: Place): string {
+/**
+ * A script's own virtual environment may be cached, so it must not link to the temporary one.
+ * @param starter The wrapper through which installed programs start the same Python.
+ */
+function pythonWrapper(
+  python: string,
+  options: string,
+  starter: string,
+  { directory, home }: Place,
+): string {
   const real = unwrapped(python, directory);
-  const words = [join(directory, 'environment.py'), directory, home].map(singleQuote);
+  const words = [join(directory, 'environment.py'), directory, home, starter].map(singleQuote);
   return `case "$1$2" in -mvenv*) exec ${real} "$@"; esac
 skein_python=$(${real} -E ${words.join(' ')}) || exit
 exec "$skein_python" ${options} "$@"`;

@@ -2,8 +2,9 @@
  * Keeps what a module with `home: temporary` installs away from the node and from other modules, and
  * puts the installed programs first on PATH.
  */
-import { mkdir, writeFile } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
+import { delimiter, isAbsolute, join } from 'node:path';
 import type { JobHead } from '../shared/messages.ts';
 import { temporaryHomeOf, type ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { HookFactory, Variables } from './hook.ts';
@@ -14,6 +15,7 @@ import { activation } from './packages.ts';
 const PROGRAM_DIRECTORIES = [
   '.local/bin',
   '.local/share/pnpm',
+  '.yarn/bin',
   '.gem/bin',
   '.cargo/bin',
   'go/bin',
@@ -63,11 +65,16 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
       // The gemrc of some Rubies, such as conda's, would override GEM_HOME.
       const gemrc = join(directory, 'gemrc');
       await writeFile(gemrc, 'gemhome:\n');
+      // Yarn 1 reads this file from any parent directory. Later versions reject its variables.
+      await writeFile(join(folder.path, '.yarnrc'), yarnSettings(home));
+      const composer = await composerHome(directory, inherited);
       // The Python of `packages` already installs into a directory of the execution.
       const wrapsPython = head.environment?.hasPython !== true;
       const wrappers = await writeWrappers({ directory, home, path, wrapsPython });
       const first = PROGRAM_DIRECTORIES.map((each) => join(home, each));
+      if (composer) first.push(join(composer.COMPOSER_HOME, 'vendor/bin'));
       const added = {
+        ...composer,
         ...targetsIn(home, inherited),
         GEMRC: [inherited['GEMRC'], gemrc].filter(Boolean).join(delimiter),
         PATH: [...first, wrappers, path].filter(Boolean).join(delimiter),
@@ -82,6 +89,25 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
 /** Whether a value leads into the temporary home directory, and so must not replace an image's own. */
 export function isInstallVariable(value: string, folder: ExecutionDirectory): boolean {
   return value.startsWith(temporaryHomeOf(folder));
+}
+
+function yarnSettings(home: string): string {
+  const inHome = (path: string): string => JSON.stringify(join(home, path));
+  return `prefix ${inHome('.yarn')}\nglobal-folder ${inHome('.config/yarn/global')}\n`;
+}
+
+/** Replaces the node's `COMPOSER_HOME` with one that shares only its settings, logins and downloads. */
+async function composerHome(
+  directory: string,
+  { COMPOSER_HOME = '' }: Variables,
+): Promise<{ readonly COMPOSER_HOME: string } | undefined> {
+  if (!isAbsolute(COMPOSER_HOME) || process.platform === 'win32') return undefined;
+  const own = join(directory, 'composer');
+  await mkdir(own);
+  for (const name of ['auth.json', 'config.json', 'cache'])
+    if (existsSync(join(COMPOSER_HOME, name)))
+      await symlink(join(COMPOSER_HOME, name), join(own, name));
+  return { COMPOSER_HOME: own };
 }
 
 function targetsIn(home: string, inherited: Variables): Variables {

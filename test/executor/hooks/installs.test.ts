@@ -47,7 +47,7 @@ test("pip leaves the node's Python unchanged [full]", async (t) => {
     `test "$(python -c 'import shop; shop.main()')" = 1`,
     `${WHEEL}; python -m pip install --no-index ./*.whl; echo /other >> "$SKEIN_PATH"`,
     `test "$(shop)$(check)$(PYTHONPATH=. python3 -c 'import shop; shop.main()')" = 222`,
-    `python -m venv --without-pip own; [[ $(cat own/pyvenv.cfg) != */installs/* ]]`,
+    `python -m venv --without-pip own; [[ $(cat own/pyvenv.cfg) != */.local/* ]]`,
   );
   assert.equal(execFileSync(check, { encoding: 'utf8' }), '1\n');
 });
@@ -74,3 +74,38 @@ test("the node's variables do not lead installers out of the home directory [ful
     'for each in "$GOPATH" "$GEM_HOME" "$CARGO_INSTALL_ROOT"; do [[ $each = ~/* && $PATH = *:$each/bin:* ]]; done',
     'test "$GEM_PATH $CARGO_HOME" = "$GEM_HOME:/gems: /cargo"',
   ));
+
+test('what pip installs still works when ~/.local comes from a cache [full]', async (t) => {
+  const reason = lacks('python3 -c "import pip, site; assert site.ENABLE_USER_SITE"');
+  if (reason) return t.skip(reason);
+  const env = { ARCHIVE: join(temporaryFolder(t), 'home.tar') };
+  for (const option of ['--user', '']) {
+    const install = `${WHEEL}; python3 -m pip install ${option} --no-index ./*.whl`;
+    await succeeds(t, env, install, 'tar -C ~ -cf "$ARCHIVE" .local; rm -r ~/.local');
+    await succeeds(t, env, 'tar -C ~ -xf "$ARCHIVE"; test "$(shop)" = 2; python3 -c "import shop"');
+  }
+});
+
+test('Yarn installs a global package into the home directory [full]', async (t) => {
+  const reason = lacks('COREPACK_ENABLE_NETWORK=0 yarn --version | grep "^1\\."');
+  if (reason) return t.skip(reason);
+  await succeeds(
+    t,
+    { PREFIX: temporaryFolder(t) },
+    `echo '{ "name": "shop", "version": "1.0.0", "bin": "shop" }' > package.json
+    printf '#!/bin/sh\\necho 2' > shop
+    unset npm_config_prefix; [[ $(yarn global dir) = ~/* ]]; yarn global add --offline "file:$PWD"`,
+    'test "$(shop) $(command -v shop)" = "2 $HOME/.yarn/bin/shop"',
+  );
+});
+
+test("Composer keeps the node's logins, but not its directory [full]", async (t) => {
+  const node = temporaryFolder(t);
+  writeFileSync(join(node, 'auth.json'), '{}');
+  await succeeds(
+    t,
+    { COMPOSER_HOME: node },
+    'cd "$COMPOSER_HOME"; test -s auth.json; mkdir vendor; [[ $PATH = *:$PWD/vendor/bin:* ]]',
+  );
+  assert.equal(existsSync(join(node, 'vendor')), false);
+});

@@ -8,7 +8,7 @@ const COMMANDS = [
   /sudo|doas/,
   /(?:apt|apt-get|aptitude|dnf|yum|zypper|apk|snap|brew|choco|winget)(?: +-\S+){0,8} +(?:install|add|update|upgrade|remove|uninstall|purge)/,
   /uv +pip +(?:install|sync) +(?:[^\s;&|]+ +){0,20}--system|(?:conda|mamba) +(?:install|update)/,
-  /corepack +enable|yarn +global/,
+  /corepack +enable/,
   /git +config +--system/,
   /docker +(?:system|image|volume|container) +prune/,
 ];
