@@ -4,6 +4,8 @@ import test from 'node:test';
 import { parse } from 'yaml';
 import { importPipeline } from '../../src/import/import-definition.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { compileRegistration } from '../../src/pipeline/compile/registration.ts';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import type { GitFacts } from '../../src/records/run.ts';
 import { load } from '../pipeline/helpers.ts';
@@ -94,4 +96,38 @@ test('an unsupported step for tags stops its job only for a tag, and stays as a 
   assert.match(JSON.stringify(onTag.modules[1]!.action), /did not run/);
   const readsAll = `{ run: make, if: "contains(needs.*.result, 'skipped')" }`;
   assert.doesNotMatch(imported('push', `${readsAll}, ${release}`), /todo-a/);
+});
+
+test('a schedule is kept unless the workflow itself reads the name of the event', () => {
+  const keeps = (event: string, value: string): boolean =>
+    imported(`{ ${event}, schedule: [{ cron: 0 3 * * * }] }`, `{ run: a, if: ${value} }`).includes(
+      'overlap: allow',
+    );
+  assert.ok(keeps('push: null', 'github.head_ref'));
+  assert.ok(keeps('push: null, pull_request: null', 'github.event.pull_request.draft'));
+  assert.ok(keeps('workflow_dispatch: { inputs: { to: {} } }', 'inputs.to'));
+  assert.ok(!keeps('push: null', "github.head_ref || github.event_name == 'push'"));
+});
+
+test('a field that Skein lacks does not stop a plain run on another branch', async () => {
+  const on = '{ push: { branches: [main] }, pull_request: null }';
+  const yaml = imported(on, '{ run: a, if: github.event.pull_request.draft }');
+  assert.equal(await variables(yaml, { branch: 'fix' }, ['GITHUB_EVENT_NAME']), 'pull_request');
+  await assert.rejects(compiled(yaml, REVIEW), /github_event_name/);
+});
+
+test("the branch in a pull request's payload has a parameter of its own name", async () => {
+  const yaml = imported(
+    '[push, pull_request]',
+    '{ run: a, if: github.event.pull_request.head.ref }',
+  );
+  assert.equal((await compiled(yaml, REVIEW)).params['github_event_pull_request_head_ref'], 'fix');
+});
+
+test('a dispatch or a schedule is registered without a warning about pushes', async () => {
+  for (const on of ['workflow_dispatch', '{ schedule: [{ cron: 0 3 * * * }] }']) {
+    const git = { branch: 'main', defaultBranch: 'main', tag: '', commit: 'a', dirty: false };
+    const options = { git, place: new DryRunUploads(), onDoubt: assert.fail };
+    await compileRegistration(await load(imported(on)), {}, options);
+  }
 });

@@ -72,16 +72,22 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
+  const readsEvent =
+    isCalled || values.readsEvent || requests.some((request) => EVENT_PARAM in request.params);
+  // If the parameter only refuses events, it must not refuse a plain run because of its branch.
+  const isGuard = !readsEvent && values.lacksPayload;
   // Only the caller knows the value of GITHUB_EVENT_NAME, and a missing payload limits the events.
   if (isCalled || values.lacksPayload) scope.github('event_name', root);
   if (events.needsRef && values.isDeclared(EVENT_PARAM)) scope.github('ref', root);
   const variables = defaults.all();
-  const params = paramsOf(values.params(), requests, events);
+  const params = paramsOf(values.params(), requests, events, isGuard);
   // Scripts must see the same event as conditions would, even if no condition reads it.
   variables['GITHUB_EVENT_NAME'] =
-    EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');
-  const times =
-    events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
+    EVENT_PARAM in params && !isGuard
+      ? `\${{ params.${EVENT_PARAM} }}`
+      : events.eventFor('env.GITHUB_REF');
+  const differing = unscheduled(readsEvent ? params[EVENT_PARAM] : undefined, events);
+  const times = events.schedule && readSchedule(events.schedule, differing, notes);
   const on = { ...events.commits, ...times };
   const isIdle = !isCalled && has(root, 'on') && Object.keys(on).length === 0;
   const commentsOf = (name: string): string[] =>
@@ -157,12 +163,13 @@ function paramsOf(
   own: Readonly<Record<string, YamlMap>>,
   requests: readonly Requests[],
   { eventFor, pathParams }: Events,
+  isGuard: boolean,
 ): Record<string, YamlMap> {
   const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
   Object.assign(params, own);
   const { [EVENT_PARAM]: event, github_ref: ref, ...others } = params;
   // A default can read only the parameters before it.
-  const fallback = eventFor(ref && 'params.github_ref');
+  const fallback = eventFor(ref && 'params.github_ref', isGuard);
   return {
     ...(ref && { github_ref: ref }),
     ...(event && { [EVENT_PARAM]: { ...event, default: fallback } }),
@@ -172,8 +179,7 @@ function paramsOf(
 }
 
 /** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */
-function unscheduled(params: Readonly<Record<string, YamlMap>>, { inputs }: Events): string[] {
-  const event = params[EVENT_PARAM];
+function unscheduled(event: YamlMap | undefined, { inputs }: Events): string[] {
   return [
     ...(event === undefined || event['default'] === 'schedule' ? [] : [EVENT_PARAM]),
     ...Object.keys(inputs).filter((name) => inputs[name]!['default']),

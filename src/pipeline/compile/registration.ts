@@ -48,9 +48,10 @@ export async function compileRegistration(
 ): Promise<Registration> {
   const { on, params, origin } = pipeline;
   // It is no error, because an imported workflow has these keys beside its schedule.
-  if ((on?.push ?? on?.pullRequest) !== undefined)
+  const hasPushes = on?.push !== undefined && !selectsNothing(on.push);
+  if (hasPushes || on?.pullRequest !== undefined)
     options.onDoubt?.(
-      `\`on.${on?.push ? 'push' : 'pull-request'}\` starts runs only in a followed repository, so this trigger ignores it; push the file, and run \`skein trigger add --repo URL --file PATH\``,
+      `\`on.${hasPushes ? 'push' : 'pull-request'}\` starts runs only in a followed repository, so this trigger ignores it; push the file, and run \`skein trigger add --repo URL --file PATH\``,
     );
   // A schedule supplies no parameters, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
@@ -110,6 +111,11 @@ export async function compileRegistration(
     ...(sourceSecret && { sourceSecret }),
     given: givenNames(given, options.beside?.defaultFiles),
   };
+}
+
+/** Whether the filter only says that no push starts a run. */
+function selectsNothing({ branches, tags = [] }: NonNullable<PipelineOn['push']>): boolean {
+  return branches?.at(-1) === '!**' && tags.length === 0;
 }
 
 function withoutEvents({ push: _push, pullRequest: _pullRequest, ...on }: PipelineOn): PipelineOn {

@@ -28,6 +28,7 @@ import {
   type Term,
 } from './term.ts';
 
+const EVENT = 'github.event_name';
 const TAG_REF = "git.tag && format('refs/tags/{0}', git.tag)";
 const PULL_REF = "git.pull-request && format('refs/pull/{0}/merge', git.pull-request)";
 /** Without a pull request, the branch stands in for its number. */
@@ -68,6 +69,8 @@ const FROM_CHECKOUT: Readonly<Record<string, string>> = {
 export class GithubValues {
   /** The workflow's events, starting with the default. */
   readonly events: readonly string[];
+  /** Whether the workflow reads `github.event_name`. Other values also declare its parameter. */
+  readsEvent = false;
   /** The expression over `git` for the full name of the branch or tag. */
   readonly checkoutRef: string;
   readonly #root: InputNode;
@@ -129,8 +132,9 @@ export class GithubValues {
       case 'ref':
       case 'sha':
       case 'repository':
-      case 'event_name':
         return this.#param(written);
+      case 'event_name':
+        return withEffect(this.#param(written), () => void (this.readsEvent = true));
       case 'ref_name':
         return call('extract', this.github(['ref']), constant('^(?:refs/[^/]+/)?(.*)'));
       case 'ref_type': {
@@ -141,10 +145,7 @@ export class GithubValues {
         return call('extract', this.github(['repository']), constant('^([^/]*)'));
       case 'head_ref':
       case 'base_ref':
-        return [...this.github(['event_name']).effects.keys()].reduce(
-          withEffect,
-          this.#param(written),
-        );
+        return this.#branch(written);
       case 'workspace':
         return textReference('paths.work', SYSTEM);
       case 'run_id':
@@ -160,6 +161,10 @@ export class GithubValues {
     }
   }
 
+  #branch(written: string): Term {
+    return [...this.#param(EVENT).effects.keys()].reduce(withEffect, this.#param(written));
+  }
+
   #payload(path: readonly string[], isContainer: boolean): Term {
     const [key, ...rest] = path;
     const field = path.join('.');
@@ -170,8 +175,8 @@ export class GithubValues {
     const isPresent = mayHave(event, key);
     if (isContainer && isPresent) throw unsupported(written);
     if (isContainer) return this.#absent(constant(null), written, key);
-    if ((isPresent || field.endsWith('.ref')) && Object.hasOwn(ALIASES, field))
-      return this.github([ALIASES[field]!]);
+    if (isPresent && Object.hasOwn(ALIASES, field)) return this.github([ALIASES[field]!]);
+    if (/^pull_request\.(?:base|head)\.ref$/.test(field)) return this.#branch(written);
     if (field === 'ref' && /^(?:push|workflow_dispatch)$/.test(event)) return this.github(['ref']);
     if (field === 'after' && event === 'push') return this.github(['sha']);
     if (field === 'repository.name')
@@ -231,8 +236,9 @@ export class GithubValues {
   }
 
   #defaultOf(written: string): string | undefined {
-    if (written === 'github.event_name') return this.events[0];
-    const expression = written === 'github.ref' ? this.checkoutRef : FROM_CHECKOUT[written];
+    if (written === EVENT) return this.events[0];
+    const name = written.replace(/event\.pull_request\.(base|head)\.ref$/, '$1_ref');
+    const expression = written === 'github.ref' ? this.checkoutRef : FROM_CHECKOUT[name];
     return expression && `\${{ ${expression} }}`;
   }
 
@@ -283,7 +289,7 @@ export class GithubValues {
     };
     if (this.events.length === 1 || peek(this.#root, 'on', 'workflow_call')) return term;
     // Other events have no inputs, not even their defaults.
-    const isDispatch = compared(this.github(['event_name']), '==', constant('workflow_dispatch'));
+    const isDispatch = compared(this.#param(EVENT), '==', constant('workflow_dispatch'));
     return call('case', isDispatch, term, constant(null));
   }
 

@@ -40,7 +40,7 @@ export interface Events {
   /** Whether the event depends on the branch or tag, and not only on a pull request's ref. */
   readonly needsRef: boolean;
   /** Returns the template for the event, given the expression for the ref if it can be chosen. */
-  readonly eventFor: (ref: string | undefined) => string;
+  readonly eventFor: (ref: string | undefined, ignoresRef?: boolean) => string;
 }
 
 /** Translates the events of a workflow that another one calls. Only `workflow_call` applies. */
@@ -72,6 +72,7 @@ export function readEvents(root: InputNode, scope: Scope): Events {
   const isDispatch = isManual && Object.keys(inputs).length > 0;
   const fallback = everyBranch ?? (manual && DISPATCH);
   const choices = isDispatch ? [] : choicesOf(events, filters, fallback);
+  const usual = [{ name: eventNames(root)[0]! }];
   const paths = readPathFilters(events, filters, on, scope);
   const followed = [...events].filter(
     ([name]) => name === 'push' || (name === 'pull_request' && name === review),
@@ -94,8 +95,8 @@ export function readEvents(root: InputNode, scope: Scope): Events {
     gate: conditions.length === 0 ? undefined : allOf(conditions),
     pathParams: paths?.params ?? {},
     needsRef: choices.length > 1,
-    eventFor: (ref) =>
-      eventTemplate(choices.length > 0 ? choices : [{ name: eventNames(root)[0]! }], events, ref),
+    eventFor: (ref, ignoresRef = false) =>
+      eventTemplate(ignoresRef || choices.length === 0 ? usual : choices, events, ref),
   };
 }
 
