@@ -21,6 +21,7 @@ import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../client/remote-blobs.ts';
+import { olderNodeWarnings } from '../client/older-nodes.ts';
 import { RunUpload } from '../client/run-upload.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -196,7 +197,8 @@ async function submit(
       const { warnings = [], ...accepted } = await upload.submit(() =>
         sendWithFallback(spec, send, warn),
       );
-      for (const warning of warnings) warn(warning);
+      for (const warning of [...warnings, ...(await olderNodeWarnings(client, spec))])
+        warn(warning);
       return { accepted, spec, upload };
     } catch (error) {
       if (

@@ -23,6 +23,7 @@ import {
 import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
+import { olderNodeWarnings } from '../../client/older-nodes.ts';
 import { uploading } from '../../client/remote-blobs.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
 
@@ -71,6 +72,7 @@ const add = defineCommand({
         onDoubt: (doubt) => void doubts.push(doubt),
       }),
     );
+    doubts.push(...(await olderNodeWarnings(client, registration.spec)));
     for (const doubt of runWarnings(registration.spec, doubts))
       line(io.stderr, `warning: ${doubt}`);
     const path =

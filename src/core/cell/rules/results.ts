@@ -45,7 +45,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
-import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
+import { NUMBER_TYPES_TOOL, sharesInstalls } from '../spec/builtin-tools.ts';
 import { recordStart } from './ahead/start.ts';
 import { isPackagePin, requestText } from '../images/package-pins.ts';
 
@@ -317,6 +317,16 @@ function withUntypedWarning(state: CellState, module: ModuleRecord, remark = '')
   return remark === '' ? warning : `${warning}; ${remark}`;
 }
 
+function withInstallWarning(state: CellState, module: ModuleRecord, remark: string): string {
+  if (module.nodeId === '' || !supports(state.level, 'installWarnings')) return remark;
+  const session = sessionOf(state, module.nodeId);
+  if (session === undefined || !sharesInstalls(specOf(module), session.capabilities)) return remark;
+  const warning = sentence('warning', {
+    warning: sentence('sharedInstalls', { node: session.name }),
+  });
+  return remark === '' ? warning : `${warning}; ${remark}`;
+}
+
 function succeed(
   state: CellState,
   module: ModuleRecord,
@@ -333,7 +343,7 @@ function succeed(
   if (!supports(state.level, 'lookups')) rememberResult(state, module, item.outcome);
   else storeResult(state, module, item.lookup);
   const remark = clip(
-    withUntypedWarning(state, module, item.outcome.remark),
+    withInstallWarning(state, module, withUntypedWarning(state, module, item.outcome.remark)),
     ERROR_MESSAGE_LENGTH_MAX,
   );
   endModule(state, module, 'succeeded', remark, events);

@@ -118,6 +118,18 @@ export const ownTools: Readonly<Record<string, string>> = {
   [NUMBER_TYPES_TOOL]: '',
 };
 
+/**
+ * Whether a node gives a module its temporary home directory, but lets it install into the node.
+ * Private installs came with the same release as `LIMITED_SECRETS_TOOL`.
+ */
+export function sharesInstalls(
+  module: { readonly temporaryHome?: boolean; readonly container?: unknown },
+  { tools }: Pick<Capabilities, 'tools'>,
+): boolean {
+  if (module.temporaryHome !== true || module.container !== undefined) return false;
+  return CONTEXTS_TOOL in tools && !(LIMITED_SECRETS_TOOL in tools);
+}
+
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
   return [MUSL_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) || Object.hasOwn(ownTools, name);

@@ -227,6 +227,8 @@ export const featureLevels = {
   exactUsage: 6,
   /** Nodes search for tools on request. */
   toolSearches: 6,
+  /** A result has a warning if its node is too old to keep a module's installs private. */
+  installWarnings: 6,
   /** The key `failed-values`, its default and its warning. */
   alignedValues: 6,
   /** A finished run keeps the legacy names of its items. */

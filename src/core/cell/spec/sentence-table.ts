@@ -78,6 +78,10 @@ export const notes = {
   failedDependency: { stored: 'the failed module {module}' },
   imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
   valueLoses: { stored: 'in the return value, {losses}' },
+  sharedInstalls: {
+    stored:
+      'despite `home: temporary`, what pip and npm install on an older node stays there for other modules; upgrade Skein on {node}',
+  },
   untypedNode: { stored: 'its node turns a number such as 1.0 into 1; upgrade Skein on {node}' },
   untypedResult: {
     stored:

@@ -2,6 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
+import { CONTEXTS_TOOL, ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { DECLINED_WAIT_MS } from '../../../../src/core/cell/spec/limits.ts';
 import type { ClaimItem } from '../../../../src/core/cell/spec/types.ts';
 import {
@@ -448,4 +449,17 @@ test('truncating a result keeps the end of the module log and the start of the e
   assert.ok(kept.tail.length === 2_048 && kept.tail.endsWith('end'));
   assert.ok(kept.error!.message.startsWith('start') && kept.error!.message.length === 1_024);
   assert.deepEqual([kept.error!.code.length, kept.exitCode, kept.durationMs], [64, null, 0]);
+});
+
+test('from level 6 on, a result warns if its node cannot keep installs private', () => {
+  const noteOf = (level: number, tools: Readonly<Record<string, string>>): string => {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const session = cell.open('a', { capabilities: { tools } });
+    const run = cell.submit([module('x', [], { temporaryHome: true }), module('y')]);
+    cell.result(run, 0, cell.claim(run, 0, session), succeeded());
+    return cell.module(run, 0).note;
+  };
+  assert.match(noteOf(6, { [CONTEXTS_TOOL]: '' }), /^warning: .* upgrade Skein on node-a$/);
+  assert.deepEqual([noteOf(5, { [CONTEXTS_TOOL]: '' }), noteOf(6, ownTools)], ['', '']);
 });
