@@ -120,6 +120,8 @@ test('every audited route commits its entry together with its write [full]', asy
   await check(`POST ${trigger}/backfills`, 'triggers.backfill t', { from, includeUnknown: true });
   await check(`POST ${trigger}/backfills:cancel`, 'triggers.cancelBackfill t');
   await check(`DELETE ${trigger}`, 'triggers.remove t');
+  // The leader lists the repository too, and needs no answer.
+  cluster.repositories = () => ({ list: () => () => undefined, prepare: () => () => undefined });
   await check('POST /api/v1/triggers:follow', 'triggers.add app', { url: '/app.git', pollMs: 0 });
 
   for (const verb of ['pause', 'resume']) {
