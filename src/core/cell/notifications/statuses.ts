@@ -289,6 +289,14 @@ export function statusNotified(
 /** Combines the copies that a merge has left, and follows the edits and removals of triggers. */
 export function settleStatuses(state: CellState): void {
   const { commitStatuses, undelivered } = state.tables;
+  let byRequest: Map<string, RunRecord> | undefined;
+  // A cancel may have won over this failure, and a merge does not send an unchanged run again.
+  const verified = (status: RunStatus): RunStatus => {
+    if (status.state !== 'failed') return status;
+    byRequest ??= new Map(Array.from(state.runs.values(), (run) => [requestOf(run), run]));
+    const run = byRequest.get(status.request);
+    return run !== undefined && isRunFinal(run.phase) ? withResult(state, status, run) : status;
+  };
   for (const key of commitStatuses.rows.keys()) {
     const copies = copiesAt(state, 'commitStatuses', key);
     const row = copies[0]!;
@@ -298,7 +306,7 @@ export function settleStatuses(state: CellState): void {
     if (copies.length === 1 && !isOrphan && JSON.stringify(target) === JSON.stringify(row.target))
       continue;
     const refs = Map.groupBy(copies.flatMap(runsIn), ({ revision }) => revision.ref);
-    const runs = Array.from(refs.values(), (ofRef) => ofRef.reduce(newer));
+    const runs = Array.from(refs.values(), (ofRef) => verified(ofRef.reduce(newer)));
     // Either cell may have written to the forge last, so a combined status is owed again.
     store(state, key, { ...row, target }, runs, copies.length > 1 ? undefined : row);
   }
