@@ -79,6 +79,31 @@ test('a pull request is refused if a condition reads a field that Skein lacks', 
   await assert.rejects(compiled(yaml, REVIEW), /github_event_name/);
 });
 
+test('a workflow that also runs for pushes sees the number and the commit of a pull request', async () => {
+  const on = '{ push: { branches: [main] }, pull_request: null }';
+  const reading = (field: string): string =>
+    imported(`${on}\nenv: { A: '\${{ github.event.${field} }}' }`);
+  for (const [field, value] of [
+    ['number', '7'],
+    ['pull_request.number', '7'],
+    ['pull_request.head.sha', 'a'.repeat(40)],
+  ] as const) {
+    assert.equal(await variables(reading(field), REVIEW, ['A']), value);
+    assert.equal(await variables(reading(field), MAIN, ['A']), '');
+  }
+  // A plain run of this branch stands for a pull request whose number is unknown.
+  await assert.rejects(compiled(reading('number'), { branch: 'fix' }), /github_event_number/);
+});
+
+test('each pull request has its own concurrency group', async () => {
+  const on = '{ push: { branches: [main] }, pull_request: null }';
+  const yaml = imported(
+    `${on}\nconcurrency: 'pr-\${{ github.event.pull_request.number || github.ref_name }}'`,
+  );
+  assert.match((await compiled(yaml, REVIEW)).concurrency!.group, /pr-7$/);
+  assert.match((await compiled(yaml, { branch: 'fix' })).concurrency!.group, /pr-fix$/);
+});
+
 test('the run number is asked for if a called script reads it, and is otherwise unset', async () => {
   const files = { 'ci/build.sh': 'echo "1.0.$GITHUB_RUN_NUMBER"' };
   const yaml = imported('push', '{ run: ./ci/build.sh }', files);

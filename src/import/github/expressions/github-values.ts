@@ -78,6 +78,7 @@ export class GithubValues {
   readonly #params = new Map<string, YamlMap>();
   /** The values that are taken to be missing, as for the default event, with their payload keys. */
   readonly #missing = new Map<string, string>();
+  readonly #neededNumbers = new Set<string>();
 
   constructor(root: InputNode, notes: Notes) {
     this.#root = root;
@@ -181,8 +182,39 @@ export class GithubValues {
     if (field === 'after' && event === 'push') return this.github(['sha']);
     if (field === 'repository.name')
       return call('extract', this.github(['repository']), constant('([^/]*)$'));
+    if (!isPresent && this.#isOnlyInPullRequests(key)) {
+      if (field === 'number' || field === 'pull_request.number') return this.#pullNumber(written);
+      if (field === 'pull_request.head.sha') {
+        const isReview = compared(this.github(['event_name']), '==', constant('pull_request'));
+        return call('case', isReview, this.github(['sha']), constant(null));
+      }
+    }
     const term = this.#param(written, fieldType(path.at(-1)!), !isPresent);
     return isPresent ? term : this.#absent(term, written, key);
+  }
+
+  #isOnlyInPullRequests(key: string): boolean {
+    if (peek(this.#root, 'on', 'workflow_call') !== undefined) return false;
+    return this.events.filter((name) => mayHave(name, key)).join() === 'pull_request';
+  }
+
+  /**
+   * The parameter is 0 for other events. A plain run that stands for a pull request has no number,
+   * so it must be given one if the value is needed.
+   */
+  #pullNumber(written: string): Term {
+    const name = paramName(written);
+    const number = this.#param(written, 'integer');
+    const term = call('case', compared(number, '==', constant(0)), constant(null), number);
+    return withEffect(term, (node, isNeeded) => {
+      if (isNeeded) {
+        this.#neededNumbers.add(name);
+        for (const declare of this.github(['event_name']).effects.keys()) declare(node, true);
+      }
+      const otherwise = this.#neededNumbers.has(name) ? `case(${IS_REVIEW}, '', 0)` : '0';
+      const fallback = `\${{ git.pull-request || ${otherwise} }}`;
+      this.#params.set(name, { ...this.#params.get(name), default: fallback });
+    });
   }
 
   #absent(term: Term, written: string, key: string): Term {
