@@ -68,6 +68,10 @@ const addBodySchema = z
     given: paramNames.exactOptional().meta({
       description: 'The parameters in `spec` whose values are not from defaults. By default, all',
     }),
+    warnings: z.array(z.string()).exactOptional().meta({
+      description:
+        'The events under `on` that the trigger will ignore, from `:compile`. Not stored',
+    }),
   })
   .refine(({ on }) => on?.repository === undefined, {
     message: 'to follow a repository, use POST /api/v1/triggers:follow',

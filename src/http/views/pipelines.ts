@@ -88,6 +88,10 @@ export const pipelineCheckSchema = z
         next: z.array(z.iso.datetime()).meta({ description: 'The next three scheduled times' }),
         webhook: z.string().exactOptional().meta({ description: 'The provider' }),
         folder: z.string().exactOptional().meta({ description: 'The watched directory' }),
+        warning: z
+          .string()
+          .exactOptional()
+          .meta({ description: 'Names an event that the trigger would ignore' }),
         supplied: z.array(z.string()).meta({
           description: 'The parameters that need no value, because each occasion has one',
         }),

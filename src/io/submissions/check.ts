@@ -10,6 +10,7 @@ import { planWaves } from '../../core/plan/preview/waves.ts';
 import { nextTimes } from '../../core/schedule/cron.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { compileRun } from '../../pipeline/compile/compile.ts';
+import { ignoredEventWarning } from '../../pipeline/compile/registration.ts';
 import { suppliedParams, type PipelineOn } from '../../pipeline/fields/pipeline/on/on.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
@@ -116,11 +117,13 @@ function withoutChecksums(place: SubmissionStore): SubmissionStore {
 
 function causesOf(on: PipelineOn): NonNullable<PipelineCheckJson['on']> {
   const { schedule, webhook, files } = on;
+  const warning = ignoredEventWarning(on);
   return {
     schedule: [...schedule],
     next: nextTimes(schedule, Date.now(), 3).map((at) => new Date(at).toISOString()),
     ...(webhook && { webhook: webhook.provider }),
     ...(files && { folder: files.path }),
+    ...(warning && { warning }),
     // A schedule starts the run as it is registered, so it needs every value.
     supplied: schedule.length > 0 ? [] : [...suppliedParams(on)],
   };

@@ -1,7 +1,11 @@
 /** Compiles the text of a pipeline into what `POST /api/v1/triggers` registers. */
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
-import { compileRegistration, type Registration } from '../../pipeline/compile/registration.ts';
+import {
+  compileRegistration,
+  ignoredEventWarning,
+  type Registration,
+} from '../../pipeline/compile/registration.ts';
 import { checked } from '../../http/server/problem.ts';
 import { compileTriggerBodySchema } from '../../http/server/schemas.ts';
 import { loadText, type SubmissionStore } from './compile-text.ts';
@@ -13,7 +17,7 @@ import { sentFilesOf } from './sent-files.ts';
 export async function compileTriggerText(
   body: Uint8Array,
   place: SubmissionStore,
-): Promise<Registration> {
+): Promise<Registration & { readonly warnings?: readonly string[] }> {
   const submission = checked(compileTriggerBodySchema, parseSubmission(body), 'The body');
   const { pipeline: text, file = 'pipeline.yaml', params = {}, from, local } = submission;
   const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
@@ -25,7 +29,9 @@ export async function compileTriggerText(
     ...(sent && { sent }),
   });
   const bytes = Buffer.byteLength(JSON.stringify(compiled));
-  if (bytes <= COMPILED_TRIGGER_BYTES_MAX) return compiled;
+  const warning = ignoredEventWarning(pipeline.on);
+  if (bytes <= COMPILED_TRIGGER_BYTES_MAX)
+    return { ...compiled, ...(warning && { warnings: [warning] }) };
   throw new SkeinError(
     'REQUEST_TOO_LARGE',
     `${pipeline.name} is too large for a trigger: it compiles to ${sizeText(bytes)}`,

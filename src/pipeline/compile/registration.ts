@@ -47,12 +47,8 @@ export async function compileRegistration(
   options: CompileOptions & { readonly place: BlobPlace },
 ): Promise<Registration> {
   const { on, params, origin } = pipeline;
-  // It is no error, because an imported workflow has these keys beside its schedule.
-  const hasPushes = on?.push !== undefined && !selectsNothing(on.push);
-  if (hasPushes || on?.pullRequest !== undefined)
-    options.onDoubt?.(
-      `\`on.${hasPushes ? 'push' : 'pull-request'}\` starts runs only in a followed repository, so this trigger ignores it; push the file, and run \`skein trigger add --repo URL --file PATH\``,
-    );
+  const ignored = ignoredEventWarning(on);
+  if (ignored !== undefined) options.onDoubt?.(ignored);
   // A schedule supplies no parameters, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
   const isRemote = pipeline.remote !== undefined;
@@ -116,6 +112,13 @@ export async function compileRegistration(
 /** Whether the filter only says that no push starts a run. */
 function selectsNothing({ branches, tags = [] }: NonNullable<PipelineOn['push']>): boolean {
   return branches?.at(-1) === '!**' && tags.length === 0;
+}
+
+/** It is no error, because an imported workflow has these keys beside its schedule. */
+export function ignoredEventWarning(on: PipelineOn | undefined): string | undefined {
+  const hasPushes = on?.push !== undefined && !selectsNothing(on.push);
+  if (!hasPushes && on?.pullRequest === undefined) return undefined;
+  return `\`on.${hasPushes ? 'push' : 'pull-request'}\` starts runs only in a followed repository, so this trigger ignores it; push the file, and run \`skein trigger add --repo URL --file PATH\``;
 }
 
 function withoutEvents({ push: _push, pullRequest: _pullRequest, ...on }: PipelineOn): PipelineOn {

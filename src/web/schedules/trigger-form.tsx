@@ -71,6 +71,11 @@ export function TriggerForm({ kind, edit }: { kind: TriggerKind; edit: string })
           {whyNot('runner')}
         </Banner>
       )}
+      {known?.on?.warning && (
+        <Banner state="warning" title="Commits will not start this trigger">
+          <InlineCodeText text={known.on.warning} />
+        </Banner>
+      )}
       {edit !== '' && edited === undefined ? (
         <Empty title={problem === '' ? 'Loading…' : `${edit} cannot be edited`}>
           <InlineCodeText text={problem} />
@@ -219,6 +224,7 @@ function Causes({ on, name }: { on: NonNullable<PipelineCheckJson['on']>; name: 
     ['Next three', on.next.map((at) => dayAndTime(at, now.value)).join(', ')],
     ['Address', on.webhook && `${location.origin}/hooks/${name}`],
     ['Watched folder', on.folder],
+    ['Started by', on.schedule.length === 0 && !on.webhook && !on.folder ? 'Run now only' : ''],
     ['Set for each run', on.supplied.join(', ')],
   ].filter(([, value]) => value);
   return (

@@ -258,6 +258,14 @@ scenario(
       await node.ask('DELETE', '/api/v1/triggers/report');
     });
 
+    await step('warns that commits do not start a stored pipeline', async () => {
+      await page.goto(`${httpUrl}/schedules?tab=other&new=1`);
+      await page
+        .getByRole('textbox', { name: 'Pipeline' })
+        .fill('on: push\nmodules: { a: { run: date } }');
+      await page.getByText('starts runs only in a followed repository').waitFor();
+    });
+
     await step('editing a watched directory keeps the input file for manual runs', async () => {
       const on = `on: { files: { path: ${JSON.stringify(path.join(cluster.root, 'empty'))} } }`;
       const rest = 'params: { input: { type: file } }\nmodules: { read: { run: date } }';
