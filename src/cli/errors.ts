@@ -18,8 +18,11 @@ export function printError(io: CliIo, error: unknown): void {
     return;
   }
   line(io.stderr, `${paint('red', 'error')} ${error.code}: ${error.message}`);
-  for (const place of placesOf(error)) line(io.stderr, `  ${place}`);
+  const places = placesOf(error);
+  for (const place of places) line(io.stderr, `  ${place}`);
   const hint = typeof error.data['hint'] === 'string' ? error.data['hint'] : hintOf(error.code);
+  // The API description explains only the fields of a request, not a refused command.
+  if (hint === hintOf('REQUEST_INVALID') && places.length === 0) return;
   if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${withExecutableName(hint)}`);
 }
 

@@ -66,11 +66,7 @@ export const rerun = defineCommand({
         params,
       },
     });
-    if (isHumanReadable(flags.output))
-      line(
-        io.stderr,
-        `This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN`,
-      );
+    if (isHumanReadable(flags.output)) line(io.stderr, await originNote(client, accepted.runId));
     if (flags.failed === true || flags.module !== undefined)
       await (
         await import('./resume/stale.ts')
@@ -80,6 +76,16 @@ export const rerun = defineCommand({
     return downloadAfter(io, client, ending, { run: accepted.runId, folder });
   },
 });
+
+/** The rerun has been accepted, so a failure to read it must not fail the command. */
+async function originNote(client: Client, run: string): Promise<string> {
+  const view = await client
+    .call('GET /api/v1/runs/{run}', { run, query: { consistency: 'strong' } })
+    .catch(() => undefined);
+  return view?.git?.event === undefined
+    ? 'This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN'
+    : 'This rerun uses the same commit. To run the latest one: skein trigger run TRIGGER --ref NAME';
+}
 
 /**
  * Returns the overridden parameters, if any. File parameters name local paths, so their files are

@@ -95,12 +95,15 @@ function failureBlock(
 function headline(module: ModuleJson, paint: Paint): string {
   const { node, error, attempt, note, continueOnError } = module;
   const why = error === null ? note : `${error.code} ${failureMessage(factsOf(module))}`;
+  // The problems of a pipeline file quote its lines, and mark a column below each.
+  const [first = '', ...excerpt] = error?.code === 'PIPELINE_INVALID' ? why.split('\n') : [why];
   return [
     `${paint('red', 'FAILED')} ${oneLine(titleOf(module))}`,
     node === '' ? '' : ` on ${oneLine(node)}`,
     error?.step === undefined ? '' : ` in step "${oneLine(error.step)}"`,
     attempt > 1 ? ` (attempt ${attempt})` : '',
-    why === '' ? '' : `: ${oneLine(why)}`,
+    why === '' ? '' : `: ${oneLine(first)}`,
     continueOnError === true ? ' (continue-on-error)' : '',
+    ...excerpt.map((text) => `\n   ${sanitize(text)}`.trimEnd()),
   ].join('');
 }

@@ -20,7 +20,9 @@ export function queueLines({
   readonly queue: readonly Revision[];
 }): string[] {
   const lines = queue.map(({ ref, commit }) =>
-    `${ref.replace(/^refs\/(?:heads\/)?/, '')} ${commit.slice(0, 12)}`.trim(),
+    ref === 'HEAD'
+      ? 'the default branch'
+      : `${ref.replace(/^refs\/(?:heads\/)?/, '')} ${commit.slice(0, 12)}`.trim(),
   );
   return queued > queue.length ? [...lines, `and ${queued - queue.length} more`] : lines;
 }

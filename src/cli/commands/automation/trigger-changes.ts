@@ -5,6 +5,7 @@ import { jsonText } from '../../../core/lib/json-text.ts';
 import { pluralize } from '../../../core/text/count.ts';
 import { formatList } from '../../../core/text/list.ts';
 import { repositoryFacts } from '../../../core/text/repository.ts';
+import { usageError, type SkeinError } from '../../../errors.ts';
 import type { TriggerJson } from '../../../http/automation/trigger-views.ts';
 import type { Client } from '../../client/client.ts';
 import { oneLine, shortLine } from '../../output/format.ts';
@@ -20,6 +21,14 @@ export async function triggerBefore(
   const { triggers } = await client.call('GET /api/v1/triggers');
   const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
   return existing && client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id });
+}
+
+/** The error for a default name that would replace a trigger with another source. */
+export function nameTaken({ name, on: { repository: old } }: TriggerJson): SkeinError {
+  return usageError(
+    `The trigger ${name} exists, and ${old ? `runs ${old.file} of ${old.url}` : 'has its own pipeline'}`,
+    `Choose another name with --name, or replace it with --name ${name}.`,
+  );
 }
 
 export function outcomeText(

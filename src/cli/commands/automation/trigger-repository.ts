@@ -19,7 +19,7 @@ import { optionOf, type FlagsOf } from '../../flags.ts';
 import { line, type CliIo } from '../../io.ts';
 import { duration, repeatable, type paramOptions, type writeOptions } from '../../options.ts';
 import { givenParams } from '../../params.ts';
-import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
+import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
 
 /** The timeout of a write for which the node may first have to fetch a whole repository. */
 const FETCHING_WRITE_MS = 15 * 60_000;
@@ -87,10 +87,7 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
     flags.name === undefined &&
     (old?.url !== url || old.file !== posix.normalize(file ?? 'skein.yaml'))
   )
-    throw usageError(
-      `The trigger ${name} exists, and ${old ? `runs ${old.file} of ${old.url}` : 'has its own pipeline'}`,
-      `Choose another name with --name, or replace it with --name ${name}.`,
-    );
+    throw nameTaken(before);
   const settings = { url, file, forge, forgeApi, tokenSecret, webhookSecret };
   const write = fetchingWriter(io, flags);
   const added = await write('POST /api/v1/triggers:follow', {

@@ -84,7 +84,7 @@ export function nextSentence(trigger: TriggerJson): string {
   if (next.length > 0) return `Its next run is at ${minuteText(next[0])}.`;
   const causes = causesOf(trigger).join(', ');
   return causes === 'manual'
-    ? `Only \`skein trigger run ${name}\` starts it, because the pipeline has no \`on\`.`
+    ? `Only \`skein trigger run ${name}\` starts it, because the pipeline has no schedule, webhook or watched directory.`
     : `It waits for: ${causes}.`;
 }
 

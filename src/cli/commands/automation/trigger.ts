@@ -13,7 +13,7 @@ import { oneLine } from '../../output/format.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { givenParams } from '../../params.ts';
 import { backfillCommand, latestBackfillText } from './backfill.ts';
-import { changeNotes, outcomeText, triggerBefore } from './trigger-changes.ts';
+import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
 import {
   addRepository,
   fetchingWriter,
@@ -63,6 +63,7 @@ const add = defineCommand({
       import('../../../pipeline/check/warnings.ts'),
     ]);
     const before = await triggerBefore(client, name, id);
+    if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
     const doubts: string[] = [];
     const registration = await uploading(io, client, (place, meter) =>
       compileRegistration(pipeline, given, {

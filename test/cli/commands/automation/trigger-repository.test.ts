@@ -9,6 +9,8 @@ import { checkout, commit, git, home, skip } from '../../../pipeline/git/checkou
 import { TestBed } from '../../harness.ts';
 
 const PIPELINE = `
+name: app
+on: push
 params: { word: { default: plain } }
 modules:
   show: { run: 'echo "\${{ params.word }} on \${{ git.ref }}"' }
@@ -35,7 +37,7 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
       body: JSON.stringify(body),
     });
     return {
-      ...((await response.json()) as { token?: string; detail?: string }),
+      ...((await response.json()) as { token?: string; detail?: string; warnings?: string[] }),
       status: response.status,
     };
   };
@@ -80,9 +82,27 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     assert.match(await skein(`${add} --file b.yaml --name b`), /main cannot run: .*b\.yaml/);
   });
 
+  await t.test(
+    'a file with `on.push` gets a warning, and does not replace it unasked',
+    async () => {
+      const addFile = `trigger add ${repository}/skein.yaml`;
+      assert.match(await skein(addFile, false), /app exists, and runs skein\.yaml.*--name app/s);
+      const warning = /`on\.push` starts runs only in a followed repository/;
+      const output = await skein(`${addFile} --name plain`);
+      assert.match(output, warning);
+      assert.doesNotMatch(output, /has no `on`/);
+      const body = { pipeline: 'on: push\nmodules: { a: { run: make } }' };
+      assert.match(JSON.stringify(await send('POST pipelines:check', body)), warning);
+      const { status: _status, ...compiled } = await send('POST triggers:compile', body);
+      assert.match(String(compiled.warnings), warning);
+      assert.equal((await send('POST triggers', { ...compiled, name: 'sent' })).status, 200);
+    },
+  );
+
   await t.test('runs the default branch or a given ref by hand', async () => {
     git(repository, 'tag', 'v1');
     assert.match(await skein('trigger run app --logs'), /kept on refs\/heads\/main/);
+    assert.match(await skein('runs rerun latest'), /^(?!.*--resume).*uses the same commit/s);
     commit(repository, { 'skein.yaml': 'modules:\n  a: { rn: make }\n' });
     assert.match(
       await skein('trigger run app --ref v1 -p word=3.10 --logs'),
@@ -90,9 +110,9 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     );
     assert.match(
       await skein('trigger run app', false),
-      /skein\.yaml:2.*Retry: skein trigger run app --ref refs\/heads\/main/s,
+      /skein\.yaml:2.*\n +2 \| +a: \{ rn: make \}\n +\| +\^.*Retry: skein trigger run app --ref refs\/heads\/main/s,
     );
-    assert.match(await skein('trigger run app --ref lost', false), /lost/);
+    assert.match(await skein('trigger run app --ref lost', false), /^(?!.*openapi).*lost/s);
     assert.match(await skein('trigger view app'), /manual, tag v1, commit \w+ .* succeeded/);
   });
 
