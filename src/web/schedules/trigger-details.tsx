@@ -101,7 +101,7 @@ function pipelineLink({ name, pipeline }: TriggerJson): string {
 
 function causeOf({ kind, id, subject, rerunOf }: OccasionJson): string {
   if (rerunOf) return `re-run of ${rerunOf.split('-')[0]}`;
-  if (subject) return subject;
+  if (subject) return kind === 'schedule' || kind === 'manual' ? `${kind}, ${subject}` : subject;
   // The ID of a file's occasion is its path and a digest.
   if (kind === 'files') return id.replace(/#[0-9a-f]{16}$/, '');
   return kind === 'manual' ? 'by hand' : '';

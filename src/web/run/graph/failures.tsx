@@ -64,9 +64,12 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
     return (isSibling && / \((.+)\)$/.exec(title)?.[1]) || title;
   };
   const step = first.error?.step;
+  // The problems of a pipeline file quote its lines, and mark a column below each.
+  const problems = first.error?.code === 'PIPELINE_INVALID' ? first.error.message : '';
+  const why = problems === '' ? capitalized(reason) : 'The pipeline could not start';
   const facts = [
     isFirst ? 'First failure' : '',
-    `${capitalized(reason)}${step === undefined || reason.includes(step) ? '' : ` in “${step}”`}`,
+    `${why}${step === undefined || reason.includes(step) ? '' : ` in “${step}”`}`,
     nodes.length === 0 ? '' : `On ${nodes.join(', ')}`,
     mayFail ? 'Allowed to fail' : '',
   ];
@@ -114,6 +117,7 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
           {first.tail === '' ? 'Open module' : 'Open full log'}
         </ModuleLink>
       </header>
+      {problems === '' ? null : <Lines lines={excerptOf(problems, Infinity)} />}
       {first.tail === '' ? null : (
         <div ref={log}>
           <Lines lines={excerptOf(first.tail, LINES_SHOWN)} />
