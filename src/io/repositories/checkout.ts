@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { grouped } from '../../core/text/count.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { GitFailure, realOf, recordsOf } from '../../pipeline/git/run-git.ts';
+import { GitFailure, LoginFailure, realOf, recordsOf } from '../../pipeline/git/run-git.ts';
 import { SUBMODULE_MODE } from '../../pipeline/git/visible-files.ts';
 import { quote, refuseFile } from '../../pipeline/text/problems.ts';
 import { SkeinError } from '../../errors.ts';
@@ -73,6 +73,9 @@ export class CommitCheckout {
         .clone(remote, { commit }, target, this.#signal, () => this.write(target, commit))
         .catch((error: unknown) => {
           if (!(error instanceof GitFailure)) throw error;
+          // No retry can succeed, and later commits of this ref would wait behind it.
+          if (error instanceof LoginFailure && !remote.login)
+            refuse('requires credentials, which forks and other servers do not get');
           const why = remote.login ? '' : '; forks and other servers get no credentials';
           throw new GitFailure(`submodule ${quote(where)}: ${error.message}${why}`);
         });

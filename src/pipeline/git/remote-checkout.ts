@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
 import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
-import { GitFailure, recordsOf, runGit } from './run-git.ts';
+import { GitFailure, LoginFailure, recordsOf, runGit } from './run-git.ts';
 import { allowsLocalRepositories } from './local-repositories.ts';
 import { gitRouteTo } from './proxy-route.ts';
 
@@ -84,8 +84,9 @@ export async function remoteGit(
     runGit(directory, args, { env, signal }).catch((error: unknown) => {
       if (!(error instanceof GitFailure) || error.isMissing) throw error;
       const message = error.message.replace(`git failed in ${directory}: `, '');
-      throw new GitFailure(
-        message + route.via + credentialsHint(message, request) + redirectHint(message, request),
+      const login = credentialsHint(message, request);
+      throw new (login === '' ? GitFailure : LoginFailure)(
+        message + route.via + login + redirectHint(message, request),
       );
     });
 }

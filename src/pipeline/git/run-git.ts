@@ -23,6 +23,9 @@ export class GitFailure extends Error {
   }
 }
 
+/** The server has answered, and demands credentials or rejects those that were sent. */
+export class LoginFailure extends GitFailure {}
+
 export interface GitOptions {
   readonly input?: string;
   /** A file descriptor that receives the output, which may then have any size. */

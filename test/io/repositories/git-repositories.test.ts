@@ -225,7 +225,10 @@ test(
     assert.equal(await said(prepare('', pull(app, false))), 'run');
     assert.deepEqual([files.get('lib/a'), files.get('lib/deep/b')], ['private', 'public']);
     write(folder, { '.netrc': 'machine 127.0.0.1 login x-access-token password token\n' });
-    await assert.rejects(prepare('', pull(app, true)), /submodule `lib`: .*requires credentials/);
+    assert.match(
+      await said(prepare('', pull(app, true))),
+      /^invalid: .*`lib` requires credentials/,
+    );
     addSubmodule(app, lib, lib);
     assert.equal(
       await said(prepare()),
