@@ -129,7 +129,8 @@ test('a schedule is kept unless the workflow itself reads the name of the event'
       'overlap: allow',
     );
   assert.ok(keeps('push: null', 'github.head_ref'));
-  assert.ok(keeps('push: null, pull_request: null', 'github.event.pull_request.draft'));
+  for (const field of ['draft', 'number', 'head.sha'])
+    assert.ok(keeps('push: null, pull_request: null', `github.event.pull_request.${field}`), field);
   assert.ok(keeps('workflow_dispatch: { inputs: { to: {} } }', 'inputs.to'));
   assert.ok(!keeps('push: null', "github.head_ref || github.event_name == 'push'"));
 });

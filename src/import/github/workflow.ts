@@ -148,10 +148,8 @@ function takeDefaults(modules: Draft): YamlMap {
 
 function sourceOf(requests: readonly Requests[]): Omit<Requests, 'params'> {
   const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []).toSorted((a, b) => a - b);
-  return {
-    hasSource: requests.some(({ hasSource }) => hasSource),
-    gitDepth: depths.includes(0) ? 0 : depths.at(-1),
-  };
+  const gitDepth = depths.includes(0) ? 0 : depths.at(-1);
+  return { hasSource: requests.some(({ hasSource }) => hasSource), gitDepth };
 }
 
 function sourceKey(depth: number | undefined): YamlValue {
@@ -180,8 +178,6 @@ function paramsOf(
 
 /** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */
 function unscheduled(event: YamlMap | undefined, { inputs }: Events): string[] {
-  return [
-    ...(event === undefined || event['default'] === 'schedule' ? [] : [EVENT_PARAM]),
-    ...Object.keys(inputs).filter((name) => inputs[name]!['default']),
-  ];
+  const names = Object.keys(inputs).filter((name) => inputs[name]!['default']);
+  return event === undefined || event['default'] === 'schedule' ? names : [EVENT_PARAM, ...names];
 }

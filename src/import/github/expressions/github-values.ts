@@ -127,13 +127,9 @@ export class GithubValues {
     if (name === 'event') return this.#payload(rest, isContainer);
     if (rest.length > 0) throw unsupported(written);
     if (Object.hasOwn(CONSTANTS, name)) return constant(CONSTANTS[name]!);
-    if (ASKED.test(name))
+    if (ASKED.test(name) || ['ref', 'sha', 'repository'].includes(name))
       return this.#param(written, name === 'ref_protected' ? 'boolean' : 'string');
     switch (name) {
-      case 'ref':
-      case 'sha':
-      case 'repository':
-        return this.#param(written);
       case 'event_name':
         return withEffect(this.#param(written), () => void (this.readsEvent = true));
       case 'ref_name':
@@ -182,26 +178,20 @@ export class GithubValues {
     if (field === 'after' && event === 'push') return this.github(['sha']);
     if (field === 'repository.name')
       return call('extract', this.github(['repository']), constant('([^/]*)$'));
-    if (!isPresent && this.#isOnlyInPullRequests(key)) {
+    const owners = this.events.filter((name) => mayHave(name, key)).join();
+    if (!isPresent && owners === 'pull_request' && !peek(this.#root, 'on', 'workflow_call')) {
       if (field === 'number' || field === 'pull_request.number') return this.#pullNumber(written);
-      if (field === 'pull_request.head.sha') {
-        const isReview = compared(this.github(['event_name']), '==', constant('pull_request'));
-        return call('case', isReview, this.github(['sha']), constant(null));
-      }
+      if (field === 'pull_request.head.sha') return this.#onlyFor(owners, this.github(['sha']));
     }
     const term = this.#param(written, fieldType(path.at(-1)!), !isPresent);
     return isPresent ? term : this.#absent(term, written, key);
   }
 
-  #isOnlyInPullRequests(key: string): boolean {
-    if (peek(this.#root, 'on', 'workflow_call') !== undefined) return false;
-    return this.events.filter((name) => mayHave(name, key)).join() === 'pull_request';
+  #onlyFor(event: string, term: Term): Term {
+    return call('case', compared(this.#param(EVENT), '==', constant(event)), term, constant(null));
   }
 
-  /**
-   * The parameter is 0 for other events. A plain run that stands for a pull request has no number,
-   * so it must be given one if the value is needed.
-   */
+  /** It is 0 for other events. A plain run for a pull request must be given it, if it is needed. */
   #pullNumber(written: string): Term {
     const name = paramName(written);
     const number = this.#param(written, 'integer');
@@ -209,7 +199,7 @@ export class GithubValues {
     return withEffect(term, (node, isNeeded) => {
       if (isNeeded) {
         this.#neededNumbers.add(name);
-        for (const declare of this.github(['event_name']).effects.keys()) declare(node, true);
+        for (const declare of this.#param(EVENT).effects.keys()) declare(node, true);
       }
       const otherwise = this.#neededNumbers.has(name) ? `case(${IS_REVIEW}, '', 0)` : '0';
       const fallback = `\${{ git.pull-request || ${otherwise} }}`;
@@ -220,22 +210,15 @@ export class GithubValues {
   #absent(term: Term, written: string, key: string): Term {
     return withEffect(term, (node, isNeeded) => {
       if (isNeeded) this.#missing.set(written, key);
-      if (term.isLiteral)
-        this.#notes.info(
-          node,
-          `${quote(written)} is empty, as for the event ${this.events[0]}`,
-          'add a parameter to supply it',
-        );
+      const what = `${quote(written)} is empty, as for the event ${this.events[0]}`;
+      if (term.isLiteral) this.#notes.info(node, what, 'add a parameter to supply it');
     });
   }
 
   #param(written: string, type = 'string', isOptional = false): Term {
     const name = paramName(written);
-    if (this.#declaredInput(name) !== undefined)
-      throw new Untranslatable(
-        `the input ${quote(name)} has the name of its parameter`,
-        'rename the input',
-      );
+    const clash = `the input ${quote(name)} has the name of its parameter`;
+    if (this.#declaredInput(name)) throw new Untranslatable(clash, 'rename the input');
     const fallback = isOptional ? undefined : this.#defaultOf(written);
     const spec = {
       ...(type === 'string' ? {} : { type }),
@@ -244,11 +227,8 @@ export class GithubValues {
       description: `${written} in GitHub Actions`,
     };
     const known = type === 'boolean' ? BOOLEAN : type === 'integer' ? SYSTEM : UNKNOWN;
-    const term = {
-      ...reference(`params.${name}`, known),
-      isText: type === 'string' && !isOptional,
-    };
-    return withEffect(term, (node) => {
+    const isText = type === 'string' && !isOptional;
+    return withEffect({ ...reference(`params.${name}`, known), isText }, (node) => {
       if (this.#params.has(name)) return;
       this.#params.set(name, spec);
       const [kind, advice] = isOptional
@@ -313,16 +293,13 @@ export class GithubValues {
     if (found === undefined)
       return empty(this.#notes, `inputs.${name}`, 'the workflow declares no such input');
     const [key, declarations] = found;
-    const term = {
-      ...reference(property('params', key), either(...declarations.map(knownInput))),
-      isText: declarations.every(
-        (each) => !/^(?:boolean|number)$/.test(textOf(peek(each, 'type')) ?? ''),
-      ),
-    };
+    const types = declarations.map((each) => textOf(peek(each, 'type')));
+    const isText = !types.includes('boolean') && !types.includes('number');
+    const known = either(...declarations.map(knownInput));
+    const term = { ...reference(property('params', key), known), isText };
     if (this.events.length === 1 || peek(this.#root, 'on', 'workflow_call')) return term;
     // Other events have no inputs, not even their defaults.
-    const isDispatch = compared(this.#param(EVENT), '==', constant('workflow_dispatch'));
-    return call('case', isDispatch, term, constant(null));
+    return this.#onlyFor('workflow_dispatch', term);
   }
 
   /** The payload has every input as text. */

@@ -181,11 +181,8 @@ function reportEvents(events: ReadonlyMap<string, InputNode | undefined>, notes:
   for (const [name, node] of events)
     if (node !== undefined && !['push', 'schedule', DISPATCH, CALL].includes(name))
       for (const { key, value } of readEntries(node)) {
-        if (
-          isPathFilter(name, key) ||
-          (name === 'pull_request' && /^branches(?:-ignore)?$/.test(key))
-        )
-          continue;
+        if (isPathFilter(name, key)) continue;
+        if (name === 'pull_request' && /^branches(?:-ignore)?$/.test(key)) continue;
         const what = `${quote(key)} of ${quote(name)} is left out (${shown(value)})`;
         if (name === 'release' && !textsOf(value).some((type) => NEW_RELEASE.has(type)))
           notes.attention(value, what, 'a run for a tag stands for a new release; add a condition');
