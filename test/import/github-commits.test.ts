@@ -23,9 +23,9 @@ function imported(on: string, steps = '{ run: make }', files: Record<string, str
   return importPipeline(text, 'ci.yml', (file) => files[file])[0]!.yaml;
 }
 
-async function compiled(yaml: string, facts: Partial<GitFacts>) {
+async function compiled(yaml: string, facts: Partial<GitFacts>, params = {}) {
   const git = { branch: '', tag: '', commit: 'a'.repeat(40), dirty: false, ...facts };
-  return compileRun(await load(yaml), {}, { git });
+  return compileRun(await load(yaml), params, { git });
 }
 
 async function variables(yaml: string, facts: Partial<GitFacts>, names: string[]): Promise<string> {
@@ -81,8 +81,8 @@ test('a pull request is refused if a condition reads a field that Skein lacks', 
 
 test('a workflow that also runs for pushes sees the number and the commit of a pull request', async () => {
   const on = '{ push: { branches: [main] }, pull_request: null }';
-  const reading = (field: string): string =>
-    imported(`${on}\nenv: { A: '\${{ github.event.${field} }}' }`);
+  const reading = (field: string, steps?: string): string =>
+    imported(`${on}\nenv: { A: '\${{ github.event.${field} }}' }`, steps);
   for (const [field, value] of [
     ['number', '7'],
     ['pull_request.number', '7'],
@@ -90,9 +90,17 @@ test('a workflow that also runs for pushes sees the number and the commit of a p
   ] as const) {
     assert.equal(await variables(reading(field), REVIEW, ['A']), value);
     assert.equal(await variables(reading(field), MAIN, ['A']), '');
+    assert.equal(await variables(reading(field), { branch: 'fix' }, ['A']), '');
+    const given = { [`github_event_${field.replaceAll('.', '_')}`]: '12' };
+    const { env, params } = await compiled(reading(field), { branch: 'fix' }, given);
+    assert.equal(evaluateEnv(env, { params, needs: {} }, ['A'])['A'], '12');
   }
   // A plain run of this branch stands for a pull request whose number is unknown.
-  await assert.rejects(compiled(reading('number'), { branch: 'fix' }), /github_event_number/);
+  const step = `{ run: make, if: "github.event_name == 'pull_request'" }`;
+  await assert.rejects(compiled(reading('number', step), { branch: 'fix' }), /github_event_number/);
+  const head = reading('pull_request.head.sha', step);
+  assert.equal(await variables(head, { branch: 'fix' }, ['A']), 'a'.repeat(40));
+  assert.equal(await variables(head, MAIN, ['A']), '');
 });
 
 test('each pull request has its own concurrency group', async () => {
@@ -155,5 +163,12 @@ test('a dispatch or a schedule is registered without a warning about pushes', as
     const git = { branch: 'main', defaultBranch: 'main', tag: '', commit: 'a', dirty: false };
     const options = { git, place: new DryRunUploads(), onDoubt: assert.fail };
     await compileRegistration(await load(imported(on)), {}, options);
+  }
+});
+
+test('a scheduled build is no push, even if the workflow declares no schedule', async () => {
+  for (const step of [undefined, `{ run: deploy, if: "github.event_name == 'push'" }`]) {
+    const facts = { ...MAIN, event: 'schedule' } as const;
+    assert.equal(await variables(imported('push', step), facts, ['GITHUB_EVENT_NAME']), 'schedule');
   }
 });

@@ -62,6 +62,7 @@ const FROM_CHECKOUT: Readonly<Record<string, string>> = {
   'github.base_ref': `git.base-branch || ${IS_REVIEW} && git.default-branch || ''`,
   'github.event.number': 'git.pull-request',
   'github.event.pull_request.number': 'git.pull-request',
+  'github.event.pull_request.head.sha': 'git.pull-request && git.commit',
   'github.event.repository.default_branch': 'git.default-branch',
   'github.event.head_commit.message': "case(git.event == 'pull-request', '', git.message)",
 };
@@ -78,7 +79,8 @@ export class GithubValues {
   readonly #params = new Map<string, YamlMap>();
   /** The values that are taken to be missing, as for the default event, with their payload keys. */
   readonly #missing = new Map<string, string>();
-  readonly #neededNumbers = new Set<string>();
+  /** Defaults for needed fields if the event is read, so a plain run can be a pull request. */
+  readonly #reviewDefaults = new Map<string, string>();
 
   constructor(root: InputNode, notes: Notes) {
     this.#root = root;
@@ -102,6 +104,8 @@ export class GithubValues {
   /** A field that is missing for the default event must not stay empty for an event that has it. */
   params(): Record<string, YamlMap> {
     const params = Object.fromEntries(this.#params);
+    for (const [name, fallback] of this.readsEvent ? this.#reviewDefaults : [])
+      params[name] = { ...params[name], default: fallback };
     const { github_event_name: event } = params;
     if (event === undefined || this.#missing.size === 0) return params;
     const keys = [...this.#missing.values()];
@@ -180,29 +184,23 @@ export class GithubValues {
       return call('extract', this.github(['repository']), constant('([^/]*)$'));
     const owners = this.events.filter((name) => mayHave(name, key)).join();
     if (!isPresent && owners === 'pull_request' && !peek(this.#root, 'on', 'workflow_call')) {
-      if (field === 'number' || field === 'pull_request.number') return this.#pullNumber(written);
-      if (field === 'pull_request.head.sha') return this.#onlyFor(owners, this.github(['sha']));
+      if (field === 'number' || field === 'pull_request.number')
+        return this.#pullField(written, 0, `git.pull-request || case(${IS_REVIEW}, '', 0)`);
+      if (field === 'pull_request.head.sha')
+        return this.#pullField(written, '', `${IS_REVIEW} && git.commit || ''`);
     }
     const term = this.#param(written, fieldType(path.at(-1)!), !isPresent);
     return isPresent ? term : this.#absent(term, written, key);
   }
 
-  #onlyFor(event: string, term: Term): Term {
-    return call('case', compared(this.#param(EVENT), '==', constant(event)), term, constant(null));
-  }
-
-  /** It is 0 for other events. A plain run for a pull request must be given it, if it is needed. */
-  #pullNumber(written: string): Term {
+  /** The parameter is `none` without a pull request. */
+  #pullField(written: string, none: 0 | '', inReview: string): Term {
     const name = paramName(written);
-    const number = this.#param(written, 'integer');
-    const term = call('case', compared(number, '==', constant(0)), constant(null), number);
-    return withEffect(term, (node, isNeeded) => {
-      if (isNeeded) {
-        this.#neededNumbers.add(name);
-        for (const declare of this.#param(EVENT).effects.keys()) declare(node, true);
-      }
-      const otherwise = this.#neededNumbers.has(name) ? `case(${IS_REVIEW}, '', 0)` : '0';
-      const fallback = `\${{ git.pull-request || ${otherwise} }}`;
+    const value = this.#param(written, none === 0 ? 'integer' : 'string');
+    const term = call('case', compared(value, '==', constant(none)), constant(null), value);
+    return withEffect(term, (_, isNeeded) => {
+      if (isNeeded) this.#reviewDefaults.set(name, `\${{ ${inReview} }}`);
+      const fallback = `\${{ ${FROM_CHECKOUT[written]!} || ${none === 0 ? 0 : "''"} }}`;
       this.#params.set(name, { ...this.#params.get(name), default: fallback });
     });
   }
@@ -299,7 +297,8 @@ export class GithubValues {
     const term = { ...reference(property('params', key), known), isText };
     if (this.events.length === 1 || peek(this.#root, 'on', 'workflow_call')) return term;
     // Other events have no inputs, not even their defaults.
-    return this.#onlyFor('workflow_dispatch', term);
+    const isGiven = compared(this.#param(EVENT), '==', constant('workflow_dispatch'));
+    return call('case', isGiven, term, constant(null));
   }
 
   /** The payload has every input as text. */

@@ -20,7 +20,7 @@ const CALL = 'workflow_call';
 const REVIEWS = ['pull_request', 'pull_request_target', 'merge_group'];
 /** The activities of a review event that check new code. */
 const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
-/** The tests that a followed repository has started the run for each event. */
+/** The test for each event in a followed repository, which can give any workflow a schedule. */
 const FOLLOWED = {
   [DISPATCH]: "git.event == 'manual'",
   schedule: "git.event == 'schedule'",
@@ -166,7 +166,7 @@ function eventTemplate(
   if (ref && events.has('pull_request') && last !== 'pull_request')
     cases.push(`startsWith(${ref}, 'refs/pull/'), 'pull_request'`);
   for (const [name, test] of Object.entries(FOLLOWED))
-    if (events.has(name) && (name !== last || choices.length > 1))
+    if ((events.has(name) || name === 'schedule') && (name !== last || choices.length > 1))
       cases.unshift(`${test}, '${name}'`);
   return cases.length === 0 ? last : `\${{ case(${cases.join(', ')}, '${last}') }}`;
 }
