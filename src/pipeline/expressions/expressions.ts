@@ -9,7 +9,7 @@ import { FilteredArray } from '@actions/expressions/filtered_array';
 import { truthy } from '@actions/expressions/result';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
-import { errorMessage, SkeinError } from '../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError } from '../../errors.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { meteredFunctions, type Functions } from './functions.ts';
 import { CHARACTERS_PER_STEP, Meter } from './meter.ts';
@@ -89,6 +89,7 @@ export interface ExpressionContext {
  * Null becomes '', lists and objects become JSON, and other values become their usual text.
  *
  * @param names The variables to return. Others are evaluated only if one of these reads them.
+ * @throws SkeinError SECRET_UNAVAILABLE if an expression reads a secret that is denied.
  * @throws SkeinError MODULE_SPAWN if an expression cannot be evaluated, for example because of
  * invalid JSON in `fromJSON`, a cycle between variables, or an exceeded limit.
  */
@@ -183,7 +184,7 @@ export class Scope {
     try {
       return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
     } catch (error) {
-      if (error instanceof DeniedSecret) throw error;
+      if (error instanceof DeniedSecret || isSkeinError(error, 'SECRET_UNAVAILABLE')) throw error;
       if (!this.#hasSecrets || !functionsOf(expression).some(quotesArgument)) throw error;
     }
     throw new Error(
@@ -193,6 +194,12 @@ export class Scope {
 }
 
 class DeniedSecret extends Error {}
+
+/** Returns the code for a failed evaluation, whose error may have been wrapped several times. */
+export function evaluationCode(error: unknown): 'SECRET_UNAVAILABLE' | 'MODULE_SPAWN' {
+  if (error instanceof DeniedSecret) return 'SECRET_UNAVAILABLE';
+  return error instanceof Error ? evaluationCode(error.cause) : 'MODULE_SPAWN';
+}
 
 /** A secret that is denied is an error when it is read, so that it never passes for an empty one. */
 function guardedSecrets(
@@ -292,7 +299,7 @@ class EnvEvaluation {
       // The library wraps errors that are thrown inside an index expression.
       if (error instanceof Error && error.cause instanceof SkeinError) throw error.cause;
       throw new SkeinError(
-        'MODULE_SPAWN',
+        evaluationCode(error),
         `env ${name}: ${errorMessage(error)}`,
         {},
         { cause: error },

@@ -2,7 +2,7 @@
 import { SkeinError } from '../../errors.ts';
 import { mapStrings } from '../../records/http-workers.ts';
 import type { Json } from '../../records/json.ts';
-import { evaluateEnv, type ExpressionContext } from './expressions.ts';
+import { evaluateEnv, evaluationCode, type ExpressionContext } from './expressions.ts';
 import { hasExpression, parseTemplate } from './syntax.ts';
 
 /** Returns the strings of a value that contain expressions. */
@@ -16,7 +16,7 @@ export function templatesIn(value: Json): string[] {
  * Evaluates the templates in a value. A string that is exactly one expression takes the type of
  * its result. All templates share one evaluation limit.
  * @param env The unevaluated variables that `env.NAME` reads.
- * @throws SkeinError MODULE_SPAWN
+ * @throws SkeinError MODULE_SPAWN, SECRET_UNAVAILABLE
  */
 export function evaluateJson(
   value: Json,
@@ -36,7 +36,7 @@ export function evaluateJson(
   } catch (error) {
     const why = (error as Error).message.replace(/^env \(with \d+\): /, '');
     throw new SkeinError(
-      'MODULE_SPAWN',
+      evaluationCode(error),
       `\`with\` cannot be evaluated: ${why}`,
       {},
       { cause: error },

@@ -63,7 +63,10 @@ test('reading a denied secret is an error, even if the node has such a variable'
   const denied = execution(build(branch('b', 'topic')));
   const context = { params: {}, needs: {}, deniedSecrets: denied.deniedSecrets! };
   const message = /the branch topic may not use the secret KEY.*--allow-secret '?KEY=topic/;
-  assert.throws(() => evaluateEnv({ A: '${{ secrets.KEY }}' }, context), message);
+  const refusal = { code: 'SECRET_UNAVAILABLE', message };
+  assert.throws(() => evaluateEnv({ A: '${{ secrets.KEY }}' }, context), refusal);
+  const indirect = { A: "${{ format('{0}', env.B) }}", B: '${{ secrets.KEY }}' };
+  assert.throws(() => evaluateEnv(indirect, { ...context, secrets: { OTHER: 'x' } }), refusal);
   assert.deepEqual(evaluateEnv({ A: "${{ false && secrets.KEY || 'x' }}" }, context), { A: 'x' });
   const formatted = { A: "${{ format('Bearer {0}', secrets.KEY) }}" };
   assert.throws(() => evaluateEnv(formatted, { ...context, secrets: { OTHER: 'x' } }), message);

@@ -4,6 +4,7 @@ import type { StepResult } from '../../../core/lib/log-index.ts';
 import { emptyHashRemark } from '../../../core/patterns/selection.ts';
 import { SkeinError } from '../../../errors.ts';
 import { describeUnsetStepOutputs } from '../../../pipeline/check/unset-values.ts';
+import { evaluationCode } from '../../../pipeline/expressions/expressions.ts';
 import {
   StepEvaluation,
   type FinishedStep,
@@ -193,7 +194,7 @@ export class StepState {
       }
     } catch (error) {
       const message = `the step's \`${key}\` cannot be evaluated: ${(error as Error).message}`;
-      throw new SkeinError('MODULE_SPAWN', message, {}, { cause: error });
+      throw new SkeinError(evaluationCode(error), message, {}, { cause: error });
     }
   }
 

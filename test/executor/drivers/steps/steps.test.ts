@@ -339,3 +339,13 @@ test(
     assert.deepEqual(stepped.values, { sum: '3', outcome: 'failure' });
   },
 );
+
+test('a step that reads a denied secret fails with SECRET_UNAVAILABLE [full]', async (t) => {
+  const { prepare, run } = scene(t);
+  const prepared = await prepare(
+    ` { steps: [{ run: 'true', env: { A: '\${{ secrets.KEY }}' } }] }`,
+  );
+  const { error } = await run({ ...prepared, deniedSecrets: { KEY: 'not granted' } });
+  assert.equal(error?.code, 'SECRET_UNAVAILABLE');
+  assert.match(error.message, /the step's .*not granted/);
+});
