@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { errorMessage, SkeinError } from '../../errors.ts';
 import { checkTriggerName, nameOfRepository } from '../../pipeline/compile/trigger-name.ts';
+import { GitFailure } from '../../pipeline/git/run-git.ts';
 import type { BuildRequest, RepositoryListing } from '../../ports/repositories.ts';
 import type { TriggerApi, WriteOptions } from '../../runtime/api.ts';
 import { withTarget } from '../../runtime/client/audited.ts';
@@ -101,7 +102,9 @@ async function tryRepository(
       refuse(
         `cannot read ${url}`,
         error,
-        'Check the URL. A private repository needs --token-secret.',
+        lacksGit(error)
+          ? 'Install git on the nodes.'
+          : 'Check the URL. A private repository needs --token-secret.',
       ),
     );
   const { pullRequests, defaultBranch } = listing;
@@ -123,4 +126,9 @@ async function tryRepository(
   } catch (error) {
     return { listing, problem: `${file} on ${defaultBranch} was not checked: ${why(error)}` };
   }
+}
+
+function lacksGit(error: unknown): boolean {
+  if (error instanceof GitFailure) return error.isMissing;
+  return error instanceof Error && lacksGit(error.cause);
 }
