@@ -30,6 +30,8 @@ const warnings = values(remark, WARNINGS_MAX);
 const before = optional(struct({ commit }));
 /** The parts of a listing. A forge may fail to list pull requests while git works. */
 const parts = values(choice('refs', 'pull-requests'), 2);
+/** An entry of the queue that is being retried, and why. */
+const delayed = optional(struct({ id: name, problem: remark }));
 
 const knownRef = struct({
   ref: text(GIT_NAME_LENGTH_MAX),
@@ -71,6 +73,7 @@ export const repositoryState = struct({
   caughtUpTo: time,
   pollProblem: remark,
   warnings,
+  delayed,
 });
 export type RepositoryState = Infer<typeof repositoryState>;
 
@@ -84,6 +87,7 @@ export const revisionsFields = {
   /** Present in the last command of a listing, with the parts that are now reported in full. */
   listed: optional(struct({ parts, problem: remark })),
   file: optional(struct({ warnings })),
+  delayed,
 } as const;
 
 /** The fields of the request and the log command `build`. */

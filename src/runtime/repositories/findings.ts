@@ -46,7 +46,7 @@ export interface Listed {
 /** Keeps a report of long names within one message. */
 const REPORT_LENGTH_MAX = 64 * 1024;
 
-function remark(text: string): string {
+export function remark(text: string): string {
   return clip(text.toWellFormed(), REMARK_LENGTH_MAX);
 }
 

@@ -32,6 +32,7 @@ import {
   findingOfBuild,
   pollReports,
   readListing,
+  remark,
   type Finding,
   type Listed,
 } from './findings.ts';
@@ -234,6 +235,12 @@ export class Follower {
       job.givesUpAt = context.now() + COMPILE_RETRY_MS_MAX;
       const message = `trigger ${this.#target.name} cannot build ${entry.revision.ref} yet: ${problem}`;
       context.note('warn', 'trigger-delayed', message);
+    }
+    // One reason is recorded at a time, so that an outage does not fill the log.
+    if (repositoryStateOf(this.#init.state(), this.#row).delayed === undefined) {
+      const delayed = { id: entry.id, problem: remark(problem) };
+      const report = { from: 'poll', changes: [], delayed } as const;
+      this.#init.propose({ type: 'revisions', ...this.#target, ...report }, () => undefined);
     }
     this.#postpone(job);
     return context.now() < job.givesUpAt;

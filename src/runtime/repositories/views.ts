@@ -14,7 +14,8 @@ import { problemOf } from '../notifications/views.ts';
 const QUEUE_SHOWN_MAX = 20;
 
 export function repositoryView(state: CellState, row: Row): RepositoryView {
-  const { baselines, queue, pollProblem, warnings } = repositoryStateOf(state, row);
+  const { baselines, queue, pollProblem, warnings, delayed } = repositoryStateOf(state, row);
+  const retried = queue.find(({ id }) => id === delayed?.id)?.revision.ref;
   const undelivered = problemOf(state, row.id)?.error;
   const latest = progressOf(state, row.id)
     .history.map(({ run }) => findRun(state, run)?.spec)
@@ -25,10 +26,11 @@ export function repositoryView(state: CellState, row: Row): RepositoryView {
     queued: queue.length,
     queue: queue.slice(0, QUEUE_SHOWN_MAX).map(({ event, revision }) => ({ event, revision })),
     pollProblem: repositoryOf(row)!.pollMs === 0 ? '' : pollProblem,
-    warnings:
-      undelivered === undefined
-        ? warnings
-        : [`a status was not delivered: ${undelivered}`, ...warnings],
+    warnings: [
+      ...(retried === undefined ? [] : [`${retried} is being retried: ${delayed!.problem}`]),
+      ...(undelivered === undefined ? [] : [`a status was not delivered: ${undelivered}`]),
+      ...warnings,
+    ],
   };
 }
 

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { holdEffects } from '../../../src/core/cell/lost-history.ts';
+import { statusAt } from '../../../src/core/cell/notifications/statuses.ts';
 import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { queuedBehind } from '../../../src/core/cell/state/trigger-runs.ts';
+import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { triggerProblems } from '../../../src/core/plan/problems/trigger-problems.ts';
 import { supportedAt } from '../../../src/runtime/client/request-handler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
@@ -116,7 +118,9 @@ test('a fetch that keeps failing blocks no other ref, and ends in a failed run',
   const ci = polled();
   ci.server.outcome = ({ revision }) => (revision.commit === 'b' ? new Error('down') : pipeline());
   ci.push(branch('b')).push(branch('x', 'other')).work().hasRuns('x');
+  assert.deepEqual(ci.view().repository!.warnings, ['refs/heads/main is being retried: down']);
   ci.work(400, 10).hasRuns('x', 'b problem failed');
+  assert.deepEqual(ci.view().repository!.warnings, []);
 });
 
 test('a queued commit outlasts a new leader and an edit', () => {
@@ -367,3 +371,27 @@ for (const [title, [act, commits]] of Object.entries(partitions))
       assert.equal(merged.view().repository!.queued, 0);
     }
   });
+
+test('a run that a restore holds sets no status unless it is resumed', () => {
+  const ci = new Following();
+  const { cell, server } = ci;
+  const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
+  cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
+  ci.follow({ tokenSecret: 'TOKEN' });
+  const states = (): string[] =>
+    [...cell.state.tables.commitStatuses.rows.keys()].map(
+      (key) => statusAt(cell.state, key)!.state,
+    );
+  server.outcome = () => pipeline('default', true);
+  server.push(branch('b'));
+  server.push(branch('x', 'other'));
+  holdEffects(cell.state, 'restore', ci.wall);
+  ci.work().hasRuns('b paused', 'x paused');
+  cell.apply({ type: 'cancel', run: ci.runs[0]!.number, reason: '' });
+  assert.deepEqual(states(), []);
+  const run = ci.runs[1]!.number;
+  cell.apply({ type: 'runPause', run, on: false, reason: '' });
+  assert.deepEqual(states(), ['running']);
+  cell.apply({ type: 'cancel', run, reason: '' });
+  assert.deepEqual(states(), ['cancelled']);
+});

@@ -142,8 +142,11 @@ function pendingOf(run: RunRecord): RunStatus {
   };
 }
 
-/** Makes a new run the one that speaks for its ref. */
-export function owePendingStatus(state: CellState, run: RunRecord): void {
+/**
+ * Makes a new run the one that speaks for its ref.
+ * @param wasHeld Whether a restore has held it until now. A duplicate may have spoken for it.
+ */
+export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = false): void {
   const { occasion, trigger } = run.spec;
   if (occasion?.build === undefined || trigger === undefined) return;
   const { event, revision, role, hasOwnParams } = occasion.build;
@@ -154,6 +157,7 @@ export function owePendingStatus(state: CellState, run: RunRecord): void {
   const runs = row ? runsIn(row) : [];
   const before = runs.find((one) => one.revision.ref === revision.ref);
   if (role === 'approval' && before !== undefined && before.role !== 'approval') return;
+  if (wasHeld && before && [before.request, ...before.earlier].includes(requestOf(run))) return;
   const earlier = before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [];
   const own = { ...pendingOf(run), earlier };
   const context = { trigger: trigger.name, event, target };
@@ -270,6 +274,8 @@ export function statusNotified(
   if (status === undefined) return undefined;
   const applied = { reply: ok, events: [] };
   if (command.key !== deliveryKey(state, key)) return applied;
+  // The status was delivered, and only its check has to wait.
+  if (command.result === 'retrying' && status.rounds > 0) return applied;
   const isDelivered = command.result === 'delivered';
   const rounds = (isDelivered ? status.rounds : STATUS_CHECKS_MS.length) + 1;
   if (command.result !== 'retrying')

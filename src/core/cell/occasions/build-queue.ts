@@ -29,10 +29,11 @@ export function updateRepository(
   row: Row,
   change: Partial<RepositoryState>,
 ): void {
-  const value = { ...repositoryStateOf(state, row), ...change };
+  const { delayed, ...value } = { ...repositoryStateOf(state, row), ...change };
   storeCombined(state, 'repositories', row.id, {
     ...value,
     queue: value.queue.slice(0, MERGED_QUEUE_MAX),
+    ...(delayed && value.queue.some(({ id }) => id === delayed.id) && { delayed }),
   });
 }
 

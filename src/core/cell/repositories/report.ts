@@ -49,7 +49,7 @@ export function skipped(reason: Extract<Reply, { type: 'skipped' }>['reason']): 
 }
 
 export function reportRevisions(state: CellState, command: Report): Applied {
-  const { name, version, from, changes, listed, file } = command;
+  const { name, version, from, changes, listed, file, delayed } = command;
   const row = triggerRow(state, name, command.row);
   if (row === undefined) return skipped('removed');
   if (row.versions[0].id !== version) return skipped('changed');
@@ -73,6 +73,7 @@ export function reportRevisions(state: CellState, command: Report): Applied {
   updateRepository(state, row, {
     queue,
     ...file,
+    ...(delayed && { delayed }),
     ...(listed && { pollProblem: listed.problem }),
     ...(from === 'baseline' && { baselines: [...new Set([...old.baselines, ...parts])] }),
     ...(hasCaughtUp && { caughtUpTo: heldUntil(state, row.id) }),

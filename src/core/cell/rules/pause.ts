@@ -6,6 +6,7 @@
 import { PAUSE_KEY, tables } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { owePendingStatus } from '../notifications/statuses.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
@@ -81,6 +82,7 @@ export function setPaused(state: CellState, run: RunRecord, pause: Pause | null)
   const on = pause !== null;
   const wasOn = run.paused !== null;
   const writable = editRun(state, run);
+  if (!on && isHeldByRestore(state, run)) owePendingStatus(state, run, true);
   if (run.group !== null && isHeldByRestore(state, run)) {
     // Later runs of its concurrency group have passed it, and one of them may be in progress.
     writable.turn = lastTurn(state, run) + 1;

@@ -141,13 +141,14 @@ function* prepareSpec(
 /**
  * Adds a prepared run to the state. The run's number is the index of this log entry. The key of a
  * refused request may be used again.
- * @param replaces Whether the run cancels those that it replaces in its concurrency group.
+ * With `replaces`, the run cancels those that it replaces in its concurrency group. With `isHeld`,
+ * it sets no commit status yet, because the commit may have a result from before a restore.
  */
 export function submit(
   state: CellState,
   command: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
-  replaces = true,
+  { replaces = true, isHeld = false } = {},
 ): Applied {
   const { type, requestKey, legacyKeys, by } = command;
   const stored = answerForKey(state, requestKey);
@@ -213,7 +214,7 @@ export function submit(
   if (command.type === 'rerun' || command.awaitsFiles !== true) supersedeUpload(state, requestKey);
   touchPipeline(state, run.spec.name);
   recordRepeat(state, run);
-  owePendingStatus(state, run);
+  if (!isHeld) owePendingStatus(state, run);
   if (type === 'rerun') recordKeptApprovals(state, run);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },

@@ -16,6 +16,7 @@ import type { Occasion, SkipReason, Subject } from '../../../records/automation/
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { oweFinalStatus, owePendingStatus } from '../notifications/statuses.ts';
 import { fitWords } from '../../text/phrase.ts';
 import { dropsApprovers } from '../answers/approvers.ts';
 import { notifySkipped } from '../notifications/unstarted.ts';
@@ -364,7 +365,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     state,
     { type: 'submit', now: state.now, ...request },
     Object.assign(run, { shared }),
-    !isAlone,
+    { replaces: !isAlone, isHeld: held !== undefined },
   );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
@@ -377,6 +378,11 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   if (held !== undefined) {
     const pause = { now: state.now, run: number, on: true, reason: held };
     events.push(...runPause(state, { type: 'runPause', ...pause }).events);
+    // A run that has ended at once, with all modules skipped, is not held after all.
+    if (isRunFinal(run.phase)) {
+      owePendingStatus(state, run);
+      oweFinalStatus(state, run);
+    }
   }
   if (overlap === 'replace')
     for (const other of current.toReversed())

@@ -202,3 +202,19 @@ test('a full table forgets delivered results first, and reports any other loss',
   assert.partialDeepStrictEqual(deliveryProblems(state), [{ trigger: 't', dropped: 1 }]);
   assert.equal(ci.statuses().length, COMMIT_STATUSES_MAX);
 });
+
+test('an outage is a problem only for a status that has not been delivered', () => {
+  const ci = new Reporting();
+  ci.build();
+  const problems = (['retrying', 'delivered', 'retrying'] as const).map((result) => {
+    const [row] = ci.cell.state.tables.commitStatuses.rows.keys();
+    ci.cell.apply({
+      type: 'notified',
+      key: deliveryKey(ci.cell.state, row!),
+      result,
+      error: 'down',
+    });
+    return ci.view().repository!.warnings;
+  });
+  assert.deepEqual(problems, [['a status was not delivered: down'], [], []]);
+});
