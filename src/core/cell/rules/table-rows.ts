@@ -213,6 +213,8 @@ const LEVEL_6_TABLES = [
   'triggerMarks',
   'uploads',
   'commitStatuses',
+  'repositories',
+  'repositoryRefs',
   'historySegments',
   'historyMarks',
   'historyDeletions',
