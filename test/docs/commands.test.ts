@@ -9,6 +9,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import type { StartNode } from '../../src/io/running-node.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
@@ -168,14 +169,18 @@ test('documented commands succeed against a running node [full]', async (t) => {
   assert.equal(await node.stop(), 0);
 });
 
-test('the pipelines in the docs load and compile', async () => {
+test('the pipelines in the docs load and compile', async (t) => {
+  const directory = path.join(new TestBed(t).home, 'project');
+  await mkdir(directory, { recursive: true });
+  await writeFile(path.join(directory, 'notes.txt'), 'A source file.');
   const pipelines = pages
     .filter(({ file }) => !pipelinePages.includes(file))
     .flatMap(({ blocks }) =>
       blocks.filter(({ language, text }) => language === 'yaml' && /^modules:/m.test(text)),
     );
   assert.ok(pipelines.length > 0);
-  for (const { text } of pipelines) await compileRun(await loadPipeline({ text }), {});
+  for (const { text } of pipelines)
+    await compileRun(await loadPipeline({ text, directory }), {}, { place: new DryRunUploads() });
 });
 
 test('the documented example of embedding Skein in a program runs successfully [full]', async (t) => {

@@ -90,8 +90,9 @@ test('every client must authenticate if a token is explicitly configured', async
 });
 
 const asOther = promisify(execFile);
+// It switches user itself, because Node.js may be in a directory that the other user cannot enter.
 const script =
-  "const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
+  "process.setgid(65533); process.setuid(65533); const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
 
 test(
   "other OS users need the API token and are not shown the token file's path",
@@ -100,7 +101,7 @@ test(
     const { url } = await listen(t);
     const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
       const args = ['--input-type=module', '-e', script, url, token];
-      const other = { uid: 65533, gid: 65533, cwd: '/', env: {} };
+      const other = { cwd: '/', env: {} };
       return JSON.parse((await asOther(process.execPath, args, other)).stdout);
     };
     for (const wrong of ['', 'wrong-token-of-some-length']) {

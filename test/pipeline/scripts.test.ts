@@ -70,7 +70,7 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
   [
     'wrong.ts',
     'PIPELINE_INVALID',
-    /wrong\.ts: unknown key `retri` in module `build`\n.*\n {2}did you mean `retry`\?\n\n.*wrong\.ts: module `build` needs `fetch`, which does not exist/,
+    /wrong\.ts: unknown key `retri` in module `build`\n {2}did you mean `retry`\?\n\n.*wrong\.ts: module `build` needs `fetch`, which does not exist/,
   ],
 ];
 
