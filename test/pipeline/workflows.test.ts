@@ -12,7 +12,7 @@ const skip = existsSync(folder) ? false : 'the fixtures are not here';
 
 const expected: Readonly<Record<string, readonly RegExp[]>> = {
   'fastify__fastify__ci.yml': [
-    /^unknown key `push` in `on`$/,
+    /^unknown key `pull_request` in `on`$/,
     /^`concurrency`: unknown name `github`$/,
     /^unknown key `permissions`$/,
     /^unknown key `permissions` in module `quality-check`$/,
@@ -23,11 +23,11 @@ const expected: Readonly<Record<string, readonly RegExp[]>> = {
     /^module `test-pino-compat`: `name` differs from the module's key$/,
   ],
   'libp2p__js-libp2p__main.yml': [
-    /^unknown key `push` in `on`$/,
+    /^unknown key `pull_request` in `on`$/,
     /^unknown key `uses` in module `build`: step 1$/,
   ],
   'taskforcesh__bullmq__test.yml': [
-    /^unknown key `push` in `on`$/,
+    /^unknown key `pull_request` in `on`$/,
     /^unknown key `uses` in module /,
   ],
 };

@@ -6,8 +6,8 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 const KEY = 'skein:refuses-local-repositories';
 
-export function refuseLocalRepositories(): void {
-  setEnvironmentData(KEY, true);
+export function refuseLocalRepositories(refuses = true): void {
+  setEnvironmentData(KEY, refuses);
 }
 
 export function allowsLocalRepositories(): boolean {

@@ -74,7 +74,9 @@ test(
   },
 );
 
-test('an isolating node fetches no repository from its own disk', async () => {
+test('an isolating node fetches no repository from its own disk', async (t) => {
+  // Other test files share this process.
+  t.after(() => refuseLocalRepositories(false));
   refuseLocalRepositories();
   for (const url of ['/srv/private.git', 'file:///srv/private.git'])
     await assert.rejects(
