@@ -192,14 +192,33 @@ function update(
 export function oweFinalStatus(state: CellState, run: RunRecord): void {
   const { trigger = '', build } = run.spec.occasion ?? {};
   if (build === undefined || build.hasOwnParams === true) return;
-  update(state, trigger, build, (runs) => {
-    // A failure counts even if the row had no space for its ref.
-    const isMissing =
-      run.phase === 'failed' &&
-      runs.length > OTHER_REFS_MAX &&
-      runs.every(({ revision }) => revision.ref !== build.revision.ref);
-    return (isMissing ? [...runs, pendingOf(run)] : runs).map((one) => withResult(state, one, run));
-  });
+  update(state, trigger, build, (runs) => [
+    ...runs.map((one) => withResult(state, one, run)),
+    ...(runs.length > OTHER_REFS_MAX ? runsLeftOut(state, trigger, build, runs) : []),
+  ]);
+}
+
+/**
+ * Returns the latest run of each ref that a full row has no space for. A release of many packages
+ * can put dozens of tags on one commit.
+ */
+function runsLeftOut(
+  state: CellState,
+  trigger: string,
+  { event, revision }: Build,
+  kept: readonly RunStatus[],
+): RunStatus[] {
+  const latest = new Map<string, RunRecord>();
+  for (const run of state.runs.values()) {
+    const { trigger: owner, build } = run.spec.occasion ?? {};
+    if (owner !== trigger || build?.event !== event) continue;
+    const { commit, ref } = build.revision;
+    if (commit !== revision.commit || build.role === 'approval' || build.hasOwnParams === true)
+      continue;
+    if (run.submittedAt >= (latest.get(ref)?.submittedAt ?? 0)) latest.set(ref, run);
+  }
+  for (const one of kept) latest.delete(one.revision.ref);
+  return Array.from(latest.values(), (run) => withResult(state, pendingOf(run), run));
 }
 
 /** Ends the pending status of an approved commit that gets no run. */

@@ -55,6 +55,27 @@ test('a failure counts among more refs than a row remembers', () => {
   assert.equal(ci.states(), 'failed');
 });
 
+test('a commit with more refs than a row remembers turns green only with its last run', () => {
+  const ci = new Reporting();
+  const runs = Array.from({ length: OTHER_REFS_MAX + 3 }, (_, at) => ci.build(branch(`b${at}`)));
+  for (const run of runs.toReversed()) {
+    assert.equal(ci.states(), 'running');
+    ci.end(run, succeeded());
+  }
+  assert.equal(ci.states(), 'succeeded');
+});
+
+test('a commit with more failures than a row remembers stays red until each is rerun', () => {
+  const ci = new Reporting();
+  const runs = Array.from({ length: OTHER_REFS_MAX + 3 }, (_, at) => ci.build(branch(`b${at}`)));
+  for (const run of runs) ci.end(run, failed());
+  for (const run of runs) {
+    assert.equal(ci.states(), 'failed');
+    ci.end(runOf(ci.rerun(run)), succeeded());
+  }
+  assert.equal(ci.states(), 'succeeded');
+});
+
 test("a trigger that is added again takes over its predecessor's status", () => {
   const ci = new Reporting();
   const [run, { on }] = [ci.build(), ci.view()];
