@@ -170,15 +170,17 @@ const limitGroups: Readonly<Record<string, string>> = {
 
 test('limits.md lists the user-facing limits', async () => {
   const rows = new Map<string, string[][]>();
-  for (const file of globSync('src/**/*limits.ts', { cwd: root.pathname }).toSorted()) {
+  for (const file of globSync('src/**/*.ts', { cwd: root.pathname }).toSorted()) {
+    const source = readFileSync(new URL(file, root), 'utf8');
+    if (!source.includes('@limit')) continue;
     const values = (await import(new URL(file, root).href)) as Readonly<Record<string, unknown>>;
-    const marked = readFileSync(new URL(file, root), 'utf8').matchAll(
-      /\/\*\*((?:(?!\*\/)[^])*?)@limit (\w+)(?:(?!\*\/)[^])*\*\/\nexport const (\w+)/g,
+    const marked = source.matchAll(
+      /\/\*\*((?:(?!\*\/)[^])*?)@limit (\w+)(?:(?!\*\/)[^])*\*\/\n(?:export const (\w+))?/g,
     );
     for (const [, words = '', group = '', name = ''] of marked) {
       assert.ok(Object.hasOwn(limitGroups, group), `${file}: ${name}: no group ${group}`);
       const value = values[name];
-      assert.ok(typeof value === 'number', `${file}: ${name} is no number`);
+      assert.ok(typeof value === 'number', `${file}: @limit must mark an exported number: ${words}`);
       const meaning = words
         .replaceAll(/\n\s*\*/g, ' ')
         .replaceAll(/\s+/g, ' ')

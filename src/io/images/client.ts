@@ -6,7 +6,7 @@ import { failureText, lastLine } from '../../process/run-program.ts';
 import { callEngine, type Engine } from '../containers/engine.ts';
 
 /** The time allowed for pulling, saving or loading one container image. @limit files */
-const IMAGE_COMMAND_MS = 3_600_000;
+export const IMAGE_COMMAND_MS = 3_600_000;
 
 /** The engines have no exit code for an unknown image, so their messages must be recognized. */
 const UNKNOWN_IMAGE = /no such image|image not known|failed to find image|invalid reference/i;

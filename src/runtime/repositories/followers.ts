@@ -5,7 +5,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import { Follower, type FollowerInit } from './follower.ts';
 
 /** Listings and fetches of followed repositories that run at one time. @limit triggers */
-const REPOSITORY_CALLS_MAX = 16;
+export const REPOSITORY_CALLS_MAX = 16;
 
 export class Followers {
   readonly #init: FollowerInit;

@@ -11,9 +11,9 @@ import { isApproval, openWaitsOf } from '../../cell/waits/status.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 
 /** Time for which a pause, an approval or a slow run may hold up a trigger. @limit triggers */
-const HOLD_UP_MS_MAX = 3_600_000;
+export const HOLD_UP_MS_MAX = 3_600_000;
 /** Age at which a run that is idle, has no time limit, or that any other waits for, counts as stuck. @limit triggers */
-const STUCK_RUN_AGE_MS = 24 * 3_600_000;
+export const STUCK_RUN_AGE_MS = 24 * 3_600_000;
 
 export interface RunsOfTrigger {
   readonly on: TriggerSettings;
