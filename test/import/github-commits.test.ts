@@ -172,3 +172,11 @@ test('a scheduled build is no push, even if the workflow declares no schedule', 
     assert.equal(await variables(imported('push', step), facts, ['GITHUB_EVENT_NAME']), 'schedule');
   }
 });
+
+test('a field that Skein lacks refuses a scheduled build only if a schedule has it', async () => {
+  const facts = { ...MAIN, event: 'schedule' } as const;
+  const reading = (more: string): string =>
+    imported('[push, pull_request]', `{ run: a, if: github.event.pull_request.draft${more} }`);
+  assert.equal(await variables(reading(''), facts, ['GITHUB_EVENT_NAME']), 'schedule');
+  await assert.rejects(compiled(reading(' || github.event.schedule'), facts), /github_event_name/);
+});

@@ -137,7 +137,7 @@ test('an unknown GitHub context value never defaults to an empty string', () => 
     if: "github.event_name == 'push' || github.event.pull_request.draft == false || vars.Stop != 'yes'",
   };
   const onPush = imported(step, ['push', 'pull_request']).params;
-  assert.deepEqual(onPush['github_event_name']!['enum'], ['push']);
+  assert.deepEqual(onPush['github_event_name']!['enum'], ['push', 'schedule']);
   assert.equal(onPush['github_event_pull_request_draft']!['required'], false);
   const onReview = imported(step, 'pull_request').params;
   assert.deepEqual(Object.keys(onReview['github_event_pull_request_draft']!), [

@@ -109,16 +109,17 @@ export class GithubValues {
     const { github_event_name: event } = params;
     if (event === undefined || this.#missing.size === 0) return params;
     const keys = [...this.#missing.values()];
-    const allowed = this.events.filter((name) => !keys.some((key) => mayHave(name, key)));
+    const isAllowed = (name: string): boolean => !keys.some((key) => mayHave(name, key));
     if (peek(this.#root, 'on', 'workflow_call') !== undefined)
       for (const name of Array.from(this.#missing.keys(), paramName)) {
         const { required: _, ...spec } = params[name] ?? {};
         if (Object.hasOwn(params, name)) params[name] = spec;
       }
-    else if (allowed.length < this.events.length)
+    else if (!this.events.every(isAllowed))
       params['github_event_name'] = {
         ...event,
-        enum: allowed,
+        // A followed repository can give any workflow a schedule.
+        enum: [...new Set([...this.events, 'schedule'])].filter(isAllowed),
         description: `github.event_name in GitHub Actions. To allow another event, add it here and supply ${[...this.#missing.keys()].join(', ')}`,
       };
     return params;
