@@ -95,7 +95,8 @@ print(python)
 
 /**
  * When pip exits, makes the programs that it has installed find their Python by a relative path.
- * The new header is a docstring, and only one of those may precede an import from `__future__`.
+ * Python reads the new header as a comment, because it skips the form feed before `#`. For sh, that
+ * word is a command that does not exist. A comment on line 2 stays there, as it may name an encoding.
  */
 const RELOCATE = String.raw`
 import os, sys
@@ -105,18 +106,18 @@ def run(name, starter):
         return
     import re
     python = b'"?%s"?' % re.escape(os.fsencode(sys.executable))
-    old = re.compile(b"#!(?:%s|/bin/sh\n'''exec' %s .*\n' ''')\n" % (python, python))
+    old = re.compile(b"#!(?:%s|/bin/sh\n'''exec' %s .*\n' ''')\n([ \t]*#.*\n|)" % (python, python))
     words = '"$(dirname "$(readlink -f "$0")")/%s" "$0" "$@"' % starter
-    new = os.fsencode("#!/bin/sh\n'''exec' %s\n' '''\n" % words)
+    new = os.fsencode("\f#/ 2>/dev/null || exec %s\n" % words)
     for each in list(os.scandir(sys.prefix + "/bin")):
         if each.is_file(follow_symlinks=False) and os.access(each.path, os.R_OK):
             with open(each.path, "rb") as file:
                 header = old.match(file.read(4096))
                 rest = header and header.string[header.end():] + file.read()
-            if header and b"__future__" not in rest:
+            if header:
                 partial = "%s/%d" % (sys.prefix, os.getpid())
                 with open(partial, "wb") as file:
-                    file.write(new + rest)
+                    file.write(b"#!/bin/sh\n" + header.group(1) + new + rest)
                 os.chmod(partial, 0o755)
                 os.replace(partial, each.path)
 `;

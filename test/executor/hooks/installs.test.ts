@@ -86,6 +86,28 @@ test('what pip installs still works when ~/.local comes from a cache [full]', as
   }
 });
 
+test('a cached Python script keeps its docstring, encoding and future imports [full]', async (t) => {
+  const reason = lacks('python3 -c "import pip"');
+  if (reason) return t.skip(reason);
+  const env = { ARCHIVE: join(temporaryFolder(t), 'home.tar') };
+  await succeeds(
+    t,
+    env,
+    String.raw`${WHEEL}; python3 -m zipfile -e ./*.whl .; s=shop-2.data/scripts; mkdir -p $s
+    printf '#!python\n"Usage"\nprint(__doc__)' > $s/plain
+    printf '#!python\n# coding: latin-1\n"\351"\nprint(ord(__doc__))' > $s/latin
+    printf '#!python\n"Later"\nfrom __future__ import division\nprint(__doc__)' > $s/future
+    chmod +x $s/*; python3 -m zipfile -c ./*.whl shop.py shop-2.d*`,
+    'python3 -m pip install --no-index ./*.whl; tar -C ~ -cf "$ARCHIVE" .local; rm -r ~/.local',
+  );
+  await succeeds(
+    t,
+    env,
+    'tar -C ~ -xf "$ARCHIVE"',
+    'test "$(plain 2>&1) $(latin) $(future)" = "Usage 233 Later"',
+  );
+});
+
 test('Yarn installs a global package into the home directory [full]', async (t) => {
   const reason = lacks('COREPACK_ENABLE_NETWORK=0 yarn --version | grep "^1\\."');
   if (reason) return t.skip(reason);
