@@ -101,6 +101,38 @@ test('keeps a sample that is called total', () => {
   assert.equal(cellsOf(`${CLEAN}total,TP53,3`).length, 3);
 });
 
+test('reads thousands in a column of integers, if they cannot be decimals', () => {
+  const request = { columns: { n: { type: 'integer', required: true } }, used: [] } as const;
+  for (const content of ['id,n\na,"1,200"\nb,"35,000"', 'id;n\na;1.200\nb;35.000'])
+    assert.deepEqual(
+      cellsOf(content, request).map((row) => row['n']),
+      [1200, 35_000],
+    );
+  assert.throws(() => read('id,n\na,1.200', request), /not an integer/);
+  assert.throws(() => read('id,n\na,"35,000"', request), /decimals or thousands/);
+});
+
+test('a row with one value is data if its other columns are optional', () => {
+  const { rows, warnings } = read('id,depth\na,1\nb,2\n,\nc,', { ...OPTIONAL, used: ['id'] });
+  assert.deepEqual([rows.length, warnings], [3, []]);
+});
+
+const doubts: [string, string, RegExp, Partial<TableRequest>?][] = [
+  ['a last row that may be a note', 'sample,n\na,1\nb,2\nChecked,', /`Checked` in row 4/, SAMPLE],
+  [
+    'a second row that may be the header',
+    'Project,X\nid,n\na,1\nb,2',
+    /row 2 looks like/,
+    NO_NAMES,
+  ],
+  ['a single value in a double-spaced table', 'sample,n\n\na,1\n\nb,2\n\nc,', /row 7/, SAMPLE],
+  ['ditto marks', 'sample,organ\na,liver\nb,"\nc,"\nd,lung', /row 3.*ditto/, SAMPLE],
+  ['thousands that may be decimals', 'id\tgene\tdepth\na\tb\t1,250\na\tb\t2.5', /`1,250` in row 2/],
+];
+
+for (const [name, content, message, request] of doubts)
+  test(`warns of ${name}`, () => assert.match(read(content, request).warnings.join(), message));
+
 const refusals: [string, string | Uint8Array, RegExp, Partial<TableRequest>?][] = [
   ['a workbook', 'PK\u0003\u0004', /is a workbook \(\.xlsx.*CSV UTF-8/],
   ['a legacy encoding', WINDOWS_1252, /line 3 has the byte 0xFC.*`encoding`/],
@@ -137,6 +169,12 @@ const refusals: [string, string | Uint8Array, RegExp, Partial<TableRequest>?][] 
   ['an unclosed quote', `${CLEAN}\na,"b,1\nc,d,2`, /unclosed quote in row 5/],
   ['two tables in one file', CLEAN + CLEAN, /repeats its header in row 4/],
   ['a row of totals', `${CLEAN}Total,,1251.5`, /totals in row 4/],
+  ['a row of averages', 'sample,n\na,1\nb,3\nAverage,2', /row 4 \(`Average`\)/, SAMPLE],
+  ['totals above a note', 'sample,n\na,1\nb,3\nTotal,4\nChecked,', /totals in row 4/, SAMPLE],
+  ['a footer', 'sample;n\na;1\nb;2\n;\nExported today;', /`Exported today` in row 5/, SAMPLE],
+  ['a further section', 'sample,n\na,1\nb,2\n,\n[Cloud],\nv,1', /`\[Cloud\]` in row 5/, SAMPLE],
+  ['a stray point among decimal commas', 'id;gene;depth\na;b;1,250\na;b;2.5', /`1,250` in row 2/],
+  ['a stray comma among decimal points', 'id,gene,depth\na,b,1.250\na,b,"2,5"', /`1.250` in row 2/],
   ['totals with thousands', 'sample;n\na;1.000,5\nb;2.000,5\nSumme;3.001', /totals/, SAMPLE],
   ['rounded totals of money', 'sample,n\na,$1.33\nb,$1.33\nTotal,$2.67', /totals/, SAMPLE],
   ['a value that looks like a header', 'id,kind\na,sample\nb,blank', /row 1 or row 2/, SAMPLE],

@@ -6,6 +6,9 @@ import { TableProblem, type Cell, type Grid, type TableRequest } from './table.t
 
 const SPREADSHEET_ERROR = /^#(?:N\/A|NV|NAME\?|(?:DIV\/0|NULL|NUM|REF|SPILL|VALUE|WERT|BEZUG)!)$/;
 
+/** The decimal mark of the locales in which spreadsheets use each delimiter. */
+const USUAL_MARKS: Readonly<Record<string, DecimalMark>> = { ',': '.', ';': ',' };
+
 export interface Column {
   readonly name: string;
   /** The position in the grid. */
@@ -58,12 +61,21 @@ export function readColumn(
   // A path must keep its exact characters.
   if (declared.type === 'file') return texts.map((text) => text || null);
   if (declared.type === 'string') return texts.map((text) => text.normalize() || null);
-  const mark = decimalMark(grid, texts, request);
+  const given = grid.delimiter === undefined ? '.' : request.decimal;
+  const usual = USUAL_MARKS[grid.delimiter ?? ''];
+  const mark =
+    given ??
+    evidentMark(texts.find(evidentMark) ?? '') ??
+    (declared.type === 'integer' ? markOfIntegers(texts, usual) : undefined);
+  const why = ', which may have decimals or thousands; set `decimal` to "." or ","';
   if (mark === undefined) {
-    const why = ', which may have decimals or thousands; set `decimal` to "." or ","';
     const differs = (text: string): boolean => readNumber(text, '.') !== readNumber(text, ',');
     // Where commas separate the columns, a point is the decimal mark.
     report((text) => differs(text) && (grid.delimiter !== ',' || text.includes(',')), why);
+  } else if (given === undefined && mark !== usual) {
+    // One cell with a mistyped mark must not multiply the others by 1,000.
+    const isGrouped = (text: string): boolean => text.includes(otherMark(mark));
+    if (!texts.filter(isGrouped).some(evidentMark)) report(isGrouped, why, usual ? refuse : warn);
   }
   return texts.map((text, row) => {
     if (text === '') return null;
@@ -78,14 +90,18 @@ export function readColumn(
   });
 }
 
-/** Returns the decimal mark of a column, unless each of its numbers is valid with both. */
-function decimalMark(
-  { delimiter }: Grid,
+/** Returns the usual mark if the other one would give a fraction, as it would for "1,200". */
+function markOfIntegers(
   texts: readonly string[],
-  { decimal }: TableRequest,
+  usual: DecimalMark | undefined,
 ): DecimalMark | undefined {
-  if (delimiter === undefined) return '.';
-  return decimal ?? evidentMark(texts.find(evidentMark) ?? '');
+  if (usual === undefined) return undefined;
+  const values = texts.map((text) => readNumber(text, otherMark(usual)) ?? 0);
+  return values.every(Number.isInteger) ? undefined : usual;
+}
+
+function otherMark(mark: DecimalMark): DecimalMark {
+  return mark === '.' ? ',' : '.';
 }
 
 function refuse(message: string): never {

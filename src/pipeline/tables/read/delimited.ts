@@ -3,16 +3,13 @@ import { FOREACH_ITEMS_MAX } from '../../../core/cell/spec/limits.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { quote } from '../../text/problems.ts';
 import { checkNames, checkSize, columnKey, declaredColumn } from './columns.ts';
-import { delimiterName, findHeader, type Header } from './header.ts';
-import { readNumber, type DecimalMark } from './numbers.ts';
+import { checkNotes, refuseTotals } from './footers.ts';
+import { delimiterName, findHeader, titleWarnings, type Header } from './header.ts';
 import { readRecords } from './records.ts';
 import { TableProblem, type Grid, type GridRow, type TableRequest } from './table.ts';
 
 /** A first line that tells Excel the delimiter. Excel does not show it as a row. */
 const SEPARATOR_LINE = /^"?sep=(.)"?\n/i;
-const TOTAL = /^(?:(?:grand |sub)?total[es]?|totaal|sum|summe|somme|gesamt(?:ergebnis)?):?$/i;
-/** A sheet saves rounded numbers, so their sum may differ from its total by this fraction. */
-const ROUNDING_MAX = 0.01;
 
 export function readDelimited(whole: string, request: TableRequest): Grid {
   const given = SEPARATOR_LINE.exec(whole)?.[1] ?? request.delimiter;
@@ -25,7 +22,7 @@ export function readDelimited(whole: string, request: TableRequest): Grid {
   checkSize(0, names.length);
   checkNames(named(names), request, ` in row ${number}`);
   const rowsMax = number + FOREACH_ITEMS_MAX + 1;
-  const { rows, problem } = readRecords(text, header.delimiter, rowsMax, all.length);
+  const { rows, problem, warning } = readRecords(text, header.delimiter, rowsMax, all.length);
   if (problem !== undefined) throw problem;
   const body = rows.filter((row) => row.number > number);
   checkSize(body.length, names.length);
@@ -35,11 +32,17 @@ export function readDelimited(whole: string, request: TableRequest): Grid {
     ) + 1;
   for (const row of body) checkRow(row, header, cellsMin);
   refuseTotals(body);
+  const data = body.map((row) => ({ ...row, cells: named(row.cells) }));
   return {
     names: named(names),
-    rows: body.map((row) => ({ ...row, cells: named(row.cells) })),
+    rows: data,
     delimiter: header.delimiter,
-    warnings: layoutWarnings(rows, body, header.row),
+    warnings: [
+      ...layoutWarnings(rows, body, header.row),
+      ...titleWarnings(header.row, data, request),
+      ...checkNotes(named(names), data, request),
+      ...(warning === undefined ? [] : [warning]),
+    ],
   };
 }
 
@@ -58,28 +61,6 @@ function checkRow({ number, cells }: GridRow, { row, delimiter }: Header, cellsM
     );
   if (row.cells.every((name, at) => columnKey(name) === columnKey(cells[at] ?? '')))
     throw new TableProblem(`repeats its header in row ${number}; remove that row`);
-}
-
-/** A sample may be called "total", so the row must also have a sum, or a gap that no other has. */
-function refuseTotals(body: readonly GridRow[]): void {
-  const [last, others] = [body.at(-1), body.slice(0, -1)];
-  const label = last?.cells.find((cell) => cell !== '') ?? '';
-  if (last === undefined || others.length < 2 || !TOTAL.test(label)) return;
-  const isSum = (at: number, mark: DecimalMark): boolean => {
-    const amount = ({ cells }: GridRow): number =>
-      Number(readNumber(cells[at]?.replaceAll(/[\p{Sc}%\s]/gu, '') || '0', mark));
-    const total = others.reduce((sum, row) => sum + amount(row), 0);
-    return Math.abs(total / amount(last) - 1) < ROUNDING_MAX;
-  };
-  const isSummary = last.cells.some((cell, at) =>
-    cell === ''
-      ? others.every(({ cells }) => (cells[at] ?? '') !== '')
-      : isSum(at, '.') || isSum(at, ','),
-  );
-  if (isSummary)
-    throw new TableProblem(
-      `seems to end with totals in row ${last.number} (${quote(label)}); remove that row, or move it up if it is data`,
-    );
 }
 
 function layoutWarnings(

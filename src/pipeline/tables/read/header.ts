@@ -2,6 +2,7 @@
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
 import { columnKey, declaredColumn, knownNames } from './columns.ts';
+import { readNumber } from './numbers.ts';
 import { readRecords } from './records.ts';
 import { TableProblem, type GridRow, type TableRequest } from './table.ts';
 
@@ -48,6 +49,24 @@ export function findHeader(
       `is ambiguous: both ${delimiterName(first.delimiter)} and ${delimiterName(second.delimiter)} could separate the columns in row ${first.row.number}; set \`delimiter\``,
     );
   return first;
+}
+
+/** A title that is as wide as the table passes for its header, unless the pipeline names a column. */
+export function titleWarnings(
+  header: GridRow,
+  [first, ...rest]: readonly GridRow[],
+  request: TableRequest,
+): string[] {
+  if (knownNames(request).size > 0 || first === undefined || rest.length < 2) return [];
+  const isNumber = (cell: string): boolean =>
+    (readNumber(cell, '.') ?? readNumber(cell, ',')) !== undefined;
+  const namesNumbers =
+    first.cells.every((cell) => cell !== '' && !isNumber(cell)) &&
+    first.cells.some((_, at) => rest.every(({ cells }) => isNumber(cells[at]!)));
+  if (!namesNumbers) return [];
+  return [
+    `is read with row ${header.number} as its header, but row ${first.number} looks like one too; declare one of the table's columns in \`columns\``,
+  ];
 }
 
 function byNames(candidates: readonly Candidate[], request: TableRequest): Candidate[] | undefined {

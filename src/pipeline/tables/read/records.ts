@@ -11,6 +11,7 @@ export interface Records {
   /** The rows that have a value, up to the first syntax error. */
   readonly rows: readonly GridRow[];
   readonly problem?: TableProblem;
+  readonly warning?: string | undefined;
 }
 
 /**
@@ -21,6 +22,10 @@ export function readRecords(text: string, delimiter: string, rowsMax: number, wi
   // The parser builds a costly error for each row whose width differs from that of the first.
   const padding = width > 1 ? [delimiter.repeat(width - 1)] : [];
   const rows: GridRow[] = [];
+  const isBorder = (character?: string): boolean => character === delimiter || character === '\n';
+  const joinsRows = (cell: string): boolean =>
+    isBorder(cell[0]) && isBorder(cell.at(-1)) && cell.includes('\n');
+  let warning: string | undefined;
   try {
     parse([...padding, text].join('\n'), {
       delimiter,
@@ -35,6 +40,8 @@ export function readRecords(text: string, delimiter: string, rowsMax: number, wi
       on_record(record: string[], info) {
         const cells = record.map((cell) => cell.trim());
         const number = info.records + info.empty_lines - padding.length;
+        if (record.some(joinsRows))
+          warning ??= `has a lone quote in row ${number}, which joins the next lines to that row; if it is a ditto mark, repeat the value instead`;
         // The cell after the limit holds the rest of the row, which may be only empty columns.
         if (cells[TABLE_COLUMNS_MAX]?.replaceAll(delimiter, '') === '')
           cells[TABLE_COLUMNS_MAX] = '';
@@ -45,7 +52,7 @@ export function readRecords(text: string, delimiter: string, rowsMax: number, wi
         return null;
       },
     });
-    return { rows };
+    return { rows, warning };
   } catch (error) {
     if (error instanceof EnoughRows) return { rows };
     if (!(error instanceof CsvError)) throw error;
