@@ -3,6 +3,7 @@ import test from 'node:test';
 import { holdEffects } from '../../../src/core/cell/lost-history.ts';
 import { statusAt } from '../../../src/core/cell/notifications/statuses.ts';
 import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { queuedBehind } from '../../../src/core/cell/state/trigger-runs.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
@@ -394,4 +395,35 @@ test('a run that a restore holds sets no status unless it is resumed', () => {
   assert.deepEqual(states(), ['running']);
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.deepEqual(states(), ['cancelled']);
+});
+
+test('a resumed run leaves the status to a newer run of its commit', () => {
+  const ci = new Following();
+  const { cell, server } = ci;
+  const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
+  cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
+  ci.follow({ tokenSecret: 'TOKEN' });
+  server.outcome = () => pipeline('allow', true);
+  const revision = server.push(branch('b'));
+  holdEffects(cell.state, 'restore', ci.wall);
+  ci.work().hasRuns('b paused');
+  cell.now += 1000;
+  const { name, id: row, version } = ci.view();
+  cell.apply({
+    type: 'build',
+    wall: ci.wall,
+    name,
+    row,
+    version,
+    revision,
+    previous: '',
+    manual: { id: 'again', event: 'push', hasOwnParams: false },
+    outcome: 'run',
+    spec: encodeStoredRun(spec([module('a')])),
+    overlap: 'allow',
+    detail: '',
+  });
+  cell.apply({ type: 'runPause', run: ci.runs[0]!.number, on: false, reason: '' });
+  const [key] = cell.state.tables.commitStatuses.rows.keys();
+  assert.equal(statusAt(cell.state, key!)!.runId, ci.runs[1]!.runId);
 });

@@ -144,7 +144,7 @@ function pendingOf(run: RunRecord): RunStatus {
 
 /**
  * Makes a new run the one that speaks for its ref.
- * @param wasHeld Whether a restore has held it until now. A duplicate may have spoken for it.
+ * @param wasHeld Whether a restore has held it until now. A duplicate or a newer run goes first.
  */
 export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = false): void {
   const { occasion, trigger } = run.spec;
@@ -157,7 +157,10 @@ export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = fal
   const runs = row ? runsIn(row) : [];
   const before = runs.find((one) => one.revision.ref === revision.ref);
   if (role === 'approval' && before !== undefined && before.role !== 'approval') return;
-  if (wasHeld && before && [before.request, ...before.earlier].includes(requestOf(run))) return;
+  if (wasHeld && before) {
+    const isOlder = before.role === 'pipeline' && run.submittedAt < before.submittedAt;
+    if (isOlder || [before.request, ...before.earlier].includes(requestOf(run))) return;
+  }
   const earlier = before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [];
   const own = { ...pendingOf(run), earlier };
   const context = { trigger: trigger.name, event, target };
