@@ -51,6 +51,7 @@ const refSchema = z.object({
     .object({ hidden: z.string(), system: z.string() })
     .optional()
     .describe('Names the hidden files and system files that were skipped.'),
+  sidecar: z.string().optional().describe('The path of an index or header beside a listed file.'),
 });
 
 export const resultsSchema = z.array(

@@ -59,7 +59,7 @@ import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { checkDestinations, withPublishers } from './publishers.ts';
-import { withShareParams } from './share-params.ts';
+import { sidecarWarnings, withShareParams } from './share-params.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -223,7 +223,8 @@ async function compileWith(
   );
   // A run can succeed with the wrong local files, so even a program without `onDoubt` is warned.
   const warn = onDoubt ?? (checkout === undefined ? warnProcess : undefined);
-  const wanted = await findParamFiles(pipeline, resolved, given, { ...options, warn });
+  const sidecars = new Map<string, string>();
+  const wanted = await findParamFiles(pipeline, resolved, given, { ...options, warn, sidecars });
   // Report every error that can be found locally before uploading any files.
   const source =
     (kept ?? sent) === undefined && !isUnfetched
@@ -249,9 +250,10 @@ async function compileWith(
   const numbers = writtenNumbers(pipeline.params, given);
   const { pipeline: expanded, ...shared } = await withShareParams(
     trigger === undefined ? withEmptyTrigger(withGit) : withGit,
-    { params, standIns, numbers, isOnlySeen, warn, place: files.place },
+    { params, standIns, numbers, isOnlySeen, warn, sidecars, place: files.place },
   );
   Object.assign(params, shared.refs);
+  for (const warning of sidecarWarnings(expanded, params, sidecars)) warn?.(warning);
   wanted.push(...shared.wanted);
   checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);

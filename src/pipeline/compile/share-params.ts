@@ -1,5 +1,6 @@
 /** Turns the share paths in `inputs` and `foreach` into file parameters that modules do not see. */
 import { hash } from 'node:crypto';
+import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -14,6 +15,7 @@ import { quote } from '../text/problems.ts';
 import { listShare, type Lister } from '../files/share-files.ts';
 import type { ShareLiteral } from '../fields/share-literal.ts';
 import { parseTemplate } from '../expressions/syntax.ts';
+import { listParamsOf } from './list-params.ts';
 
 type Context = GivenParams & Lister & { readonly numbers: ReadonlyMap<string, string> };
 
@@ -77,6 +79,25 @@ export async function withShareParams(
     modules.push(module);
   }
   return { pipeline: { ...pipeline, params, modules }, refs, wanted };
+}
+
+/** Warns of cached items whose tools may read a file that is not in their cache key. */
+export function sidecarWarnings(
+  pipeline: Pipeline,
+  params: GivenParams['params'],
+  sidecars: ReadonlyMap<string, string>,
+): string[] {
+  if (sidecars.size === 0) return [];
+  return pipeline.modules
+    .filter(({ cache }) => cache)
+    .flatMap((module) =>
+      listParamsOf({ ...pipeline, modules: [module] })
+        .flatMap((param) => sidecars.get(filesOfParam(params, param)?.cid ?? '') ?? [])
+        .map(
+          (sidecar) =>
+            `module ${quote(module.name)} reuses an item's result even if an index or header beside its file changes, such as ${quote(sidecar)}; if the module reads those, list the files in a table with a \`file\` column`,
+        ),
+    );
 }
 
 /** Returns undefined if the path needs a parameter that a preview does not have. */

@@ -29,7 +29,11 @@ export interface LeftOut {
   readonly system: string;
 }
 
-export type ShareListing = FilesRef & { readonly leftOut?: LeftOut };
+export type ShareListing = FilesRef & {
+  readonly leftOut?: LeftOut;
+  /** The path of an index or header beside one of a tree's files, whose stamp does not cover it. */
+  readonly sidecar?: string;
+};
 
 /** Looks at shares through any node that has them. It throws if no such node answers. */
 export interface ShareAccess {

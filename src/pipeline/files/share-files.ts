@@ -20,6 +20,8 @@ export interface Lister {
   /** Whether a placeholder will do if there is no node to ask. */
   readonly isOnlySeen?: boolean | undefined;
   readonly warn?: ((warning: string) => void) | undefined;
+  /** Receives the `sidecar` of each listed tree that has one, by the tree's CID. */
+  readonly sidecars?: Map<string, string> | undefined;
 }
 
 /** Whether a path is on a share. A local file or directory that has such a name comes first. */
@@ -54,7 +56,7 @@ export async function listGiven(
 export async function listShare(
   text: string,
   { type, checksum }: Wanted,
-  { place, isOnlySeen, warn }: Lister,
+  { place, isOnlySeen, warn, sidecars }: Lister,
 ): Promise<FilesRef> {
   const refuse = (problem: string): never => {
     throw new FilesProblem(`refers to ${quote(text)}, which ${problem}`);
@@ -72,7 +74,8 @@ export async function listShare(
     await place.shares.list([{ ...share, type: type === 'any' ? 'file' : type, checksum }])
   )[0]!;
   if (!('problem' in found)) {
-    const { leftOut, ...ref } = found;
+    const { leftOut, sidecar, ...ref } = found;
+    if (sidecar !== undefined) sidecars?.set(ref.cid, sidecar);
     for (const notice of leftOut ? noticesOf(leftOut, refuse) : [])
       warn?.(`${quote(text)} ${notice}`);
     return ref;

@@ -73,7 +73,7 @@ export async function findParamFiles(
   pipeline: Pick<Pipeline, 'params' | 'origin'>,
   params: Readonly<Record<string, Json>>,
   given: Readonly<Record<string, Json>>,
-  { place, directory = process.cwd(), isOnlySeen, warn }: FileOptions & Lister,
+  { place, directory = process.cwd(), isOnlySeen, warn, sidecars }: FileOptions & Lister,
 ): Promise<ParamFiles[]> {
   const wanted: ParamFiles[] = [];
   const problems: { param: string; message: string; hint: string }[] = [];
@@ -86,7 +86,8 @@ export async function findParamFiles(
     try {
       const files = readGivenFiles(value, type)!;
       const base = isDefault ? pipeline.origin.directory : directory;
-      const ref = await listGiven(files, { type, checksum }, base, { place, isOnlySeen, warn });
+      const lister = { place, isOnlySeen, warn, sidecars };
+      const ref = await listGiven(files, { type, checksum }, base, lister);
       wanted.push({
         param,
         type,

@@ -99,6 +99,18 @@ test('names what it leaves out, such as the recycle bin of a NAS [full]', { skip
   await assert.rejects(list('*.ini'), /matches no files; it leaves out system files: `desktop/);
 });
 
+test('names an index beside the selected files [full]', { skip }, async (t) => {
+  const { shares } = open(t, { lab: directory(t, ['in/a.bam', 'in/b.bam', 'in/b.bam.bai']) });
+  const queries = ['in/*.bam', 'in/a*'].map(
+    (path) => ({ name: 'lab', path, type: 'files', checksum: false }) as const,
+  );
+  const listed = await shares.request('lab', { type: 'list', queries });
+  assert.deepEqual(
+    listed.map((one) => 'tree' in one && one.tree.sidecar),
+    ['in/b.bam.bai', undefined],
+  );
+});
+
 test('a stamp follows the file, and not the path of the mount [full]', { skip }, async (t) => {
   const root = directory(t, ['a', 'b']);
   const { list } = open(t, { lab: root });

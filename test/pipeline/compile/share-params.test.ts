@@ -94,3 +94,32 @@ modules: { m: { run: m, inputs: { P: '\${{ params.p }}', Q: 'share:a/q/*' } } }`
   ]);
   await assert.rejects(warnings('send'), /`send` does not apply to shares/);
 });
+
+test('warns of an index beside the files of a cached foreach', async () => {
+  const text = `params: { p: { type: files, default: 'share:a/p/*.bam' } }
+modules:
+  literal: { run: m, cache: true, foreach: 'share:a/q/*.bam' }
+  param: { run: m, cache: true, foreach: '\${{ params.p }}' }
+  uncached: { run: m, foreach: 'share:a/q/*.bam' }
+  plain: { run: m, cache: true, foreach: 'share:a/q/*.txt' }`;
+  const list: ShareAccess['list'] = async (queries) =>
+    queries.map(({ name, path }) => ({
+      kind: 'tree',
+      cid: cidOfText(path),
+      name: '',
+      size: 1,
+      count: 1,
+      share: { name, path: '', patterns: [path] },
+      ...(path.endsWith('.bam') && { sidecar: `${path[0]}/x.bai` }),
+    }));
+  const files = async () => [{ path: 'x', cid: cidOfText(''), size: 1, executable: false }];
+  const place = { shares: { list }, files } as unknown as BlobPlace;
+  const warnings: string[] = [];
+  const pipeline = await loadPipeline({ text, directory: null });
+  const spec = await compileRun(pipeline, {}, { place, onDoubt: (one) => void warnings.push(one) });
+  assert.deepEqual(
+    warnings.map((one) => one.match(/`.*?`/g)!.slice(0, 2).join(' ')),
+    ['`literal` `q/x.bai`', '`param` `p/x.bai`'],
+  );
+  assert.doesNotMatch(JSON.stringify(spec), /sidecar/);
+});

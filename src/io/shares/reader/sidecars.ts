@@ -23,6 +23,7 @@ export class Sidecars {
   of(file: string): string[] {
     const { dir, base, name } = posix.parse(file);
     const byStem = getOrCreate(this.#directories, dir, () => this.#list(dir));
+    if (byStem !== 'denied' && byStem.size === 0) return [];
     const names = new Set(
       [base, name].flatMap((stem) =>
         byStem === 'denied' ? SPELLINGS.map((one) => `${stem}.${one}`) : (byStem.get(stem) ?? []),

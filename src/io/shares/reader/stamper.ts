@@ -91,8 +91,21 @@ export class Stamper {
     const size = files.reduce((sum, file) => sum + file.size, 0);
     // Permissions depend on how a node mounts the share, so they are not recorded.
     const list = encodeTree(files.map((file) => ({ ...file, executable: false })));
-    const rest = hidden + system === '' ? {} : { leftOut: { hidden, system } };
+    const sidecar = await this.#firstSidecar(base, files);
+    const rest = {
+      ...(hidden + system !== '' && { leftOut: { hidden, system } }),
+      ...(sidecar !== undefined && { sidecar }),
+    };
     return { tree: { kind: 'tree', name: '', size, count: files.length, share, ...rest }, list };
+  }
+
+  async #firstSidecar(base: string, files: readonly StampedFile[]): Promise<string | undefined> {
+    for (const { path } of files) {
+      await this.#view.pause();
+      const [sidecar] = this.#sidecars.of(below(base, path));
+      if (sidecar !== undefined) return sidecar;
+    }
+    return undefined;
   }
 
   async #select({ path, patterns = [''] }: ShareFiles): Promise<Selection> {
