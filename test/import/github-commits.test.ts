@@ -180,3 +180,36 @@ test('a field that Skein lacks refuses a scheduled build only if a schedule has 
   assert.equal(await variables(reading(''), facts, ['GITHUB_EVENT_NAME']), 'schedule');
   await assert.rejects(compiled(reading(' || github.event.schedule'), facts), /github_event_name/);
 });
+
+const fallingBack = (field: string): string => `'\${{ github.event.${field} || github.sha }}'`;
+
+test('a fallback does not hide a field that GitHub sends for a followed commit', async () => {
+  const on = '{ push: { branches: [main] }, pull_request: null }';
+  const step = `{ run: make, if: "github.event_name != 'push'" }`;
+  for (const field of ['pull_request.base.sha', 'pull_request.labels.*.name', 'action']) {
+    const yaml = imported(`${on}\nenv: { A: ${fallingBack(field)} }`, step);
+    await assert.rejects(compiled(yaml, REVIEW), /github_pull_request_fallbacks/);
+    await compiled(yaml, REVIEW, { github_pull_request_fallbacks: 'true' });
+    await assert.rejects(compiled(yaml, REVIEW, { github_pull_request_fallbacks: 'false' }));
+    for (const facts of [MAIN, { branch: 'fix' }, { ...MAIN, event: 'schedule' } as const])
+      await compiled(yaml, facts);
+  }
+  const manual = '{ push: null, workflow_dispatch: { inputs: { to: {} } } }';
+  const yaml = imported(`${manual}\nenv: { A: ${fallingBack('before')} }`);
+  for (const facts of [MAIN, TAG])
+    await assert.rejects(compiled(yaml, facts), /github_push_fallbacks/);
+  assert.equal(await variables(yaml, { branch: 'main' }, ['A']), 'a'.repeat(40));
+  const reusable = imported(
+    `{ workflow_call: null }\nenv: { A: ${fallingBack('pull_request.base.sha')} }`,
+  );
+  await assert.rejects(compiled(reusable, REVIEW), /github_pull_request_fallbacks/);
+  await compiled(reusable, MAIN);
+});
+
+test("a fallback applies in a concurrency group, and for another event's field", async () => {
+  for (const key of [
+    `concurrency: ${fallingBack('pull_request.head.label')}`,
+    `env: { A: ${fallingBack('issue.number')} }`,
+  ])
+    await compiled(imported(`[push, pull_request, issues]\n${key}`), REVIEW);
+});

@@ -24,7 +24,7 @@ export function readConcurrency(
   const node = at(root, 'concurrency');
   const written = node && groupOf(node, scope.notes);
   if (written === undefined) return undefined;
-  const name = scope.template(written, LIMITS)?.trim();
+  const name = scope.template(written, { ...LIMITS, isGroup: true })?.trim();
   const [cancels, queue] = [at(node, 'cancel-in-progress'), at(node, 'queue')];
   const isCancelling = cancels && scope.setting(cancels, 'boolean', LIMITS);
   const settings: Record<string, YamlValue> = {};

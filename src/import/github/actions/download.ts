@@ -10,6 +10,7 @@ import { needOf } from '../../expression-text.ts';
 import { STEPS_PER_EXPANSION } from '../../limits.ts';
 import { at, entriesOf, has, subtreeText, textAt, textsOf } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
+import { declaredEvents } from '../expressions/events.ts';
 import { actionNameOf, ALL_NEEDS, STATUS, stepsOf, type ActionCall } from './action-call.ts';
 import { masked, pathOf, segmentsOf, shellWord } from './paths.ts';
 import { ARTIFACTS_DIRECTORY, ARTIFACTS_OUTPUT, UPLOAD } from './upload.ts';
@@ -104,8 +105,7 @@ function findProducers(call: ActionCall, key: string, wanted: string): Producer[
   const producers = all.filter(({ id }) => id === own.id || upstream.has(id));
   const crossesWorkflows =
     [...upstream].some((id) => has(jobs.get(id), 'uses')) ||
-    textsOf(at(root, 'on')).includes('workflow_call') ||
-    entriesOf(at(root, 'on')).some((entry) => entry.key === 'workflow_call');
+    declaredEvents(root).includes('workflow_call');
   if (producers.length === 0) call.refuse(key, 'matches no upload of an earlier job', BY_HAND);
   else if (key === 'pattern' && crossesWorkflows)
     call.refuse(key, 'may match artifacts of a called or calling workflow', BY_HAND);

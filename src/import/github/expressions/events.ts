@@ -2,18 +2,27 @@
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { entriesOf, peek, textsOf } from '../../yaml-access.ts';
 
+/** The test for each event in a followed repository, which can give any workflow a schedule. */
+export const FOLLOWED = {
+  workflow_dispatch: "git.event == 'manual'",
+  schedule: "git.event == 'schedule'",
+  pull_request: "git.event == 'pull-request'",
+  push: "git.event == 'push' || git.event == 'tag'",
+};
+
+export function declaredEvents(root: InputNode): readonly string[] {
+  const on = peek(root, 'on');
+  return on?.kind === 'map' ? entriesOf(on).map(({ key }) => key) : textsOf(on);
+}
+
 /** Returns the workflow's events. The first is the one that a plain `skein run` stands for. */
 export function eventsOf(root: InputNode): readonly string[] {
-  const on = peek(root, 'on');
-  const names = on?.kind === 'map' ? entriesOf(on).map(({ key }) => key) : textsOf(on);
   // A called workflow has the event of its caller.
-  const own = names.filter((name) => name !== 'workflow_call');
+  const own = declaredEvents(root).filter((name) => name !== 'workflow_call');
   // Inputs take effect only on a dispatch, so a run that can be given inputs is one.
-  const hasInputs = entriesOf(peek(on, 'workflow_dispatch', 'inputs')).length > 0;
-  const preferred = hasInputs ? [] : ['push'];
-  const usual = [...preferred, 'workflow_dispatch', 'pull_request'].find((name) =>
-    own.includes(name),
-  );
+  const hasInputs = entriesOf(peek(root, 'on', 'workflow_dispatch', 'inputs')).length > 0;
+  const preferred = [...(hasInputs ? [] : ['push']), 'workflow_dispatch', 'pull_request'];
+  const usual = preferred.find((name) => own.includes(name));
   return [...new Set([usual ?? own[0] ?? 'push', ...own])];
 }
 
@@ -42,13 +51,8 @@ export function mayHave(event: string, key: string): boolean {
 
 /** Returns the parameter type of a payload field, by its last name. */
 export function fieldType(name: string): 'boolean' | 'integer' | 'string' {
-  if (
-    /^(?:archived|created|deleted|draft|forced|fork|is_template|locked|maintainer_can_modify|mergeable|merged|prerelease|private)$/.test(
-      name,
-    )
-  )
-    return 'boolean';
-  return /^(?:additions|changed_files|deletions|number|run_attempt|run_number)$/.test(name)
-    ? 'integer'
-    : 'string';
+  const flags =
+    /^(?:archived|created|deleted|draft|forced|fork|is_template|locked|maintainer_can_modify|mergeable|merged|prerelease|private)$/;
+  const counts = /^(?:additions|changed_files|deletions|number|run_attempt|run_number)$/;
+  return flags.test(name) ? 'boolean' : counts.test(name) ? 'integer' : 'string';
 }

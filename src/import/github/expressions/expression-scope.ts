@@ -6,11 +6,12 @@ import {
 } from '../../../pipeline/expressions/syntax.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
+import { PRECEDENCE } from '../../conditions/printer.ts';
 import { oneLine, type Notes } from '../../notes.ts';
 import { attempt, Untranslatable } from '../../untranslatable.ts';
 import { markRead, readEntries, textOf, type YamlValue } from '../../yaml-access.ts';
 import { translateScript, type Script } from './script.ts';
-import { call, concatenated, hasFallback, tested, valueText, type Term } from './term.ts';
+import { call, concatenated, tested, valueText, type Term } from './term.ts';
 import {
   readable,
   templateOf,
@@ -23,6 +24,8 @@ import {
 export interface Limits {
   /** The pipeline contexts that the key may read. By default, these are all of the scope. */
   readonly contexts?: readonly string[];
+  /** Whether the value only names a concurrency group, for which a fallback is good enough. */
+  readonly isGroup?: boolean;
 }
 
 export interface Surroundings {
@@ -149,23 +152,18 @@ export class Scope {
   script(node: InputNode, text: string, shell: string): Script {
     const marked = (expression: string): string =>
       `UNTRANSLATED(${expression.replaceAll(/\$\{\{|\0/g, '')})`;
-    const script = this.#reporting(
-      node,
-      () => {
-        const parts = translateTemplate(text, this.#surroundings.resolve, (error, expression) => {
-          this.#report(node, expression, error);
-          return marked(expression);
-        });
-        this.#accept(parts, node, {});
-        return translateScript(
-          parts.map((part) =>
-            typeof part !== 'string' && part.isLiteral ? valueText(part.values[0]!) : part,
-          ),
-          shell,
-        );
-      },
-      text,
-    );
+    const translate = (): Script => {
+      const parts = translateTemplate(text, this.#surroundings.resolve, (error, expression) => {
+        this.#report(node, expression, error);
+        return marked(expression);
+      });
+      this.#accept(parts, node, {});
+      const plain = parts.map((part) =>
+        typeof part !== 'string' && part.isLiteral ? valueText(part.values[0]!) : part,
+      );
+      return translateScript(plain, shell);
+    };
+    const script = this.#reporting(node, translate, text);
     for (const value of script?.splitValues ?? [])
       this.notes.info(
         node,
@@ -195,7 +193,8 @@ export class Scope {
       readable(() => parseStepCondition(text));
     }
     for (const term of terms)
-      for (const [effect, isTested] of term.effects) effect(node, isTested || !hasFallback(term));
+      for (const [effect, isTested] of term.effects)
+        effect(node, isTested || term.precedence !== PRECEDENCE['||'], limits.isGroup);
   }
 
   #reporting<T>(node: InputNode, translate: () => T, text = textOf(node)): T | undefined {

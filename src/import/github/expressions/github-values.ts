@@ -9,7 +9,7 @@ import type { Notes } from '../../notes.ts';
 import { Untranslatable } from '../../untranslatable.ts';
 import { peek, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
 import { namedEntries } from '../typed-values.ts';
-import { eventsOf, fieldType, isForTags, mayHave } from './events.ts';
+import { declaredEvents, eventsOf, fieldType, FOLLOWED, isForTags, mayHave } from './events.ts';
 import {
   BOOLEAN,
   call,
@@ -207,11 +207,27 @@ export class GithubValues {
   }
 
   #absent(term: Term, written: string, key: string): Term {
-    return withEffect(term, (node, isNeeded) => {
+    return withEffect(term, (node, isNeeded, isGroup) => {
       if (isNeeded) this.#missing.set(written, key);
+      else if (!isGroup) this.#guardFallback(node, written, key);
       const what = `${quote(written)} is empty, as for the event ${this.events[0]}`;
       if (term.isLiteral) this.#notes.info(node, what, 'add a parameter to supply it');
     });
+  }
+
+  /** Refuses a followed commit for which GitHub sends the field. A push rarely has a `base_ref`. */
+  #guardFallback(node: InputNode, written: string, key: string): void {
+    const event = ['action', 'number', 'pull_request'].includes(key) ? 'pull_request' : 'push';
+    const mayOccur = declaredEvents(this.#root).some(
+      (on) => on === event || on === 'workflow_call',
+    );
+    if (!mayOccur || !mayHave(event, key) || key === 'base_ref') return;
+    const name = `github_${event}_fallbacks`;
+    const description = `Accepts the fallbacks for fields that Skein lacks, such as ${written}`;
+    const unlessFollowed = `\${{ !(${FOLLOWED[event]}) || null }}`;
+    this.#params.set(name, { type: 'boolean', default: unlessFollowed, enum: [true], description });
+    const what = `a followed ${event} is refused, because it lacks ${quote(written)}`;
+    this.#notes.info(node, what, `to use the fallback, give ${name} the default true`);
   }
 
   #param(written: string, type = 'string', isOptional = false): Term {
@@ -230,14 +246,12 @@ export class GithubValues {
     return withEffect({ ...reference(`params.${name}`, known), isText }, (node) => {
       if (this.#params.has(name)) return;
       this.#params.set(name, spec);
+      const source = written === EVENT ? 'the event of a plain run' : 'read from the checkout';
       const [kind, advice] = isOptional
         ? [`optional parameter ${name}`, `it is empty, as for the event ${this.events[0]}`]
         : fallback === undefined
           ? [`required parameter ${name}`, `pass -p ${name}=VALUE, or give it a default`]
-          : [
-              `parameter ${name}`,
-              `it is ${fallback.startsWith('$') ? 'read from the checkout' : 'the event of a plain run'} unless you pass -p ${name}=VALUE`,
-            ];
+          : [`parameter ${name}`, `it is ${source} unless you pass -p ${name}=VALUE`];
       const tags =
         written === 'github.ref' && !this.checkoutRef.includes(TAG_REF)
           ? '. On a branch it is never the tag of the commit: for that, check out the tag'
@@ -261,10 +275,9 @@ export class GithubValues {
     const name = written.toUpperCase();
     if (!/^[A-Z_]\w*$/.test(name)) throw unsupported(`secrets.${written}`);
     const term = textReference(`secrets.${name}`, { ...UNKNOWN, origin: 'secret' });
+    const what = `the secret ${name} is not imported`;
     const advice = `run \`skein secret set ${name}\``;
-    return withEffect(term, (node) =>
-      this.#notes.info(node, `the secret ${name} is not imported`, advice),
-    );
+    return withEffect(term, (node) => this.#notes.info(node, what, advice));
   }
 
   runner(name: string): Term {
@@ -339,15 +352,12 @@ function knownInput(input: InputNode): Known {
 }
 
 export function unsupported(written: string): Untranslatable {
-  return new Untranslatable(
-    `a pipeline has no equivalent of ${quote(written)}`,
-    'add a parameter for the value that you need',
-  );
+  const reason = `a pipeline has no equivalent of ${quote(written)}`;
+  return new Untranslatable(reason, 'add a parameter for the value that you need');
 }
 
 /** Returns null for a name that does not exist, as GitHub does, with a note. */
 export function empty(notes: Notes, written: string, reason: string): Term {
-  return withEffect(constant(null), (node) => {
-    notes.info(node, `${quote(written)} is always empty, because ${reason}`, 'check the name');
-  });
+  const what = `${quote(written)} is always empty, because ${reason}`;
+  return withEffect(constant(null), (node) => notes.info(node, what, 'check the name'));
 }

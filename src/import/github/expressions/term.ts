@@ -28,9 +28,9 @@ export type Origin = (typeof ORIGINS)[number];
 
 /**
  * What must happen if an expression ends up in the pipeline, such as declaring a parameter.
- * @param isNeeded Whether a value that is wrongly empty would change what runs.
+ * @param isNeeded Whether the value is tested, or has no fallback with `||`.
  */
-export type Effect = (node: InputNode, isNeeded: boolean) => void;
+export type Effect = (node: InputNode, isNeeded: boolean, isGroup?: boolean) => void;
 
 export interface Known {
   /** Every possible value if the origin is `file`, and otherwise some examples. */
@@ -112,17 +112,11 @@ const ACTIVITY = 'translating its expressions';
 
 function combined({ text, precedence }: Printed, known: Known, parts: readonly Term[]): Term {
   const effects = new Map<Effect, boolean>();
-  for (const part of parts)
-    for (const [effect, isTested] of part.effects)
-      effects.set(effect, isTested || effects.get(effect) === true);
+  for (const [effect, isTested] of parts.flatMap((part) => [...part.effects]))
+    effects.set(effect, isTested || effects.get(effect) === true);
   chargePipeline(text.length + effects.size + known.values.length, ACTIVITY);
   const reads = new Set(parts.flatMap((part) => [...part.reads]));
   return { text, precedence, values: known.values, origin: known.origin, reads, effects };
-}
-
-/** Whether the expression has the form `a || b`, which allows for a missing value. */
-export function hasFallback({ precedence }: Term): boolean {
-  return precedence === PRECEDENCE['||'];
 }
 
 /** Marks the values that an expression reads as deciding what runs. */
@@ -150,9 +144,7 @@ export function logical(operator: Operator, terms: readonly Term[]): Term {
     const falsy = origin === 'file' ? values.filter((value) => !value) : [null, '', false, 0];
     return { values: falsy, origin: 'file' };
   });
-  const parts = terms.map((term, index) =>
-    operator === '&&' && index < terms.length - 1 ? tested(term) : term,
-  );
+  const parts = operator === '&&' ? [...terms.slice(0, -1).map(tested), ...terms.slice(-1)] : terms;
   const term = combined(printJunction(operator, terms), either(...results), parts);
   return operator === '&&' ? { ...term, conjuncts: terms } : term;
 }

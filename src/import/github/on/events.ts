@@ -7,7 +7,7 @@ import { quote } from '../../../pipeline/text/problems.ts';
 import { allOf } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
-import { eventsOf as eventNames } from '../expressions/events.ts';
+import { eventsOf as eventNames, FOLLOWED } from '../expressions/events.ts';
 import type { Scope } from '../expressions/expression-scope.ts';
 import { leaveOut, mapAt, scalarsAt, shown } from '../typed-values.ts';
 import { readCommitEvents } from './commits.ts';
@@ -20,13 +20,6 @@ const CALL = 'workflow_call';
 const REVIEWS = ['pull_request', 'pull_request_target', 'merge_group'];
 /** The activities of a review event that check new code. */
 const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
-/** The test for each event in a followed repository, which can give any workflow a schedule. */
-const FOLLOWED = {
-  [DISPATCH]: "git.event == 'manual'",
-  schedule: "git.event == 'schedule'",
-  pull_request: "git.event == 'pull-request'",
-  push: "git.event == 'push' || git.event == 'tag'",
-};
 
 export interface Events {
   readonly schedule: InputNode | undefined;
