@@ -213,3 +213,13 @@ test("a fallback applies in a concurrency group, and for another event's field",
   ])
     await compiled(imported(`[push, pull_request, issues]\n${key}`), REVIEW);
 });
+
+test("a schedule is left out if its runs would see a pull request's branches", () => {
+  for (const event of ['pull_request', 'pull_request_target']) {
+    const on = `{ ${event}: null, schedule: [{ cron: 0 3 * * * }] }`;
+    for (const step of [`{ run: a, if: "github.head_ref == ''" }`, '{ run: a $GITHUB_BASE_REF }'])
+      assert.doesNotMatch(imported(on, step), /overlap: allow/);
+    const grouped = `${on}\nconcurrency: '\${{ github.head_ref || github.run_id }}'`;
+    assert.match(imported(grouped), /overlap: allow/);
+  }
+});

@@ -70,7 +70,7 @@ const FROM_CHECKOUT: Readonly<Record<string, string>> = {
 export class GithubValues {
   /** The workflow's events, starting with the default. */
   readonly events: readonly string[];
-  /** Whether the workflow reads `github.event_name`. Other values also declare its parameter. */
+  /** Whether the workflow depends on the event's name. Other values also declare its parameter. */
   readsEvent = false;
   /** The expression over `git` for the full name of the branch or tag. */
   readonly checkoutRef: string;
@@ -163,8 +163,11 @@ export class GithubValues {
     }
   }
 
+  /** If a plain run is a pull request, it has branches that a scheduled run must not see. */
   #branch(written: string): Term {
-    return [...this.#param(EVENT).effects.keys()].reduce(withEffect, this.#param(written));
+    const isReview = this.events[0]!.startsWith('pull_request');
+    const term = [...this.#param(EVENT).effects.keys()].reduce(withEffect, this.#param(written));
+    return withEffect(term, (_, __, isGroup) => void (this.readsEvent ||= isReview && !isGroup));
   }
 
   #payload(path: readonly string[], isContainer: boolean): Term {
