@@ -180,7 +180,10 @@ test('limits.md lists the user-facing limits', async () => {
     for (const [, words = '', group = '', name = ''] of marked) {
       assert.ok(Object.hasOwn(limitGroups, group), `${file}: ${name}: no group ${group}`);
       const value = values[name];
-      assert.ok(typeof value === 'number', `${file}: @limit must mark an exported number: ${words}`);
+      assert.ok(
+        typeof value === 'number',
+        `${file}: @limit must mark an exported number: ${words}`,
+      );
       const meaning = words
         .replaceAll(/\n\s*\*/g, ' ')
         .replaceAll(/\s+/g, ' ')
