@@ -109,12 +109,28 @@ test('reads thousands in a column of integers, if they cannot be decimals', () =
       [1200, 35_000],
     );
   assert.throws(() => read('id,n\na,1.200', request), /not an integer/);
+  assert.throws(() => read('id;n\na;1.200\nb;3,000', request), /decimals or thousands/);
+  assert.throws(() => read('id,n\na,"1,0"\nb,n.d.', request), /not a number/);
   assert.throws(() => read('id,n\na,"35,000"', request), /decimals or thousands/);
 });
 
 test('a row with one value is data if its other columns are optional', () => {
   const { rows, warnings } = read('id,depth\na,1\nb,2\n,\nc,', { ...OPTIONAL, used: ['id'] });
   assert.deepEqual([rows.length, warnings], [3, []]);
+});
+
+test('keeps rows that only resemble totals, notes or a header', () => {
+  for (const rows of [
+    'max,1 min,3 mean,2 median,4',
+    'a,2 b,4 sum,6 min,2',
+    'a,2023 b,2024 average,2021',
+    'knn,5 mice,10 mean,',
+    'a,redo b,low \nc, d,ok',
+  ]) {
+    const lines = rows.split(' ');
+    assert.equal(cellsOf(['sample,n', ...lines].join('\n'), SAMPLE).length, lines.length);
+  }
+  assert.deepEqual(read('id,dose\ncontrol,NA\na,1\nb,2', NO_NAMES).warnings, []);
 });
 
 const doubts: [string, string, RegExp, Partial<TableRequest>?][] = [

@@ -74,7 +74,8 @@ export function readColumn(
     report((text) => differs(text) && (grid.delimiter !== ',' || text.includes(',')), why);
   } else if (given === undefined && mark !== usual) {
     // One cell with a mistyped mark must not multiply the others by 1,000.
-    const isGrouped = (text: string): boolean => text.includes(otherMark(mark));
+    const isGrouped = (text: string): boolean =>
+      text.includes(otherMark(mark)) && readNumber(text, mark) !== undefined;
     if (!texts.filter(isGrouped).some(evidentMark)) report(isGrouped, why, usual ? refuse : warn);
   }
   return texts.map((text, row) => {
@@ -95,7 +96,7 @@ function markOfIntegers(
   texts: readonly string[],
   usual: DecimalMark | undefined,
 ): DecimalMark | undefined {
-  if (usual === undefined) return undefined;
+  if (usual === undefined || texts.some((text) => text.includes(usual))) return undefined;
   const values = texts.map((text) => readNumber(text, otherMark(usual)) ?? 0);
   return values.every(Number.isInteger) ? undefined : usual;
 }

@@ -8,6 +8,7 @@ import { TableProblem, type GridRow, type TableRequest } from './table.ts';
 
 /** The header is among this many rows at the top, not counting empty ones. */
 const TOP_ROWS = 100;
+const NO_VALUE = /^(?:-*|n[./]?[ad]\.?|nan|none|null)$/i;
 
 export interface Header {
   readonly delimiter: string;
@@ -61,7 +62,7 @@ export function titleWarnings(
   const isNumber = (cell: string): boolean =>
     (readNumber(cell, '.') ?? readNumber(cell, ',')) !== undefined;
   const namesNumbers =
-    first.cells.every((cell) => cell !== '' && !isNumber(cell)) &&
+    first.cells.every((cell) => !NO_VALUE.test(cell) && !isNumber(cell)) &&
     first.cells.some((_, at) => rest.every(({ cells }) => isNumber(cells[at]!)));
   if (!namesNumbers) return [];
   return [
