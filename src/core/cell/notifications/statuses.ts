@@ -19,6 +19,7 @@ import type { Build } from '../../../records/automation/repository.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { isHeldByRestore } from '../state/trigger-runs.ts';
 import { resultOf } from '../occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { trustedName } from '../secrets/trust.ts';
@@ -216,8 +217,8 @@ function runsLeftOut(
     const { trigger: owner, build } = run.spec.occasion ?? {};
     if (owner !== trigger || build?.event !== event) continue;
     const { commit, ref } = build.revision;
-    if (commit !== revision.commit || build.role === 'approval' || build.hasOwnParams === true)
-      continue;
+    if (commit !== revision.commit || build.role === 'approval') continue;
+    if (build.hasOwnParams === true || isHeldByRestore(state, run)) continue;
     if (run.submittedAt >= (latest.get(ref)?.submittedAt ?? 0)) latest.set(ref, run);
   }
   for (const one of kept) latest.delete(one.revision.ref);
