@@ -95,7 +95,7 @@ export function sidecarWarnings(
         .flatMap((param) => sidecars.get(filesOfParam(params, param)?.cid ?? '') ?? [])
         .map(
           (sidecar) =>
-            `module ${quote(module.name)} reuses an item's result even if an index or header beside its file changes, such as ${quote(sidecar)}; if the module reads those, list the files in a table with a \`file\` column`,
+            `module ${quote(module.name)} has files with an index or header, such as ${quote(sidecar)}; a change to those repeats a cached item only if they are in \`inputs\`, or if the files come from a table`,
         ),
     );
 }
