@@ -51,7 +51,8 @@ export class Developers {
   /** Force-pushes an earlier commit to the default branch. */
   rollBack(): void {
     const recent = this.#forge.pushes.filter(({ ref }) => ref === MAIN).slice(-4, -1);
-    if (recent.length > 0) this.#push(this.#random.pick(recent));
+    // The checker tells pushes apart by identity, and this one has not been delivered yet.
+    if (recent.length > 0) this.#push({ ...this.#random.pick(recent) });
   }
 
   #act(): void {
