@@ -58,7 +58,7 @@ const queuedBuild = struct({
   occasion: text(OCCASION_LENGTH_MAX),
   /** The earliest time at which a cluster could have built it, which matters after a restore. */
   since: time,
-  /** How often it was reported again. What the leader found out before that is outdated. */
+  /** How often it was reported again or merged. What the leader found out before that is outdated. */
   repeats: whole(0, Number.MAX_SAFE_INTEGER),
 });
 export type QueuedBuild = Infer<typeof queuedBuild>;

@@ -302,6 +302,28 @@ test('a merge pauses an older commit that it queues behind a newer one, whatever
   a.work().hasRuns('b', 'd', 'c paused');
 });
 
+test('a merge pauses an older commit, although a force-push has reversed the order on the other side', () => {
+  const a = unpolled();
+  a.server.outcome = () => pipeline('queue', true);
+  const b = split(a);
+  b.push(branch('b')).work().push(branch('c')).work();
+  a.push(branch('d')).work().push(branch('b')).work();
+  handOver(b.cell.state, a.cell);
+  const older = a.runs.find((run) => run.spec.occasion!.subject.commit === 'c')!;
+  assert.equal(older.phase, 'paused');
+});
+
+test('a fetch from before a merge does not repeat a commit that the other side has built', () => {
+  const a = unpolled();
+  const b = split(a.push(branch('a')).work());
+  a.stalled = 'prepare';
+  a.push(branch('b')).work(2);
+  b.push(branch('b')).work().push(branch('a')).work();
+  handOver(b.cell.state, a.cell);
+  a.stalled = undefined;
+  a.work().hasRuns('a', 'b', 'a');
+});
+
 test("a force-push back to the other side's commit runs after a merge", () => {
   const a = unpolled();
   const b = split(a);

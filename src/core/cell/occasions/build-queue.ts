@@ -123,7 +123,11 @@ export function settleRepositories(state: CellState): void {
     updateRepository(state, row, {
       ...(current[0] ?? none),
       source,
-      queue: Array.from(Map.groupBy(entries, ({ id }) => id).values(), ([first]) => first!),
+      // What the leader has fetched so far may be older than what the other cell has built.
+      queue: Array.from(Map.groupBy(entries, ({ id }) => id).values(), (same) => ({
+        ...same[0]!,
+        repeats: Math.max(...same.map(({ repeats }) => repeats)) + 1,
+      })),
       baselines: [...new Set(current.flatMap(({ baselines }) => baselines))],
       caughtUpTo: Math.max(0, ...current.map(({ caughtUpTo }) => caughtUpTo)),
     });

@@ -13,7 +13,7 @@ import { isFired, refOf, triggerIdOf } from '../state/trigger-runs.ts';
 /** Returns `after` for a new build: the builds that no other follows yet, and the latest ones. */
 export function precedingBuilds(state: CellState, trigger: string, ref: string): string[] {
   const runs = buildsOf(state, trigger, ref).toReversed();
-  const followed = new Set(runs.flatMap(afterOf));
+  const followed = new Set([...Map.groupBy(runs, idOf).values()].flatMap(afterAll));
   const ids = runs.map(idOf);
   return [...new Set([...ids.filter((id) => !followed.has(id)), ...ids])].slice(
     0,
@@ -28,9 +28,8 @@ export function pauseOvertaken(state: CellState, imported: RunRecord, events: Ce
   const runs = buildsOf(state, triggerIdOf(imported), ref);
   const byId = Map.groupBy(runs, idOf);
   for (const run of runs.filter(awaitsEffects)) {
-    const older = new Set([idOf(run)]);
-    for (const id of older)
-      for (const next of byId.get(id)?.flatMap(afterOf) ?? []) older.add(next);
+    const older = new Set([idOf(run), ...byId.get(idOf(run))!.flatMap(afterOf)]);
+    for (const id of older) for (const next of afterAll(byId.get(id) ?? [])) older.add(next);
     const newer = runs.find(
       (other) =>
         !older.has(idOf(other)) && commitOf(other) !== commitOf(run) && isAhead(other, run),
@@ -54,6 +53,15 @@ function idOf({ requestKey }: RunRecord): string {
 
 function afterOf({ spec }: RunRecord): readonly string[] {
   return spec.occasion!.build!.after ?? [];
+}
+
+/**
+ * Returns the builds that precede each of these duplicates. They may stand for different pushes of
+ * their commit, and a build that follows one of them need not follow the others.
+ */
+function afterAll(duplicates: readonly RunRecord[]): string[] {
+  const [first = [], ...rest] = duplicates.map(afterOf);
+  return first.filter((id) => rest.every((after) => after.includes(id)));
 }
 
 function commitOf({ spec }: RunRecord): string {
