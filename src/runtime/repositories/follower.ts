@@ -190,7 +190,9 @@ export class Follower {
   ): void {
     const { revision } = attempt.entry;
     const { ref } = revision;
-    if (hasFailed && this.#retries(attempt, listed.problem)) return;
+    // A fork's entry may have displaced a newer one, so it waits for as long as the server is down.
+    const isFork = laneOf(attempt.entry) === 'fork';
+    if (hasFailed && (this.#retries(attempt, listed.problem) || isFork)) return;
     const head = listed.revisions.get(ref) ?? { ref, commit: '' };
     const isListed = listed.parts.includes(partOf(ref));
     this.#settle(attempt, known, {

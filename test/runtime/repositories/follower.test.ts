@@ -124,6 +124,20 @@ test('a fetch that keeps failing blocks no other ref, and ends in a failed run',
   assert.deepEqual(ci.view().repository!.warnings, []);
 });
 
+test("a fork's latest commit outlasts a late delivery during a long outage", () => {
+  const ci = unpolled();
+  ci.server.listError = new Error('down');
+  ci.push(pull('new')).deliver(pull('old'));
+  ci.work(400, 10).hasRuns();
+  assert.match(ci.view().repository!.warnings.join(), /is being retried: down/);
+  ci.server.listError = undefined;
+  ci.work(400, 10);
+  assert.deepEqual(
+    ci.runs.map((run) => run.spec.occasion!.subject.commit),
+    ['new'],
+  );
+});
+
 test('a queued commit outlasts a new leader and an edit', () => {
   const ci = unpolled();
   ci.stalled = 'prepare';
