@@ -14,7 +14,7 @@ import type { Ledger } from '../../ledger.ts';
 import { MAIN, type SimForge } from '../../repositories/forge.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 
-/** Of the results of several refs, a commit shows the first in this list. */
+/** If the refs of a commit have different results, the earliest in this list wins. */
 const PRECEDENCE = ['failed', 'succeeded', 'waiting', 'void'];
 
 export class RepositoryChecker implements Checker {
