@@ -7,7 +7,7 @@ ARG BUILD_IMAGE=${BASE_IMAGE}
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
-COPY .build .build
+COPY scripts scripts
 # The install scripts download a separate Node.js, which only a development machine needs.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./

@@ -107,7 +107,7 @@ test('no file contains a package registry URL or a machine-specific path', () =>
   assert.deepEqual(
     linesWith(
       read('package-lock.json'),
-      /"resolved": "(?!\.build\/|https:\/\/registry\.npmjs\.org\/)/,
+      /"resolved": "(?!scripts\/|https:\/\/registry\.npmjs\.org\/)/,
     ),
     [],
   );
@@ -439,7 +439,7 @@ test('the package includes every program that is launched by file path', () => {
     readFileSync(path.join(root, 'src/programs.ts'), 'utf8').matchAll(/'\.\/(.+\.ts)'/g),
     ([, file = '']) => `src/${file}`,
   );
-  const built = readFileSync(path.join(root, '.build/main.mjs'), 'utf8');
+  const built = readFileSync(path.join(root, 'scripts/main.mjs'), 'utf8');
   assert.ok(programs.length > 0);
   assert.deepEqual(
     programs.filter((file) => !built.includes(`'${file}'`)),

@@ -25,14 +25,14 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: .build/release.sh check "$GITHUB_REF_NAME"
+      - run: scripts/release.sh check "$GITHUB_REF_NAME"
       - run: npm ci
-      - run: .build/release.sh executable
-      - run: .build/release.sh image
+      - run: scripts/release.sh executable
+      - run: scripts/release.sh image
         if: runner.os == 'Linux'
-      - run: .build/release.sh tarball
+      - run: scripts/release.sh tarball
         if: matrix.runner == 'ubuntu-24.04'
-      - run: .build/release.sh wheel
+      - run: scripts/release.sh wheel
         if: matrix.runner == 'ubuntu-24.04'
       - uses: actions/upload-artifact@v6
         with:
@@ -58,7 +58,7 @@ jobs:
           pattern: assets-*
           merge-multiple: true
           path: release/assets
-      - run: .build/release.sh checksums
+      - run: scripts/release.sh checksums
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes 'See CHANGELOG.md.' release/assets/*
         env:
           GH_TOKEN: ${{ github.token }}

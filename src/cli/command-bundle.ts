@@ -39,7 +39,7 @@ function bundledCommand([name, next = '']: readonly string[]): string | undefine
   return name === 'run' && isSelfContained ? name : undefined;
 }
 
-/** The value of a command's own file. `.build/main.mjs` writes its parameter list. */
+/** The value of a command's own file. `scripts/main.mjs` writes its parameter list. */
 type Bundle = (
   module: object,
   require: NodeJS.Require,

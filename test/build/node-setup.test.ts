@@ -24,7 +24,7 @@ function install(t: TestContext, offered: string, binary: string, node = process
   t.after(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, 'npm'), NPM, { mode: 0o755 });
   const env = { PATH: `${cwd}:${process.env['PATH']}`, OFFERED: offered, BINARY: binary };
-  const args = ['-e', "require(process.argv[1])('24.5.0')", join(root, '.build/node-bin-setup')];
+  const args = ['-e', "require(process.argv[1])('24.5.0')", join(root, 'scripts/node-bin-setup')];
   const { status, stderr } = spawnSync(node, args, { cwd, env, encoding: 'utf8' });
   return { status, stderr, hasBinary: existsSync(join(cwd, 'bin/node')) };
 }
@@ -48,7 +48,7 @@ test(
     const { status, stderr } = install(t, '', WORKS, old);
     assert.equal(status, 1);
     assert.match(stderr, /is too old[^]*No matching version\nInstall Node\.js 24/);
-    const check = spawnSync(old, [join(root, '.build/check-node.mjs')], { encoding: 'utf8' });
+    const check = spawnSync(old, [join(root, 'scripts/check-node.mjs')], { encoding: 'utf8' });
     assert.equal(check.status, 1);
     assert.match(check.stderr, /Run `npm ci`/);
   },

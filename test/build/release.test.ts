@@ -19,7 +19,7 @@ import { plainEnvironment } from '../support/environment.ts';
 
 const root = join(import.meta.dirname, '../..');
 const PYPROJECT = 'clients/python/pyproject.toml';
-const COMMIT = `node -p 'require("./.build/commit.mjs").commitOf(".")'`;
+const COMMIT = `node -p 'require("./scripts/commit.mjs").commitOf(".")'`;
 
 function needs(...programs: readonly string[]): { skip: string | false } {
   const missing = programs.find((program) => spawnSync(program, ['--version']).status !== 0);
@@ -31,7 +31,7 @@ function repository(t: TestContext): (command: string) => string {
   const cwd = mkdtempSync(join(tmpdir(), 'skein-release-'));
   t.after(() => rmSync(cwd, { recursive: true }));
   for (const file of [
-    '.build',
+    'scripts',
     '.gitattributes',
     'package.json',
     PYPROJECT,
@@ -39,7 +39,7 @@ function repository(t: TestContext): (command: string) => string {
   ])
     cpSync(join(root, file), join(cwd, file), { recursive: true });
   // The placeholder is already filled in if these tests run in a source archive.
-  writeFileSync(join(cwd, '.build/archived-commit.txt'), '$Format:%H$\n');
+  writeFileSync(join(cwd, 'scripts/archived-commit.txt'), '$Format:%H$\n');
   writeFileSync(join(cwd, 'CHANGELOG.md'), `## ${VERSION} (level ${LEVEL})\n`);
   mkdirSync(join(cwd, 'release/assets'), { recursive: true });
   const env = { ...plainEnvironment(), HOME: cwd };
@@ -75,7 +75,7 @@ test(
     const head = shell('git tag -a v1 -m v1; git rev-parse HEAD');
     assert.equal(shell(COMMIT), head);
     assert.equal(shell(`git archive --prefix=archive/ HEAD | tar x; cd archive; ${COMMIT}`), head);
-    assert.equal(shell(`mkdir copy; cp -R .build copy; cd copy; ${COMMIT}`), '');
+    assert.equal(shell(`mkdir copy; cp -R scripts copy; cd copy; ${COMMIT}`), '');
     assert.equal(shell(`cd copy; SKEIN_BUILD_COMMIT=1a2b3c4d ${COMMIT}`), '1a2b3c4d');
     assert.throws(() => shell(`SKEIN_BUILD_COMMIT=main ${COMMIT}`), /but is "main"/);
     assert.equal(shell(`echo >> CHANGELOG.md; ${COMMIT}`), `${head}-dirty`);
@@ -87,9 +87,9 @@ test(
   needs('git', 'bash'),
   (t) => {
     const shell = repository(t);
-    const check = `.build/release.sh check v${VERSION}`;
+    const check = `scripts/release.sh check v${VERSION}`;
     shell(`git tag v${VERSION}; ${check}`);
-    assert.throws(() => shell('.build/release.sh check v0.0.1'), /package\.json calls for/);
+    assert.throws(() => shell('scripts/release.sh check v0.0.1'), /package\.json calls for/);
     for (const [change, error] of [
       ['git commit --allow-empty -m two', /does not point to/],
       ['touch stray', /not committed/],
@@ -105,10 +105,10 @@ test(
   needs('git', 'bash', 'sha256sum'),
   (t) => {
     const shell = repository(t);
-    assert.throws(() => shell('.build/release.sh checksums'));
+    assert.throws(() => shell('scripts/release.sh checksums'));
     const files = [`skein-${VERSION}.tgz`, `skein_client-${VERSION}-py3-none-any.whl`];
     shell(
-      `cd release/assets; touch skein-0.0.1.tgz ${files.join(' ')}; ../../.build/release.sh checksums`,
+      `cd release/assets; touch skein-0.0.1.tgz ${files.join(' ')}; ../../scripts/release.sh checksums`,
     );
     assert.deepEqual(
       shell('cd release/assets; LC_ALL=C sha256sum -c SHA256SUMS').split('\n'),
@@ -119,7 +119,7 @@ test(
 
 for (const [linter, pattern] of [
   ['actionlint', '.github/workflows/*.yml'],
-  ['shellcheck', '.build/*.sh'],
+  ['shellcheck', 'scripts/*.sh'],
 ] as const)
   test(`${linter} accepts ${pattern} [full]`, needs(linter), () => {
     const files = globSync(pattern, { cwd: root });

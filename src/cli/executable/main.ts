@@ -1,5 +1,5 @@
 /**
- * The entry point of the single executable that `.build/package.mjs` builds. It unpacks the program
+ * The entry point of the single executable that `scripts/package.mjs` builds. It unpacks the program
  * into the user's cache directory, or into SKEIN_PROGRAM_DIR, and runs it from there.
  */
 import { basename, dirname, isAbsolute, join } from 'node:path';

@@ -54,7 +54,7 @@ async function bundled(define: Record<string, string>, minifySyntax: boolean): P
 }
 
 test('the production build contains no mutation testing switches [full]', async () => {
-  const program = readFileSync('.build/main.mjs', 'utf8');
+  const program = readFileSync('scripts/main.mjs', 'utf8');
   assert.match(program, /define: \{ SKEIN_BUILT: 'true' \}/);
   assert.match(program, /minifySyntax: true/);
   const built = await bundled({ SKEIN_BUILT: 'true' }, true);

@@ -44,7 +44,7 @@ function skein(args: readonly string[], extra: Readonly<Record<string, string>> 
 }
 
 test('the single executable works without Node.js', { skip }, async (t) => {
-  const script = fileURLToPath(new URL('../../../.build/package.mjs', import.meta.url));
+  const script = fileURLToPath(new URL('../../../scripts/package.mjs', import.meta.url));
   await run(process.execPath, [script, executable]);
   for (const directory of [work, env.PATH]) mkdirSync(directory);
   symlinkSync('/bin/sh', join(env.PATH, 'sh'));

@@ -231,7 +231,7 @@ function writeTypes() {
   run(process.execPath, [
     path.join(root, 'node_modules/typescript/bin/tsc'),
     '-p',
-    '.build/tsconfig.types.json',
+    'scripts/tsconfig.types.json',
     // Each further checker would resolve the same types again.
     '--checkers',
     '1',

@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-usage='Usage: .build/release.sh STEP
+usage='Usage: scripts/release.sh STEP
   check TAG    Verify that the checkout is the release that TAG names
   tarball      Build the npm package
   executable   Build the executable for this system
@@ -13,7 +13,7 @@ usage='Usage: .build/release.sh STEP
 
 assets=$PWD/release/assets
 version=$(node -p 'require("./package.json").version')
-commit=$(node --input-type=module -e 'import { commitOf } from "./.build/commit.mjs"; console.log(commitOf("."))')
+commit=$(node --input-type=module -e 'import { commitOf } from "./scripts/commit.mjs"; console.log(commitOf("."))')
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 

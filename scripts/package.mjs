@@ -1,6 +1,6 @@
 /**
  * Builds one executable from `dist/` and the Node.js that runs this script, for this operating
- * system and processor. Usage: `node .build/package.mjs [FILE]`; the default is `release/skein`.
+ * system and processor. Usage: `node scripts/package.mjs [FILE]`; the default is `release/skein`.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

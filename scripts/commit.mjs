@@ -16,7 +16,7 @@ export function commitOf(root) {
   if (given !== '') throw new Error(`SKEIN_BUILD_COMMIT must be a commit hash, but is "${given}"`);
   // Without this check, Git would describe a repository that merely contains the tree.
   if (!existsSync(path.join(root, '.git'))) {
-    const archived = readFileSync(path.join(root, '.build/archived-commit.txt'), 'utf8').trim();
+    const archived = readFileSync(path.join(root, 'scripts/archived-commit.txt'), 'utf8').trim();
     return COMMIT.test(archived) ? archived : '';
   }
   const args = ['describe', '--always', '--dirty', '--abbrev=64', '--exclude=*'];
