@@ -29,7 +29,7 @@ test('every mutant has either a test scenario or a reason why it is undetectable
   );
 });
 
-/** Returns whether scenarios.test.ts already plays this drill with this mutant, and accepts no other invariants. */
+/** Returns whether scenario-mutants.test.ts already plays this drill with this mutant, and accepts no other invariants. */
 function isScenarioProof({ mutant, partner, invariants, drill }: Hunt): boolean {
   const proof = scenarios.find((scenario) => scenario === drills[drill])?.proof;
   return (

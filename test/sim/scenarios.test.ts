@@ -1,7 +1,4 @@
-/**
- * Every scenario must pass, and must be able to fail: with the rule that it tests switched off, a checker or one of the
- * scenario's own expectations has to report a violation.
- */
+/** Every scenario must pass. scenario-mutants.test.ts shows that each can also fail. */
 import assert from 'node:assert/strict';
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,13 +12,6 @@ import { playScenario } from '../../sim/scenarios/play.ts';
 import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 
 const SEEDS = ['1'];
-/** These seeds are tried in order until one of them exposes the mutants. */
-const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
-/** The seed to try first, for scenarios whose search would be long. */
-const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
-  'mixed-settings': '5',
-  'recovery-redistribution': '29',
-};
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
 const SLOW: ReadonlySet<string> = new Set([
   'rows-apart',
@@ -114,7 +104,7 @@ const SLOW: ReadonlySet<string> = new Set([
 const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 
 for (const scenario of scenarios) {
-  const { name, proof } = scenario;
+  const { name } = scenario;
   for (const seed of SEEDS) {
     test(`the ${name} scenario passes with seed ${seed}${SLOW.has(name) ? ' [full]' : ''}`, () => {
       const { violation } = playScenario(scenario, { seed, mutants: new Set() });
@@ -125,22 +115,6 @@ for (const scenario of scenarios) {
       );
     });
   }
-  if ('argument' in proof) continue;
-  test(`the ${name} scenario detects injected bugs: ${proof.mutants.join(' and ')} [full]`, () => {
-    for (const seed of new Set([FIRST_MUTANT_SEED[name] ?? '1', ...MUTANT_SEEDS])) {
-      const { violation } = playScenario(scenario, { seed, mutants: new Set(proof.mutants) });
-      if (violation === undefined) continue;
-      assert.ok(
-        proof.invariants.includes(violation.invariant),
-        `${violation.invariant}: ${violation.message}`,
-      );
-      if (SEEDS.includes(seed)) return;
-      const control = playScenario(scenario, { seed, mutants: new Set() });
-      assert.equal(control.violation, undefined, `seed ${seed} also fails without the mutants`);
-      return;
-    }
-    assert.fail(`it ends well with ${MUTANT_SEEDS.length} seeds`);
-  });
 }
 
 test('simulator scenarios cover basic scheduling and the known failures of other systems', () => {

@@ -1,41 +1,13 @@
-/**
- * Tests the regression seeds, a few more whole simulations, and determinism. The corpus describes
- * the bug that each seed found.
- */
+/** Tests the newest regression seeds, a few more whole simulations, and determinism. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import type { PartingMode } from '../../sim/faults/split-brain.ts';
 import { parseArguments } from '../../sim/runner/arguments.ts';
 import { exitCodeOf } from '../../sim/runner/exit-codes.ts';
 import { simulate } from '../../sim/runner/run.ts';
+import { passes, recentSeeds } from './corpus.ts';
 
-interface CorpusSeed {
-  readonly seed: string;
-  readonly nodes: number;
-  readonly minutes: number;
-  readonly parting?: PartingMode;
-  readonly httpWorkers?: boolean;
-  readonly everyNode?: boolean;
-  readonly found: string;
-}
-
-const corpus = JSON.parse(
-  readFileSync(new URL('corpus.json', import.meta.url), 'utf8'),
-) as readonly CorpusSeed[];
-
-function passes(seed: Omit<CorpusSeed, 'found'>): void {
-  const { violation, lastLines, figures } = simulate(seed);
-  assert.equal(
-    violation,
-    undefined,
-    `${violation?.invariant}: ${violation?.message}\n${lastLines.join('\n')}`,
-  );
-  assert.ok(figures.elections > 0);
-}
-
-for (const { found, ...seed } of corpus) {
+for (const { found, ...seed } of recentSeeds) {
   test(`regression seed ${seed.seed} no longer reproduces its bug: ${found} [full]`, () =>
     passes(seed));
 }
