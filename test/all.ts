@@ -8,6 +8,7 @@
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parseLane } from './support/lanes.ts';
+import { parseParts, PARTS } from './support/parts.ts';
 import { planFiles, planTier, STEPS, withoutBuild, type Plan } from './support/plan.ts';
 import { RunningStep, type Outcome } from './support/step.ts';
 import { parseTier } from './support/tiers.ts';
@@ -21,6 +22,8 @@ const HELP = `Usage:
 Options:
   --check PROGRAM             Also run PROGRAM in the full tier, with the built checkout in $SKEIN. Repeatable.
   --no-build                  Test dist/ as it is.
+  --part NAME                 Run only this part of the full tier. Repeatable. The parts are:
+                              ${PARTS.join(', ')}
   --shard I/N                 Run only the Ith of N parts of the steps unit and e2e.
 `;
 
@@ -74,6 +77,7 @@ async function main(): Promise<number> {
       tier: { type: 'string' },
       check: { type: 'string', multiple: true, default: [] },
       'no-build': { type: 'boolean' },
+      part: { type: 'string', multiple: true, default: [] },
       shard: { type: 'string' },
       help: { type: 'boolean' },
     },
@@ -94,9 +98,18 @@ async function main(): Promise<number> {
     process.stderr.write('--shard divides a tier, so it cannot be combined with test files.\n');
     return 2;
   }
+  if (values.part.length > 0 && (!areSteps || tier !== 'full')) {
+    process.stderr.write(
+      '--part divides the full tier. Use `npm run test:full -- --part NAME`, without test files.\n',
+    );
+    return 2;
+  }
+  const parts = parseParts(values.part);
   const shard = parseLane('--shard', values.shard);
-  const steps = positionals.length > 0 ? positionals : STEPS[tier];
-  const plan = areSteps ? planTier(tier, steps, values.check, shard) : planFiles(positionals);
+  const names = positionals.length > 0 ? positionals : STEPS[tier];
+  const plan = areSteps
+    ? planTier({ tier, names, parts, checks: values.check, shard })
+    : planFiles(positionals);
   const outcomes = await execute(values['no-build'] === true ? withoutBuild(plan) : plan);
   const note =
     areSteps && tier === 'quick'

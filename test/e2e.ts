@@ -1,13 +1,14 @@
 /**
  * `npm run e2e [-- --tier quick|full | FILE…]` tests the built program with real processes. These tests wait more than they
  * compute, so two files run at a time. With more, nodes are starved of CPU and conclude that they were suspended.
- * `--lane 1/2` runs the first of every two files.
+ * `--part NAME` runs only the files of that part (support/parts.ts), and `--lane 1/2` the first of every two files.
  */
 import { availableParallelism } from 'node:os';
 import { run } from 'node:test';
 import { parseArgs } from 'node:util';
 import { endToEndFiles, longFirst } from './support/files.ts';
 import { filesOfLane, parseLane } from './support/lanes.ts';
+import { filesOfParts, parseParts } from './support/parts.ts';
 import { report } from './support/report.ts';
 import { parseTier } from './support/tiers.ts';
 import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
@@ -43,11 +44,18 @@ const LONG = [
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { tier: { type: 'string' }, lane: { type: 'string' } },
+  options: {
+    tier: { type: 'string' },
+    part: { type: 'string', multiple: true, default: [] },
+    lane: { type: 'string' },
+  },
 });
 const all =
   positionals.length > 0 ? positionals : longFirst(endToEndFiles(parseTier(values.tier)), LONG);
-const files = filesOfLane(all, parseLane('--lane', values.lane));
+const files = filesOfLane(
+  filesOfParts(all, parseParts(values.part)),
+  parseLane('--lane', values.lane),
+);
 // There can be more lanes than files.
 if (files.length === 0) process.exit(0);
 const tests = run({

@@ -16,7 +16,7 @@ const FILES = {
 
 for (const [mode, flags] of Object.entries({
   'separate processes': [],
-  'one process': ['--part', 'timeless'],
+  'one process': ['--kind', 'timeless'],
 }))
   test(`the test reporter prints one line per file and all failures when tests run in ${mode}`, (t) => {
     const cwd = mkdtempSync(path.join(realpathSync(tmpdir()), 'skein-report-'));

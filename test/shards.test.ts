@@ -7,7 +7,7 @@ import path from 'node:path';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { plainEnvironment, stepEnvironment } from './support/environment.ts';
-import { PARTS } from './support/files.ts';
+import { KINDS } from './support/files.ts';
 import { filesOfLane, parseLane } from './support/lanes.ts';
 import { planTier, STEPS } from './support/plan.ts';
 
@@ -18,15 +18,16 @@ test('each test file runs in exactly one shard', () => {
   const files = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
   for (const count of [1, 2, 3, 4, 10]) {
     const commands = shardsOf(count)
-      .map((shard) => planTier('quick', STEPS.quick, [], parseLane('--shard', shard)))
+      .map((shard) => parseLane('--shard', shard))
+      .map((shard) => planTier({ tier: 'quick', names: STEPS.quick, parts: [], checks: [], shard }))
       .flatMap(({ background, stages }) => [...background, ...stages.flat()])
       .map(({ command }) => command);
-    for (const part of [...PARTS, 'e2e']) {
+    for (const kind of [...KINDS, 'e2e']) {
       const selected = commands
-        .filter((command) => command.includes(part))
+        .filter((command) => command.includes(kind))
         .map((command) => parseLane('--lane', command[command.indexOf('--lane') + 1]))
         .flatMap((lane) => filesOfLane(files, lane));
-      assert.deepEqual(selected.toSorted(), files, `${part} in ${count} shards`);
+      assert.deepEqual(selected.toSorted(), files, `${kind} in ${count} shards`);
     }
   }
 });

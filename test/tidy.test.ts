@@ -1,6 +1,6 @@
 /**
  * Goal: every file follows the house style. Each rule is one test; docs/architecture.md and
- * CONTRIBUTING.md give the reasons.
+ * docs/contributing/style.md give the reasons.
  */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';

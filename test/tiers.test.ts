@@ -63,7 +63,7 @@ test('the test runner selects unit tests by tag and lists skipped tests and fail
   const run = (tier: string): unknown => {
     const { status, stdout } = spawnSync(
       process.execPath,
-      ['test/unit.ts', '--part', 'timeless', '--tier', tier, file],
+      ['test/unit.ts', '--kind', 'timeless', '--tier', tier, file],
       { env: { ...plainEnvironment(), NO_COLOR: '1', TEST_TIMES: undefined }, encoding: 'utf8' },
     );
     const { skipReasons, failedFiles } = parseResults(stdout);

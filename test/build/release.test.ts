@@ -120,6 +120,7 @@ test(
 for (const [linter, pattern] of [
   ['actionlint', '.github/workflows/*.yml'],
   ['shellcheck', 'scripts/*.sh'],
+  ['shellcheck', '.ci/*'],
 ] as const)
   test(`${linter} accepts ${pattern} [full]`, needs(linter), () => {
     const files = globSync(pattern, { cwd: root });

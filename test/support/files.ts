@@ -35,11 +35,11 @@ export const QUICK_END_TO_END = [
   'test/e2e/files/two-nodes.group.ts',
 ];
 
-export const PARTS = ['timed', 'pipeline', 'timeless'] as const;
-export type Part = (typeof PARTS)[number];
+export const KINDS = ['timed', 'pipeline', 'timeless'] as const;
+export type Kind = (typeof KINDS)[number];
 
-/** Returns the part of a unit test file. Only `timed` files depend on a real clock. */
-export function partOf(file: string): Part {
+/** Returns the kind of a unit test file. Only `timed` files depend on a real clock. */
+export function kindOf(file: string): Kind {
   const name = nameOf(file);
   if (TIMED.some((prefix) => name.startsWith(prefix))) return 'timed';
   return PIPELINE.some((prefix) => name.startsWith(prefix)) ? 'pipeline' : 'timeless';
@@ -79,6 +79,7 @@ export function longFirst(files: readonly string[], long: readonly string[]): st
   return files.toSorted((a, b) => rank(a) - rank(b));
 }
 
-function nameOf(file: string): string {
+/** Returns a file's path from the repository's root, with forward slashes. */
+export function nameOf(file: string): string {
   return path.relative(process.cwd(), file).replaceAll('\\', '/');
 }

@@ -1,7 +1,8 @@
 /** Decides which steps `npm test` runs, and in which order. */
 import { totalmem } from 'node:os';
-import { isEndToEnd, type Part } from './files.ts';
+import { isEndToEnd, type Kind } from './files.ts';
 import { formatLane, halvesOf, type Lane } from './lanes.ts';
+import type { Part } from './parts.ts';
 import type { Step } from './step.ts';
 import type { Tier } from './tiers.ts';
 
@@ -24,21 +25,28 @@ function script(name: string, args: readonly string[] = [], label = name): Step 
   return { name: label, command: ['npm', 'run', '--silent', name, '--', ...args] };
 }
 
-export function planTier(
-  tier: Tier,
-  names: readonly string[],
-  checks: readonly string[],
-  shard: Lane,
-): Plan {
+export interface Selection {
+  readonly tier: Tier;
+  /** The names of the steps to run. */
+  readonly names: readonly string[];
+  /** The parts of the full tier to run. An empty list selects all of them. */
+  readonly parts: readonly Part[];
+  /** The programs that the step `check` runs. */
+  readonly checks: readonly string[];
+  readonly shard: Lane;
+}
+
+export function planTier({ tier, names, parts, checks, shard }: Selection): Plan {
+  const filter = ['--tier', tier, ...parts.flatMap((part) => ['--part', part])];
   const ifSelected = (name: string, ...steps: Step[]): Step[] =>
     names.includes(name) ? steps : [];
-  const unit = (part: Part, lanes: readonly Lane[]): Step[] =>
+  const unit = (kind: Kind, lanes: readonly Lane[]): Step[] =>
     lanes
       .map(formatLane)
       .flatMap((lane) =>
         ifSelected(
           'unit',
-          script('unit', ['--tier', tier, '--part', part, '--lane', lane], `${part} unit ${lane}`),
+          script('unit', [...filter, '--kind', kind, '--lane', lane], `${kind} unit ${lane}`),
         ),
       );
   const check: Step = {
@@ -61,7 +69,7 @@ export function planTier(
         ...unit('timed', halvesOf(shard)).map(afterBuild),
         ...(checks.length > 0 ? ifSelected('check', check) : []),
       ],
-      ifSelected('e2e', afterBuild(script('e2e', ['--tier', tier, '--lane', formatLane(shard)]))),
+      ifSelected('e2e', afterBuild(script('e2e', [...filter, '--lane', formatLane(shard)]))),
     ],
   };
 }

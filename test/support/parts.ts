@@ -1,0 +1,76 @@
+/**
+ * Divides the full tier into named parts. CI runs the part `gate` for every change, and the others nightly and before a
+ * release. CONTRIBUTING.md says which source directories each part covers.
+ */
+import { nameOf } from './files.ts';
+
+/**
+ * The files of each part, as prefixes of their paths below test/. The longest prefix that matches decides, so a file is
+ * in exactly one part. A file that matches none is in the gate.
+ */
+export const PREFIXES = {
+  gate: [
+    // The simulator finds the most faults per second.
+    'sim/scenarios.test.ts',
+    'sim/seeds.test.ts',
+    // What a new user does first.
+    'e2e/cli/readme.',
+    'e2e/cli/exec.',
+    'e2e/cluster/network.',
+    'e2e/web/page.e2e.',
+    // Failures of real nodes.
+    'e2e/cluster/crash.',
+    'e2e/cluster/two-machines.',
+    'e2e/files/files.',
+    // Compatibility with releases.
+    'e2e/releases/released.',
+    'e2e/releases/upgrade.',
+    'exported-types.',
+  ],
+  cluster: ['core/', 'runtime/', 'protocol/', 'io/', 'e2e/cluster/', 'e2e/files/'],
+  pipelines: ['pipeline/', 'executor/', 'e2e/runs/'],
+  interfaces: ['cli/', 'http/', 'docs/', 'e2e/cli/', 'e2e/api/'],
+  automation: ['io/notify/', 'io/repositories/', 'io/watch/', 'io/webhooks/', 'e2e/automation/'],
+  web: ['web/', 'e2e/web/'],
+  python: ['executor/drivers/python/', 'e2e/python/'],
+  importers: ['import/', 'differential/', 'e2e/import/', 'e2e/runs/workflows.'],
+  simulator: ['sim/'],
+  mutants: ['sim/mutants.', 'sim/scenario-mutants.'],
+  hosts: ['hosts/'],
+  engines: ['hosts/container', 'hosts/image', 'e2e/releases/compose.'],
+  vm: ['hosts/vm/'],
+  packaging: [
+    'build/',
+    'docker/',
+    'e2e/releases/executable.',
+    'e2e/releases/install.',
+    'e2e/releases/mac.',
+  ],
+  'old-releases': ['e2e/releases/'],
+  bench: ['bench.', 'e2e/cli/work-benchmark.'],
+} as const satisfies Record<string, readonly string[]>;
+
+export type Part = keyof typeof PREFIXES;
+export const PARTS = Object.keys(PREFIXES) as readonly Part[];
+
+export function partOf(file: string): Part {
+  const name = nameOf(file);
+  const [longest] = PARTS.flatMap((part) => PREFIXES[part].map((prefix) => ({ part, prefix })))
+    .filter(({ prefix }) => name.startsWith(`test/${prefix}`))
+    .toSorted((a, b) => b.prefix.length - a.prefix.length);
+  return longest?.part ?? 'gate';
+}
+
+/** Validates the values of `--part`. */
+export function parseParts(values: readonly string[]): Part[] {
+  return values.map((value) => {
+    const part = PARTS.find((known) => known === value);
+    if (part === undefined) throw new Error(`--part ${value}: expected one of ${PARTS.join(', ')}`);
+    return part;
+  });
+}
+
+/** Returns the files that belong to these parts, or all files if no part is named. */
+export function filesOfParts(files: readonly string[], parts: readonly Part[]): string[] {
+  return files.filter((file) => parts.length === 0 || parts.includes(partOf(file)));
+}
