@@ -11,13 +11,18 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  gate:
+    uses: ./.github/workflows/part.yml
+    with:
+      part: gate
+
+  platforms:
     strategy:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 45
+    timeout-minutes: 25
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,4 +32,3 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm test
-      - run: npm run test:full -- --no-build unit
