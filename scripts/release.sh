@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the files of a release into release/assets. CONTRIBUTING.md has the procedure.
+# Builds the files of a release into release/assets. docs/contributing/releasing.md has the procedure.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
