@@ -4,21 +4,21 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from '../support/cli.ts';
-import { scenario } from '../support/scenario.ts';
+import { NODE_WITH_TOOLS, scenario } from '../support/scenario.ts';
 
 const noFfmpeg = spawnSync('ffmpeg', ['-version']).status === 0 ? false : 'ffmpeg is not installed';
 
 scenario(
   '`skein init` creates working pipelines from its templates',
-  {},
+  NODE_WITH_TOOLS,
   async (cluster, step, t) => {
-    const node = await cluster.launch('anser', { env: { PATH: process.env['PATH'] ?? '' } });
-    await cluster.ready();
-    const results = (name: string): string => join(cluster.root, name, 'results');
+    const node = cluster.node('n0');
+    const root = cluster.newDirectory();
+    const results = (name: string): string => join(root, name, 'results');
     const run = (name: string, file: string): ReturnType<typeof runCli> =>
       runCli(cluster, ['run', file, '--logs', '--out', results(name), '--data-dir', node.dataDir]);
     const initAndRun = async (name: string): Promise<void> => {
-      const { stdout } = await runCli(cluster, ['init', name, '--dir', join(cluster.root, name)]);
+      const { stdout } = await runCli(cluster, ['init', name, '--dir', join(root, name)]);
       const [, file = ''] = / run (\S+) --logs --out results$/m.exec(stdout) ?? [];
       const ran = await run(name, file);
       assert.equal(ran.code, 0, ran.stdout + ran.stderr);
@@ -27,7 +27,7 @@ scenario(
     await step('the hello template runs', async () => {
       await initAndRun('hello');
       const text = readFileSync(join(results('hello'), 'loud.txt'), 'utf8');
-      assert.equal(text, 'HELLO, WORLD, FROM ANSER\n');
+      assert.equal(text, 'HELLO, WORLD, FROM N0\n');
     });
 
     await step('the sweep template runs', async () => {
@@ -39,8 +39,8 @@ scenario(
     });
 
     await step('ci packages a good project and fails a broken one', async () => {
-      mkdirSync(join(cluster.root, 'ci/src/results'), { recursive: true });
-      writeFileSync(join(cluster.root, 'ci/src/results/table.c'), '');
+      mkdirSync(join(root, 'ci/src/results'), { recursive: true });
+      writeFileSync(join(root, 'ci/src/results/table.c'), '');
       await initAndRun('ci');
       const listed = execFileSync('tar', ['-tzf', join(results('ci'), 'project.tar.gz')]);
       assert.deepEqual(listed.toString().trim().split('\n').sort(), [
@@ -50,8 +50,8 @@ scenario(
         './src/results/',
         './src/results/table.c',
       ]);
-      writeFileSync(join(cluster.root, 'ci', 'broken.sh'), 'if then\n');
-      assert.equal((await run('ci', join(cluster.root, 'ci'))).code, 1);
+      writeFileSync(join(root, 'ci', 'broken.sh'), 'if then\n');
+      assert.equal((await run('ci', join(root, 'ci'))).code, 1);
     });
 
     await t.test(

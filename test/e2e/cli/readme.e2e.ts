@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gunzipSync } from 'node:zlib';
 import { pages } from '../../docs/support/pages.ts';
-import { scenario } from '../support/scenario.ts';
+import { NODE_WITH_TOOLS, scenario } from '../support/scenario.ts';
 import { spawnTied } from '../support/test-node.ts';
 import { Workspace } from '../support/workspace.ts';
 
@@ -49,7 +49,7 @@ scenario(
   },
 );
 
-scenario('the commands in the README work as documented', { size: 1 }, async (cluster, step) => {
+scenario('the commands in the README work as documented', NODE_WITH_TOOLS, async (cluster, step) => {
   const { blocks, prose } = pages.find(({ file }) => file === 'README.md')!;
   const pipeline = blocks.find(({ language }) => language === 'yaml')!.text;
   const [, file = '', command = ''] = /Save it as `(.+?)` and run `(.+?)`/.exec(prose)!;

@@ -7,10 +7,10 @@ import { scenario } from '../support/scenario.ts';
 
 scenario(
   'result caching reruns only the items whose inputs changed',
-  { size: 1, slots: 2 },
+  { size: 1, shared: true },
   async (cluster, step) => {
-    const root = join(cluster.root, 'project');
-    const ledger = join(cluster.root, 'ledger');
+    const root = cluster.newDirectory();
+    const ledger = join(cluster.newDirectory(), 'ledger');
     const write = (name: string, text: string): void => {
       mkdirSync(dirname(join(root, name)), { recursive: true });
       writeFileSync(join(root, name), text);

@@ -21,7 +21,7 @@ modules:
 
 scenario(
   'files whose names differ only in case do not overwrite each other',
-  { size: 1, skip },
+  { size: 1, shared: true, skip },
   async (cluster, step, t) => {
     const cwd = foldingDirectory()!;
     const env = {

@@ -7,6 +7,7 @@ import type { RunJson } from '../../../src/http/views/runs.ts';
 import { importPipeline } from '../../../src/import/import-definition.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
+import { IMPORT_NODE } from './node.ts';
 
 const templates = `
 - name: say
@@ -113,9 +114,7 @@ function expanded(yaml: string): unknown {
   });
 }
 
-scenario('imported Argo workflows run with the expected results', { slots: 8 }, async (cluster) => {
-  await cluster.launch('n0', { env: { MARKS: cluster.root } });
-  await cluster.ready();
+scenario('imported Argo workflows run with the expected results', IMPORT_NODE, async (cluster) => {
   const actual = await Promise.all(
     Object.entries(cases).map(async ([name, [main]]) => {
       const parameters = Object.entries({ dry: 'true', count: '1', zero: '0' }).map(

@@ -1,6 +1,7 @@
 /** An imported GitLab pipeline runs the jobs that GitLab would, with their files and variables. */
 import assert from 'node:assert/strict';
 import { scenario } from '../support/scenario.ts';
+import { IMPORT_NODE } from './node.ts';
 import { Workspace } from '../support/workspace.ts';
 
 const DATA = `variables: { PLACE: $CI_PROJECT_DIR/$NAME, NAME: all, FLAG: yes, RAW: { value: a$b, expand: false } }
@@ -90,7 +91,7 @@ request: { only: [merge_requests], script: echo ran request }
 
 scenario(
   "imported GitLab pipelines run with GitLab's semantics",
-  { size: 1 },
+  IMPORT_NODE,
   async (cluster, step) => {
     const user = new Workspace(cluster, {
       'data.yml': DATA,

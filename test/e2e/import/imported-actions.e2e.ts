@@ -6,6 +6,7 @@ import { importPipeline } from '../../../src/import/import-definition.ts';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
+import { IMPORT_NODE } from './node.ts';
 
 interface Options {
   /** The other files of the repository. */
@@ -175,9 +176,7 @@ jobs:
       - { uses: ./act, env: { WHO: e }, if: failure(), with: { loud: true } }
 `;
 
-scenario('imported GitHub actions run with the expected results', { slots: 4 }, async (cluster) => {
-  await cluster.launch('n0', { env: { TRACE: join(cluster.root, 'trace') } });
-  await cluster.ready();
+scenario('imported GitHub actions run with the expected results', IMPORT_NODE, async (cluster) => {
   assert.deepEqual(await traceOf(cluster, artifacts), [
     'all/app-amd64/app:amd64',
     'all/app-arm64/app:arm64',

@@ -7,6 +7,7 @@ import { importPipeline } from '../../../src/import/import-definition.ts';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
+import { IMPORT_NODE } from './node.ts';
 
 /**
  * Imports and runs a workflow, and returns the lines that its steps appended to `$TRACE`.
@@ -27,7 +28,7 @@ async function traceOf(
     notes.filter(({ level }) => level === 'attention'),
     [],
   );
-  const [pipeline, trace] = [join(cluster.root, 'ci.yaml'), join(cluster.root, 'trace')];
+  const [pipeline, trace] = [join(cluster.newDirectory(), 'ci.yaml'), join(cluster.root, 'trace')];
   writeFileSync(pipeline, yaml);
   writeFileSync(trace, '');
   const given = params.flatMap((param) => ['-p', param]);
@@ -108,11 +109,7 @@ const interpreters = {
   pwsh: ['pwsh', `Add-Content $env:TRACE '@{{ matrix.word }}'`],
 } as const;
 
-scenario('imported workflow steps run with the expected results', { slots: 2 }, async (cluster) => {
-  await cluster.launch('n0', {
-    env: { PATH: process.env['PATH'] ?? '', TRACE: join(cluster.root, 'trace') },
-  });
-  await cluster.ready();
+scenario('imported workflow steps run with the expected results', IMPORT_NODE, async (cluster) => {
   assert.deepEqual(
     await traceOf(cluster, values, [`Text=${TEXT}`, 'dry=true', 'github_ref=refs/tags/v1/a']),
     [

@@ -6,10 +6,10 @@ import { dirname, join } from 'node:path';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
-import { scenario, type Step } from '../support/scenario.ts';
+import { NODE_WITH_TOOLS, scenario, type Step } from '../support/scenario.ts';
 
 function copyExample(cluster: Cluster, name: string): string {
-  const copy = join(cluster.root, name);
+  const copy = join(cluster.newDirectory(), name);
   cpSync(join(import.meta.dirname, '../../../examples', name), copy, { recursive: true });
   return copy;
 }
@@ -29,8 +29,8 @@ async function phasesOf(cluster: Cluster, module: string): Promise<string[]> {
 
 async function videoTree(cluster: Cluster, step: Step): Promise<void> {
   const example = copyExample(cluster, 'video-tree');
-  const clips = join(cluster.root, 'clips');
-  const out = join(cluster.root, 'converted');
+  const clips = join(cluster.newDirectory(), 'clips');
+  const out = join(cluster.newDirectory(), 'converted');
   const addClip = (name: string, frames: number): void => {
     const file = join(clips, name);
     mkdirSync(dirname(file), { recursive: true });
@@ -147,7 +147,7 @@ async function redisCounter(cluster: Cluster, step: Step): Promise<void> {
 async function primes(cluster: Cluster, step: Step): Promise<void> {
   const example = copyExample(cluster, 'primes');
   const report = async (out: string): Promise<string> => {
-    const cwd = join(cluster.root, out);
+    const cwd = join(cluster.newDirectory(), out);
     await skein(cluster, 'run', example, '--out', cwd);
     return readFileSync(join(cwd, globSync('**/report.txt', { cwd })[0]!), 'utf8');
   };
@@ -163,7 +163,7 @@ async function primes(cluster: Cluster, step: Step): Promise<void> {
 }
 
 async function buildTestDeploy(cluster: Cluster, step: Step): Promise<void> {
-  const target = join(cluster.root, 'deployed');
+  const target = join(cluster.newDirectory(), 'deployed');
   const run = ['run', copyExample(cluster, 'build-test-deploy'), '-p', `target=${target}`];
   const greet = (): string =>
     execFileSync('sh', [join(target, 'greet.sh'), 'Ada'], { encoding: 'utf8' });
@@ -193,10 +193,7 @@ const examples = [
   },
 ];
 
-scenario('examples', { slots: 2 }, async (cluster, step, t) => {
-  // By default, test nodes have no tools on their PATH.
-  await cluster.launch('anser', { env: { PATH: process.env['PATH'] ?? '' } });
-  await cluster.leader();
+scenario('examples', NODE_WITH_TOOLS, async (cluster, step, t) => {
   for (const { name, check, programs } of examples) {
     const missing = programs.find(
       (program) => spawnSync(program, ['--version']).error !== undefined,

@@ -1,7 +1,7 @@
 /** Modules see their own paths, home directory and secrets, and unplaceable ones can be skipped. */
 import assert from 'node:assert/strict';
 import type { RunJson } from '../../../src/http/views/runs.ts';
-import { scenario } from '../support/scenario.ts';
+import { NODE_WITH_TOOLS, scenario } from '../support/scenario.ts';
 import { Workspace } from '../support/workspace.ts';
 
 const CHECK =
@@ -32,7 +32,7 @@ const PLATFORMS = `modules:
   report: { needs: test, if: always(), run: "true" }
 `;
 
-scenario('each execution runs in its own environment', { size: 1 }, async (cluster, step) => {
+scenario('each execution runs in its own environment', NODE_WITH_TOOLS, async (cluster, step) => {
   const user = new Workspace(cluster, {
     'contexts.yaml': CONTEXTS,
     'platforms.yaml': PLATFORMS,

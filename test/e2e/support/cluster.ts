@@ -133,6 +133,11 @@ export class Cluster {
     return join(this.root, 'data', 'skein', name.replace(/^n/, ''));
   }
 
+  /** Creates an empty directory, so that scenarios on a shared cluster keep their files apart. */
+  newDirectory(): string {
+    return mkdtempSync(join(this.root, 'files-'));
+  }
+
   /** The number of CPU slots of each node. */
   get slots(): number {
     return this.#options.slots ?? 2;

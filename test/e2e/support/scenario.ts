@@ -1,5 +1,6 @@
 /** Declares a test that runs against a cluster of real nodes. The nodes' logs are printed if it fails. */
 import test, { after, type TestContext } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 
@@ -8,28 +9,38 @@ const skip = process.platform === 'win32' && 'needs a POSIX system';
 export interface ScenarioOptions extends ClusterOptions {
   /** The number of nodes to start before the test. @default 0 */
   readonly size?: number;
+  /** Starts nodes that need more than `size` offers. It is not called for a reused cluster. */
+  readonly start?: (cluster: Cluster) => Promise<void>;
   /** The reason why the test cannot run on this machine. */
   readonly skip?: string | undefined;
   /**
    * Whether to reuse the cluster of the previous shared scenario in this process, if it has the same options. A shared
-   * scenario must tolerate earlier runs, and must not stop, add or reconfigure nodes.
+   * scenario must tolerate earlier runs, and must not stop, add or reconfigure nodes. It keeps its files in
+   * `cluster.newDirectory()`.
    */
   readonly shared?: boolean;
 }
+
+/** One shared node that finds this machine's tools, which other test nodes lack. */
+export const NODE_WITH_TOOLS: ScenarioOptions = {
+  size: 1,
+  env: { PATH: process.env['PATH'] ?? '' },
+  shared: true,
+};
 
 /** Runs a named part of a scenario. After a failure the cluster's state is unknown, so the remaining parts do not run. */
 export type Step = (name: string, body: () => Promise<void>) => Promise<void>;
 
 /** The cluster that the last shared scenario left running. */
-let idle: { readonly key: string; readonly cluster: Cluster } | undefined;
+let idle: { readonly key: unknown; readonly cluster: Cluster } | undefined;
 
 after(() => idle?.cluster.end());
 
 /** Returns the idle cluster if it has this key. Otherwise stops it, so that it does not compete for the CPU. */
-async function takeIdle(key: string): Promise<Cluster | undefined> {
+async function takeIdle(key: unknown): Promise<Cluster | undefined> {
   const previous = idle;
   idle = undefined;
-  if (previous?.key === key) return previous.cluster;
+  if (previous !== undefined && isDeepStrictEqual(previous.key, key)) return previous.cluster;
   await previous?.cluster.end();
   return undefined;
 }
@@ -56,12 +67,13 @@ export function scenario(
   body: (cluster: Cluster, step: Step, t: TestContext) => Promise<void>,
 ): void {
   test(name, { skip: options.skip ?? skip, timeout: TEST_MS_MAX }, async (t) => {
-    const { size, slots, profile, program, shared } = options;
-    const key = JSON.stringify([size, slots, profile, program, shared]);
+    const { size, start, slots, profile, program, env, place, shared } = options;
+    const key = [size, start, slots, profile, program, env, place, shared];
     const reused = await takeIdle(key);
     const cluster = reused ?? new Cluster(options);
     try {
       if (reused === undefined && size !== undefined) await cluster.start(size);
+      if (reused === undefined) await start?.(cluster);
       await body(cluster, stepsOf(t), t);
       if (shared === true) idle = { key, cluster };
     } catch (error) {

@@ -38,10 +38,10 @@ async function showAsExpired(page: Page, runId: string): Promise<void> {
 
 scenario(
   "the web UI shows a pipeline's history and starts it with parameters",
-  { size: 1, skip: noBrowser },
+  { size: 1, shared: true, skip: noBrowser },
   async (cluster, step) => {
     const node = cluster.alive[0]!;
-    const file = path.join(cluster.root, 'sums.yaml');
+    const file = path.join(cluster.newDirectory(), 'sums.yaml');
     writeFileSync(file, pipeline);
     const words = ['trigger', 'add', file, '--name', 'leap', '-p', 'dirs=/a\n/b'];
     const added = await runCli(cluster, [...words, '--data-dir', node.dataDir]);

@@ -19,7 +19,7 @@ const sweep = {
 
 scenario(
   'the web UI shows the results of a parameter sweep',
-  { size: 1, skip: noBrowser },
+  { size: 1, shared: true, skip: noBrowser },
   async (cluster, step) => {
     const [node] = cluster.alive as [TestNode];
     const runId = await cluster.submit(node, {

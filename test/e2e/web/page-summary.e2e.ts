@@ -14,7 +14,7 @@ const REPORT = `| Suite | Passed |
 <b>raw</b> ![badge](http://localhost/badge.png) [script](javascript:void(0)) [details](http://localhost/details)
 `;
 
-scenario('modules show their summaries', { size: 1, skip: noBrowser }, async (cluster, step) => {
+scenario('modules show their summaries', { size: 1, shared: true, skip: noBrowser }, async (cluster, step) => {
   const [node] = cluster.alive as [TestNode];
   const after = (gate: string): string =>
     `until [ -e ${cluster.ledger}.${gate} ]; do sleep 0.05; done`;
@@ -56,6 +56,7 @@ scenario('modules show their summaries', { size: 1, skip: noBrowser }, async (cl
     await page.getByRole('region', { name: 'Summary of lint' }).getByText('3 errors').waitFor();
     await assertAccessible(page);
     assert.deepEqual(wrong, []);
+    await page.close();
   });
 
   await step('the command line prints the summaries, also of a cached module', async () => {

@@ -1,0 +1,4 @@
+/** These files share a browser and a single node. */
+import './page-pipeline.e2e.ts';
+import './page-results.e2e.ts';
+import './page-summary.e2e.ts';
