@@ -17,6 +17,8 @@ import { delimiter, join, resolve } from 'node:path';
 const root = resolve(import.meta.dirname, '../../..');
 /** Git ignores this directory. It can be deleted whenever no test is running. */
 const cache = join(root, '.skein/releases');
+/** Releases up to 0.3.0 have the second of these. */
+const BUILD_SCRIPTS = ['scripts/main.mjs', '.build/main.mjs'];
 
 export interface Released {
   /** The path of `dist/node.js` in the release's tree. Empty if the release is unavailable. */
@@ -91,8 +93,8 @@ function unpack(commit: string, tree: string, paths: readonly string[]): void {
 /** Runs the release's own build, without installing packages or emitting type declarations. */
 function build(commit: string, tree: string): void {
   unpack(commit, tree, []);
-  const script = join(tree, '.build/main.mjs');
-  if (existsSync(script)) {
+  const script = BUILD_SCRIPTS.map((path) => join(tree, path)).find((path) => existsSync(path));
+  if (script !== undefined) {
     const text = readFileSync(script, 'utf8');
     writeFileSync(script, text.replaceAll(/^(?:installTools|writeTypes)\(\);$/gm, ''));
   }
