@@ -1,33 +1,11 @@
-/** Secrets that are limited to triggers, on real nodes and beside the last release. */
+/** Secrets that are limited to triggers, on real nodes. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SecretListJson } from '../../../src/http/automation/secrets.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
-import type { Cluster } from '../support/cluster.ts';
-import { released } from '../support/released.ts';
+import { cliOf, LIMITED, VALUE } from '../support/features/limited-secrets.ts';
 import { scenario } from '../support/scenario.ts';
-import { script } from '../support/test-node.ts';
-import { until } from '../support/until.ts';
-
-const VALUE = 'correct-horse';
-const LIMITED = /the secret KEY is limited to the trigger deploy/;
-
-/** Returns a function that runs this version's CLI against a node, with `VALUE` as its input. */
-function cliOf(cluster: Cluster) {
-  return (node: string, words: string, isRefused = false): string => {
-    const all = [script, ...words.split(' '), '--data-dir', cluster.dataDir(node)];
-    const options = { env: cluster.environmentOf('cli'), cwd: cluster.root, input: VALUE };
-    const { status, stdout, stderr } = spawnSync(process.execPath, all, {
-      ...options,
-      encoding: 'utf8',
-    });
-    assert.equal(status !== 0, isRefused, stdout + stderr);
-    return stdout + stderr;
-  };
-}
 
 const restore = `restore:
     cache: { key: fixed, paths: [deps] }
@@ -91,36 +69,5 @@ modules:
     await deliver('n1', 'three');
     assert.match(cli('n1', 'secret limit KEY --unlimited'), /can be used by any run/);
     cli('n1', 'run deploy.yaml');
-  });
-});
-
-const { program, ...level5 } = released('e8a103da');
-
-scenario('a node of level 5 refuses limited secrets', level5, async (cluster, step) => {
-  const cli = cliOf(cluster);
-  const node = await cluster.launch('n0', { bootstrap: [] });
-  await cluster.ready();
-  cli('n0', 'secret set KEY --trigger deploy');
-  const old = await cluster.launch('n1', { program });
-  await until('it works', async () => (await old.status()).node.phase === 'worker');
-
-  await step('it stores no secret without its limit, and removes no limit', async () => {
-    for (const words of ['set NEW --trigger deploy', 'limit KEY --unlimited'])
-      assert.match(cli('n1', `secret ${words}`, true), /cannot limit secrets/);
-    cli('n1', 'secret set KEY');
-    const { secrets } = await node.get<SecretListJson>('/api/v1/secrets');
-    assert.deepEqual(
-      secrets.map(({ name, triggers }) => [name, triggers]),
-      [['KEY', ['deploy']]],
-    );
-  });
-
-  await step('it neither reads the secret nor changes its trigger', async () => {
-    const write = (text: string): void => writeFileSync(join(cluster.root, 'p.yaml'), text);
-    write('on: { webhook: { provider: github, secret: KEY } }\nmodules: { a: { run: "true" } }');
-    assert.match(cli('n1', 'trigger add p.yaml --name other', true), /upgrade that node/);
-    write('modules: { a: { secrets: [KEY], run: "true" } }');
-    assert.match(cli('n1', 'run p.yaml', true), LIMITED);
-    assert.match(cli('n1', 'trigger add p.yaml --name deploy', true), /only an admin may change/);
   });
 });
