@@ -169,7 +169,8 @@ export function lives(pid: number): boolean {
   }
 }
 
-export async function until(condition: () => boolean, waitMs = 15_000): Promise<boolean> {
+/** Polls a condition, and returns false after a time that only a real fault reaches. */
+export async function until(condition: () => boolean, waitMs = 60_000): Promise<boolean> {
   const end = performance.now() + waitMs;
   while (!condition()) {
     if (performance.now() > end) return false;

@@ -19,6 +19,8 @@ const executor = createExecutor({
   clock: realClock,
   observer: { notify: () => {} },
   supervisorProgram,
+  // The grace period outlasts the test, so that waiting for it is a failure.
+  graceMs: 600_000,
   registered: functions,
   maxLaunchers: fixture.maxLaunchers ?? Infinity,
 });

@@ -38,8 +38,8 @@ export interface Fixture {
   execution(behaviour: Behaviour, options?: ExecutionOptions): Execution;
   /** Returns the text that `cooperative` writes when it is stopped with this error code. */
   stopNotice(code: string): string;
-  /** The time to add to a limit that includes the start or the removal of a container. */
-  readonly engineMs?: number;
+  /** Whether the action runs in a container, which ends with its supervisor. */
+  readonly isContainer?: boolean;
   /**
    * Translates a line of the file $PIDS, for a process in a process namespace of its own. Returns
    * NaN if the process is not found, as happens during `exec`, while its environment is empty.
@@ -159,7 +159,7 @@ function inContainer(fixture: Fixture): Fixture[] {
   const execution: Fixture['execution'] = (behaviour, options) =>
     fixture.execution(behaviour, { ...options, spec: { ...options?.spec, container } });
   return [
-    { ...fixture, name: `${fixture.name} in a container`, engineMs: 6_000, outerPid, execution },
+    { ...fixture, name: `${fixture.name} in a container`, isContainer: true, outerPid, execution },
   ];
 }
 

@@ -102,6 +102,7 @@ test('saves checkpoints during an execution, and the next execution resumes from
 
 test('never saves an unchanged or partially written checkpoint [full]', async (t) => {
   const one = lab(t);
+  // No second checkpoint may be taken during the final pause.
   const quiet = one.start(`echo once > "$SKEIN_CHECKPOINT_DIR/once"; ${waits(one)}; sleep 0.4`);
   await openWhen(one, () => one.kept.length === 1, 'a checkpoint');
   await quiet.ended;
@@ -111,6 +112,7 @@ test('never saves an unchanged or partially written checkpoint [full]', async (t
     'cd "$SKEIN_CHECKPOINT_DIR"; n=0; while :; do n=$((n + 1)); echo $n > t; mv t a; echo $n > t; mv t b; if [ $((n % 50)) = 0 ]; then sleep 0.1; fi; done',
   );
   const before = one.kept.length;
+  // The files may change during every copy, so two checkpoints are welcome but not required.
   await until(() => one.kept.length >= before + 2, 5_000);
   twins.stop();
   await twins.ended;

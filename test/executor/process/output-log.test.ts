@@ -75,7 +75,7 @@ test('a live log can be streamed even if a character spans two log files', async
   await until(() => live() !== undefined);
   const read: Buffer[] = [];
   let at = 0;
-  for (let tries = 0; at < bytes.length && tries < 200; tries++) {
+  for (const end = performance.now() + 60_000; at < bytes.length && performance.now() < end; ) {
     const piece = await readLog(live()!, at, 500, sizes);
     const whole = piece.bytes.subarray(0, wholeCharacters(piece.bytes));
     assert.equal(piece.offset, at);
@@ -259,7 +259,7 @@ async function readUntil(
   wanted: string,
 ): Promise<string> {
   let text = '';
-  const end = performance.now() + 15_000;
+  const end = performance.now() + 60_000;
   while (!text.includes(wanted)) {
     assert.ok(
       performance.now() < end,

@@ -67,6 +67,7 @@ test('a node with nothing to clean up starts its supervisor on demand [full]', a
   const { executor, workDir, retirement } = lab(t);
   await executor.warmUp();
   executor.prepare?.(registered('any'));
+  // No supervisor may start during this time.
   await sleep(IDLE_MS);
   assert.equal(executor.supervisorPid, undefined);
   executor.prepare?.(command('true'));
@@ -107,6 +108,7 @@ test(
     await run(command('true'));
     const pid = executor.supervisorPid!;
     process.kill(pid, 'SIGSTOP');
+    // The executor's idle timer must expire. It is due first, so it also fires first.
     await sleep(3 * IDLE_MS);
     const crossing = run(command('sleep 0.2; echo $PPID'));
     await sleep(IDLE_MS);
@@ -140,6 +142,7 @@ for (const signal of ['SIGCONT', 'SIGKILL'] as const)
       mkdirSync(own);
       process.kill(retiree, signal);
       assert.ok(await until(() => !lives(retiree)));
+      // The module must be left alone during this time.
       await sleep(100);
       writeFileSync(join(flags, 'go'), '');
       const { error, tail } = await running;
@@ -153,6 +156,7 @@ test(
   { skip },
   async (t) => {
     const { executor, retiree } = await withPausedRetiree(t);
+    // The executor must not finish stopping during this time.
     setTimeout(() => killQuietly(retiree, 'SIGCONT'), 100);
     await new Promise<void>((resolve) => executor.stop(resolve));
     assert.equal(lives(retiree), false);
@@ -164,6 +168,7 @@ test('jobs that arrive while an idle supervisor is exiting run exactly once [ful
   const file = join(temporaryFolder(t), 'ran');
   const numbers = Array.from({ length: 8 }, (_, number) => number);
   for (const number of numbers) {
+    // The pauses vary the point of the retirement at which a job arrives. Any point must work.
     await sleep(1 + number);
     assert.equal((await run(command(`echo ${number} >> '${file}'`))).error, null);
   }
@@ -180,7 +185,7 @@ test('later jobs honour a lease deadline that was set while the node was idle [f
       await run(command('true'));
       await retirement();
     }
-    const { error } = await run(command('sleep 20', { spec: { effectful: true } }));
+    const { error } = await run(command('sleep 1000', { spec: { effectful: true } }));
     assert.equal(error?.code, 'MODULE_FENCED');
   }
 });
@@ -192,6 +197,7 @@ test('a pooled process keeps the supervisor alive, and a new supervisor receives
       (await run(bundled('export const f = () => ({ pid: process.pid });', 'f'))).values['pid'],
     );
   const host = await call();
+  // The supervisor must survive several expiries of the idle timer.
   await sleep(10 * IDLE_MS);
   assert.equal(await call(), host);
   await sleep(10 * IDLE_MS);
@@ -218,6 +224,7 @@ test('a new supervisor receives the source file list, and stays alive while a so
   await retirement();
   assert.equal(await count(0), files.length);
   if (!hasReliableStamps(workDir)) return;
+  // The supervisor must survive several expiries of the idle timer.
   await sleep(10 * IDLE_MS);
   assert.notEqual(executor.supervisorPid, undefined);
   // The pool empties itself when its directory is gone.

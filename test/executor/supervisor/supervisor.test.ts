@@ -7,6 +7,7 @@ import test from 'node:test';
 import type { TestContext } from 'node:test';
 import { SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from '../harness.ts';
+import { HELD_TIMEOUT_MS, heldTimeouts } from '../held-timeouts.ts';
 
 const skip = process.platform === 'win32' && 'needs POSIX signals';
 
@@ -23,15 +24,23 @@ function pidFile(t: TestContext): string {
   return file;
 }
 
+/** Returns a command that appends its process ID to a file, and runs until the file is deleted. */
+function untilDeleted(pids: string): string {
+  return `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
+}
+
 test('no effectful module starts after the lease deadline unless the lease is extended [full]', async (t) => {
   const { run, executor } = bench(t);
-  await run(command('true'));
-  executor.setFenceDeadline(performance.now() + 1_500);
-  const long = run(command('sleep 2', { spec: { effectful: true } }));
-  for (let step = 1; step <= 3; step++) {
-    await new Promise((resolve) => setTimeout(resolve, 400));
-    executor.setFenceDeadline(performance.now() + 5_000);
-  }
+  const pids = pidFile(t);
+  executor.setFenceDeadline(performance.now() + 600_000);
+  const long = run(command(untilDeleted(pids), { spec: { effectful: true } }));
+  assert.ok(await until(() => pidsIn(pids).length === 1));
+  const deadline = performance.now() + 1_000;
+  executor.setFenceDeadline(deadline);
+  executor.setFenceDeadline(deadline + 600_000);
+  // The module must outlive the deadline that was replaced.
+  assert.ok(await until(() => performance.now() > deadline + 200));
+  rmSync(pids);
   assert.ok((await long).ok);
   executor.setFenceDeadline(performance.now() - 1);
   assert.equal(
@@ -39,7 +48,7 @@ test('no effectful module starts after the lease deadline unless the lease is ex
     'MODULE_FENCED',
   );
   assert.ok((await run(command('true'))).ok);
-  executor.setFenceDeadline(performance.now() + 10_000);
+  executor.setFenceDeadline(performance.now() + 600_000);
   assert.ok((await run(command('true', { spec: { effectful: true } }))).ok);
 });
 
@@ -48,8 +57,7 @@ test('a stalled supervisor ignores lease renewals that were sent too late', { sk
   executor.setFenceDeadline(performance.now() + 60_000);
   for (const inTime of [true, false]) {
     const pids = pidFile(t);
-    const script = `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
-    const running = run(command(script, { spec: { effectful: true } }));
+    const running = run(command(untilDeleted(pids), { spec: { effectful: true } }));
     assert.ok(await until(() => pidsIn(pids).length === 1));
     process.kill(executor.supervisorPid ?? 0, 'SIGSTOP');
     const deadline = performance.now() + 200;
@@ -109,10 +117,12 @@ test(
 
 test('the supervisor survives SIGINT, SIGTERM and SIGHUP [full]', { skip }, async (t) => {
   const { run, executor } = bench(t);
-  const running = run(command('sleep 0.5; echo through'));
-  await run(command('true'));
+  const pids = pidFile(t);
+  const running = run(command(`${untilDeleted(pids)}; echo through`));
+  assert.ok(await until(() => pidsIn(pids).length === 1));
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.kill(executor.supervisorPid ?? 0, signal);
+  rmSync(pids);
   assert.equal((await running).tail, 'through\n');
 });
 
@@ -192,11 +202,12 @@ test(
       "needs util-linux's prlimit",
   },
   async (t) => {
+    const { supervisorProgram, release } = heldTimeouts(t);
     // Disable launchers, because a ready one needs no new descriptors.
-    const { run, executor } = bench(t, { maxLaunchers: 0 });
+    const { run, executor } = bench(t, { supervisorProgram, maxLaunchers: 0 });
     await run(command('true'));
     const pids = pidFile(t);
-    const spec = { timeoutMs: 3_000 };
+    const spec = { timeoutMs: HELD_TIMEOUT_MS };
     const running = Array.from({ length: 8 }, () =>
       run(command(`echo $$ >> ${pids}; setsid sleep 1000 & sleep 1000`, { spec })),
     );
@@ -207,6 +218,7 @@ test(
     const refused = await run(command('true'));
     assert.equal(refused.error?.code, 'NODE_EXHAUSTED');
     assert.match(refused.error?.message ?? '', /ulimit -n/);
+    release();
     for (const { error } of await Promise.all(running)) assert.equal(error?.code, 'MODULE_TIMEOUT');
     assert.deepEqual(pidsIn(pids).filter(lives), []);
     assert.ok((await run(command('true'))).ok);

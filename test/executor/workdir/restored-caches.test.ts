@@ -6,11 +6,13 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
+import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
 import { packCache, unpackCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { readOrigin } from '../../../src/executor/workdir/cache-origin.ts';
 import type { Execution, ExecutionCache } from '../../../src/ports/executor.ts';
 import { bench, bundled, command, temporaryFolder, until } from '../harness.ts';
 import type { Bench, ExecutionOptions } from '../harness.ts';
+import { HELD_TIMEOUT_MS, heldTimeouts } from '../held-timeouts.ts';
 import { blobStore, inputOf, without } from './fixtures.ts';
 
 /** A project with one cache, which each run restores and, unless it is a hit, replaces. */
@@ -22,10 +24,10 @@ class Project {
   isSubstitute = false;
   readonly #t: TestContext;
 
-  constructor(t: TestContext) {
+  constructor(t: TestContext, init: Partial<ExecutorInit> = {}) {
     this.#t = t;
     this.store = blobStore(t);
-    this.node = bench(t, { files: this.store });
+    this.node = bench(t, { files: this.store, ...init });
   }
 
   cache(hit = false, keep: ExecutionCache['keep'] = 'on_success'): ExecutionCache {
@@ -207,7 +209,7 @@ test('a cached CMake directory builds incrementally [full]', { skip: noCMake }, 
 
 const functions = `import { mkdirSync, writeFileSync } from 'node:fs';
   const write = () => { mkdirSync('made', { recursive: true }); writeFileSync('made/report', 'x'); };
-  export const hang = () => { write(); return new Promise(() => setInterval(() => {}, 1000)); };
+  export const hang = ({ env }) => { write(); writeFileSync(env.GATE, ''); return new Promise(() => setInterval(() => {}, 1000)); };
   export const exit = () => { write(); process.exit(3); };
   export const load = async ({ workDir }) => { write(); return { text: (await import(workDir + '/text.mjs')).default }; };`;
 
@@ -221,16 +223,18 @@ test('a function that runs in the same directory as an earlier call reloads its 
 });
 
 test('a function that times out or exits keeps its outputs and caches [full]', async (t) => {
-  const project = new Project(t);
+  const { supervisorProgram, gate } = heldTimeouts(t);
+  const project = new Project(t, { supervisorProgram });
   const files = { inputs: [], outputs: [{ name: 'report', pattern: 'made/report' }] };
   const call = (name: string, spec: ExecutionOptions['spec']): Execution =>
     bundled(functions, name, {
+      env: { GATE: gate },
       caches: [project.cache(false, 'on_failure')],
       spec: { files, outputsOnFailure: true, ...spec },
     });
   for (const [name, code, spec] of [
     ['exit', 'MODULE_EXIT', {}],
-    ['hang', 'MODULE_TIMEOUT', { timeoutMs: 3000, graceMs: 2000 }],
+    ['hang', 'MODULE_TIMEOUT', { timeoutMs: HELD_TIMEOUT_MS, graceMs: 2000 }],
   ] as const) {
     project.archive = undefined;
     const outcome = await project.node.run(call(name, spec));

@@ -182,7 +182,7 @@ test('a restarted node ends an orphaned build and starts over [full]', { skip },
   const a = node(t, home);
   const lock = await a.lock(['tool']);
   const orphan = a.ensure(lock);
-  assert.ok(await until(() => fs.existsSync(join(home, 'pid')), 60_000));
+  assert.ok(await until(() => fs.existsSync(join(home, 'pid'))));
   const { environment } = await node(t, home).ready(lock);
   const { executor, run } = bench(t, { workDir: a.workDir });
   await executor.warmUp();

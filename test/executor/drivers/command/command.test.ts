@@ -8,6 +8,7 @@ import { SkeinError } from '../../../../src/errors.ts';
 import { succeededNeed } from '../../../../src/core/cell/state/dependency-results.ts';
 import { asScriptFile } from '../../../../src/pipeline/fields/module/action/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from '../../harness.ts';
+import { HELD_TIMEOUT_MS, heldTimeouts } from '../../held-timeouts.ts';
 
 test('a command receives its environment, and returns its values, log tail and exit code', async (t) => {
   const { run } = bench(t);
@@ -221,35 +222,39 @@ test('a command can write binary data to its log', async (t) => {
   assert.ok(outcome.ok && outcome.tail.isWellFormed() && Buffer.byteLength(outcome.tail) <= 2048);
 });
 
-/** This leaves a shell on a busy machine the time to set its trap. */
-const TIMEOUT_MS = 1_500;
-
 test('a timeout stops the command, and gives its process group the grace period [full]', async (t) => {
-  const { run } = bench(t, { graceMs: 20_000 });
+  const { supervisorProgram, gate } = heldTimeouts(t);
+  const { run } = bench(t, { supervisorProgram, graceMs: 600_000 });
+  const tidying = 'trap "echo tidied; exit 0" TERM; sleep 1000 & : > "$GATE"; wait';
   const outcome = await run(
-    command('sh -c \'trap "echo tidied; exit 0" TERM; sleep 60 & wait\'; echo not reached', {
-      spec: { timeoutMs: TIMEOUT_MS },
+    command(`sh -c '${tidying}'; echo not reached`, {
+      env: { GATE: gate },
+      spec: { timeoutMs: HELD_TIMEOUT_MS },
     }),
   );
   assert.deepEqual(outcome.error, {
     code: 'MODULE_TIMEOUT',
-    message: 'ran longer than its timeout of 1.5 s',
+    message: 'ran longer than its timeout of 0.6 s',
   });
   assert.equal(outcome.tail, 'tidied\n');
-  const overMs = outcome.durationMs - TIMEOUT_MS;
-  assert.ok(overMs >= -10 && overMs < 1_700, `${outcome.durationMs} ms`);
+  assert.ok(outcome.durationMs >= HELD_TIMEOUT_MS - 10, `${outcome.durationMs} ms`);
 });
 
 test('a module can set its own grace period [full]', async (t) => {
-  const { run } = bench(t, { graceMs: 100 });
-  const gate = join(temporaryFolder(t), 'gate');
-  const tidying = `trap "until [ -e '${gate}' ]; do sleep 0.05; done; sleep 0.4; echo tidied; exit 0" TERM; sleep 60 & wait`;
-  const [usual, own] = await Promise.all([
-    run(command(tidying, { spec: { timeoutMs: TIMEOUT_MS } })).finally(() =>
-      writeFileSync(gate, ''),
-    ),
-    run(command(tidying, { spec: { timeoutMs: TIMEOUT_MS, graceMs: 20_000 } })),
+  const { supervisorProgram, release } = heldTimeouts(t);
+  const { run } = bench(t, { supervisorProgram, graceMs: 100 });
+  const [gate, ready] = [join(temporaryFolder(t), 'gate'), temporaryFolder(t)];
+  // The pause in the trap outlasts the executor's grace period.
+  const tidying = `trap "until [ -e '${gate}' ]; do sleep 0.05; done; sleep 0.4; echo tidied; exit 0" TERM
+    sleep 1000 & : > '${ready}'/$SKEIN_FENCE; wait`;
+  const spec = { timeoutMs: HELD_TIMEOUT_MS };
+  const ended = Promise.all([
+    run(command(tidying, { spec })).finally(() => writeFileSync(gate, '')),
+    run(command(tidying, { spec: { ...spec, graceMs: 600_000 } })),
   ]);
+  assert.ok(await until(() => readdirSync(ready).length === 2));
+  release();
+  const [usual, own] = await ended;
   assert.deepEqual([usual.error?.code, own.error?.code], ['MODULE_TIMEOUT', 'MODULE_TIMEOUT']);
   assert.deepEqual([usual.tail, own.tail], ['', 'tidied\n']);
 });

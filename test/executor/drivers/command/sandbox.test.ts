@@ -1,13 +1,14 @@
 /** `sandbox: true` keeps commands, steps and services from changing the node's files. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
-import { bench, execution } from '../../harness.ts';
+import { bench, execution, until } from '../../harness.ts';
+import { HELD_TIMEOUT_MS, heldTimeouts } from '../../held-timeouts.ts';
 
 const skip = !(await canSandbox(process.env['PATH'] ?? '')) && 'needs bubblewrap';
 
@@ -71,16 +72,22 @@ test(
   "the next step waits for a timed-out step's trap handler to finish [full]",
   { skip },
   async (t) => {
-    const { outcome } = await run(t, {
+    const { supervisorProgram, release } = heldTimeouts(t);
+    const node = bench(t, { supervisorProgram, graceMs: 600_000 });
+    const spec = await compiled({
       steps: [
         {
-          run: "trap 'sleep 0.5; echo done > ~/trap; exit 1' TERM; sleep 600 & wait",
-          'timeout-minutes': 0.03,
+          run: "trap 'sleep 0.5; echo done > ~/trap; exit 1' TERM; sleep 600 & : > trapping; wait",
+          'timeout-minutes': HELD_TIMEOUT_MS / 60_000,
           'continue-on-error': true,
         },
         { run: 'echo "trap=$(cat ~/trap)" >> "$SKEIN_OUTPUT"' },
       ],
     });
+    const ended = node.run(execution(spec.action, { spec }));
+    assert.ok(await until(() => globSync('**/trapping', { cwd: node.workDir }).length > 0));
+    release();
+    const outcome = await ended;
     assert.deepEqual(outcome.values, { trap: 'done' }, outcome.tail);
   },
 );

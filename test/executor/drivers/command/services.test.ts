@@ -33,7 +33,7 @@ async function lab(t: TestContext, module: object, { executor, run } = bench(t))
   const read = (name: string): string =>
     existsSync(join(directory, name)) ? readFileSync(join(directory, name), 'utf8') : '';
   const written = async (name: string): Promise<string> => {
-    assert.ok(await until(() => read(name).endsWith('\n'), 60_000), `${name} was not written`);
+    assert.ok(await until(() => read(name).endsWith('\n')), `${name} was not written`);
     return read(name);
   };
   return { executor, fence: started.fence, ended: run(started), read, written };
@@ -203,7 +203,7 @@ for (const exitCode of [0, 1])
       );
       return log.includes(message);
     };
-    assert.ok(await until(poll, 60_000));
+    assert.ok(await until(poll));
     process.kill(Number(await written('command')), 'SIGUSR1');
     const { error, remark, tail } = await ended;
     assert.equal(tail, `[db] 48\n[db] 49\n[db] 50\n[db] corrupt page\n${message}\n`);
@@ -212,8 +212,8 @@ for (const exitCode of [0, 1])
 
 test('cancellation stops the command first, then its services [full]', async (t) => {
   const { ended, executor, fence, read, written } = await lab(t, {
-    grace: '3s',
-    services: { db: waiting('db', 'echo db >> "$D/order"') },
+    grace: '10m',
+    services: { db: waiting('db', 'echo db >> "$D/order"; exit') },
     run: `trap 'sleep 0.2; echo command >> "$D/order"; exit' TERM; echo > "$D/up"; sleep 600 & wait`,
   });
   await written('up');

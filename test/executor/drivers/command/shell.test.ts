@@ -138,8 +138,9 @@ test('a shell command with many variables is analysed quickly', { skip }, () => 
     (_, i) => `--option-${i} $SOME_VARIABLE_${i} "$Q${i}"`,
   );
   const command = `true ${variables.join(' ')}`;
-  const startedAt = performance.now();
+  const before = process.cpuUsage();
   assert.doesNotMatch(shellArguments(bash, `./tool ${command} | cat`, folder).join(' '), /SOME/);
   assert.equal(shellArguments(bash, `./tool ${command}`, folder).at(-1), `./tool ${command}`);
-  assert.ok(performance.now() - startedAt < 1000);
+  const { user } = process.cpuUsage(before);
+  assert.ok(user < 1_000_000, `${user} µs of CPU time`);
 });

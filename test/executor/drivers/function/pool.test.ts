@@ -1,11 +1,11 @@
 /** Functions of bundles in pooled processes. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { succeededNeed } from '../../../../src/core/cell/state/dependency-results.ts';
-import { bench, bundled, lives, until } from '../../harness.ts';
+import { bench, bundled, lives, temporaryFolder, until } from '../../harness.ts';
 
 const steps = `
   import { spawn } from 'node:child_process';
@@ -170,15 +170,24 @@ test('idle function processes exit when the executor stops [full]', async (t) =>
   const pid = Number((await run(bundled(steps, 'pid'))).values['pid']);
   assert.ok(lives(pid));
   await new Promise<void>((resolve) => executor.stop(resolve));
-  assert.ok(await until(() => !lives(pid), 1_000));
+  assert.ok(await until(() => !lives(pid)));
 });
 
 test('the process pool grows beyond the core count when functions are waiting [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 6 });
-  const long = `export const f = async () => { await new Promise((done) => setTimeout(done, 1500)); return process.pid; };`;
-  const outcomes = await Promise.all(Array.from({ length: 6 }, () => run(bundled(long, 'f'))));
-  const pids = new Set(outcomes.map((outcome) => outcome.values['value']));
-  assert.ok(pids.size > Math.min(5, availableParallelism()), `${pids.size} processes`);
+  const folder = temporaryFolder(t);
+  const waiting = `import { existsSync, writeFileSync } from 'node:fs';
+    export async function f({ env }) {
+      const file = env.FOLDER + '/' + process.pid;
+      writeFileSync(file, '');
+      while (existsSync(file)) await new Promise((done) => setTimeout(done, 20));
+    }`;
+  const ended = Promise.all(
+    Array.from({ length: 6 }, () => run(bundled(waiting, 'f', { env: { FOLDER: folder } }))),
+  );
+  assert.ok(await until(() => readdirSync(folder).length === 6), 'each call has its own process');
+  for (const pid of readdirSync(folder)) rmSync(join(folder, pid));
+  assert.ok((await ended).every(({ ok }) => ok));
 });
 
 test('the process pool grows when short calls keep waiting briefly [full]', async (t) => {

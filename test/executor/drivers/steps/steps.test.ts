@@ -23,6 +23,8 @@ import {
   type Bench,
   type ExecutionOptions,
 } from '../../harness.ts';
+import { HELD_TIMEOUT_MS, heldTimeouts } from '../../held-timeouts.ts';
+import type { ExecutorInit } from '../../../../src/executor/node/executor-init.ts';
 import { VALUE_BYTES_MAX } from '../../../../src/executor/shared/limits.ts';
 
 interface Scene extends Bench {
@@ -33,8 +35,8 @@ interface Scene extends Bench {
   readonly noted: () => string[];
 }
 
-function scene(t: TestContext): Scene {
-  const own = bench(t, { evaluate: evaluateEnv });
+function scene(t: TestContext, init: Partial<ExecutorInit> = {}): Scene {
+  const own = bench(t, { evaluate: evaluateEnv, ...init });
   const file = join(temporaryFolder(t), 'notes');
   const prepare: Scene['prepare'] = async (module, options = {}) => {
     const { modules } = await compileRun(await load(`modules:\n  m:${module}`));
@@ -243,6 +245,7 @@ for (const launched of [false, true])
     async (t) => {
       const { executor, run, outcomeOf, noted } = scene(t);
       if (launched) await withLaunchers(executor, 2);
+      // The last step waits for longer than a sweep takes, during which no process may be killed.
       const done = outcomeOf(`
     steps:
       - run: sleep 1000 & echo $! >> $NOTES; ${SETSID} sleep 1000 & echo $! >> $NOTES
@@ -257,10 +260,13 @@ for (const launched of [false, true])
   );
 
 test('a step that times out fails even if it exits with code 0 [full]', async (t) => {
-  const { outcomeOf, noted } = scene(t);
+  const { supervisorProgram, gate } = heldTimeouts(t);
+  const { outcomeOf, noted } = scene(t, { supervisorProgram });
   const { error } = await outcomeOf(`
     steps:
-      - { name: slow, run: "trap 'exit 0' TERM; sleep 1000 & wait", timeout-minutes: 0.003 }
+      - name: slow
+        run: trap 'exit 0' TERM; sleep 1000 & touch '${gate}'; wait
+        timeout-minutes: ${HELD_TIMEOUT_MS / 60_000}
       - { if: failure(), run: echo failure >> $NOTES }`);
   assert.deepEqual([error?.code, error?.step, noted()], ['MODULE_TIMEOUT', 'slow', ['failure']]);
 });
@@ -313,10 +319,11 @@ test('lease expiry stops a clean-up step even during the grace period [full]', a
 });
 
 test('reports the original failure when a cleanup step times out [full]', async (t) => {
-  const { outcomeOf } = scene(t);
+  const { supervisorProgram, gate } = heldTimeouts(t);
+  const { outcomeOf } = scene(t, { supervisorProgram });
   const { error, exitCode } = await outcomeOf(`
-    timeout: 4s
-    steps: [{ name: test, run: exit 3 }, { if: failure(), run: sleep 1000 }]`);
+    timeout: ${HELD_TIMEOUT_MS}ms
+    steps: [{ name: test, run: exit 3 }, { if: failure(), run: "touch '${gate}'; sleep 1000" }]`);
   assert.deepEqual([error?.code, error?.step, exitCode], ['MODULE_EXIT', 'test', 3]);
 });
 
