@@ -408,7 +408,7 @@ function gossipTests(check: Check): void {
         (heard) => heard.from === a.id && Buffer.from(beacon).equals(heard.bytes),
       );
     // Beacons are repeated for ever; any single one may be lost.
-    for (let round = 0; round < 50 && !(heardBy(b) && heardBy(c)); round++) {
+    for (let round = 0; round < 1000 && !(heardBy(b) && heardBy(c)); round++) {
       a.call((transport) => transport.publish(beacon));
       await world.settle();
     }

@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer, IncomingMessage, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { ClientRequest, createServer, IncomingMessage, type RequestListener } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
 import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
 import { remoteShares } from '../../../src/cli/client/remote-shares.ts';
@@ -27,6 +27,17 @@ async function serve(t: TestContext, listener: RequestListener): Promise<Endpoin
   });
   const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   return { shown: url.href, url };
+}
+
+/** Returns a function that finds the client's socket of the latest request. */
+function watchSockets(t: TestContext): () => Socket {
+  const timeouts = t.mock.method(ClientRequest.prototype, 'setTimeout');
+  return () => timeouts.mock.calls.at(-1)!.result!.socket!;
+}
+
+/** Makes a socket's idle timeout expire now, so that a test can leave the real one long. */
+async function expire(socket: Socket): Promise<void> {
+  await once(socket.setTimeout(1), 'timeout');
 }
 
 const dead: Endpoint = { shown: 'dead', socketPath: '/nonexistent/node.sock' };
@@ -127,6 +138,7 @@ test('the client retries after a "no leader" error until a leader is elected or 
 });
 
 test('writes wait longer than reads while a node has no leader', async (t) => {
+  // The read's timeout is due before this answer, so it also fires first on a busy machine.
   const slow = await serve(
     t,
     (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
@@ -174,14 +186,16 @@ test('the client reports an endpoint that is not a Skein node', async (t) => {
 });
 
 test('the client skips a node that times out', async (t) => {
-  const hanging = await serve(t, () => undefined);
+  const latestSocket = watchSockets(t);
+  const hanging = await serve(t, () => void latestSocket().setTimeout(1));
   const fine = await serve(t, ok);
   assert.deepEqual(
-    await new Client({ endpoints: () => [hanging, fine], requestMs: 30 }).request('GET', '/x'),
+    await new Client({ endpoints: () => [hanging, fine] }).request('GET', '/x'),
     { fine: true },
   );
+  const mute = await serve(t, () => undefined);
   await assert.rejects(
-    new Client({ endpoints: () => [hanging], requestMs: 30 }).request('GET', '/x'),
+    new Client({ endpoints: () => [mute], requestMs: 30 }).request('GET', '/x'),
     /the request timed out/,
   );
 });
@@ -214,12 +228,13 @@ test('reports an interrupted file transfer as a network error [full]', async (t)
 });
 
 test('an event stream that disconnects after a long idle period gets the full reconnection timeout [full]', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
   let left = 0;
   const quiet = await serve(t, (request, response) => {
     if (left++ === 1) return void request.socket.destroy();
     response.writeHead(200, { 'content-type': 'text/event-stream' });
-    if (left === 1) setTimeout(() => response.end(), 1200);
-    else response.end('event: final\ndata: c\n\n');
+    if (left === 1) t.mock.timers.tick(1200);
+    response.end(left === 1 ? '' : 'event: final\ndata: c\n\n');
   });
   const client = new Client({ endpoints: () => [quiet], reconnectMs: 1000 });
   const data: string[] = [];
@@ -287,11 +302,16 @@ test('an event stream fails if no node is reachable before the timeout', async (
 test('a download times out on a stalled node, but not on a slow reader [full]', async (t) => {
   const bytes = Buffer.alloc(8 * 1024 * 1024, 'x');
   const node = await serve(t, (_request, response) => void response.writeHead(200).end(bytes));
-  const client = new Client({ endpoints: () => [node], requestMs: 1000 });
-  const slow = await client.download('/x');
+  const latestSocket = watchSockets(t);
+  const slow = await new Client({ endpoints: () => [node] }).download('/x');
+  const socket = latestSocket();
   let read = 0;
   for await (const piece of slow as AsyncIterable<Buffer>) {
-    if (read === 0) await new Promise((resolve) => setTimeout(resolve, 2500));
+    if (read === 0) {
+      while (!socket.isPaused()) await setImmediate();
+      for (let times = 0; times < 2; times++) await expire(socket);
+      assert.equal(socket.destroyed, false);
+    }
     read += piece.length;
   }
   assert.equal(read, bytes.length);
@@ -308,20 +328,28 @@ test('a download times out on a stalled node, but not on a slow reader [full]', 
 });
 
 test('an upload waits for a slow source, but times out if the node stops reading or never responds [full]', async (t) => {
+  const latestSocket = watchSockets(t);
+  const begun = Promise.withResolvers<void>();
   const echo = await serve(t, (request, response) => {
     let length = 0;
     request
+      .once('data', () => begun.resolve())
       .on('data', (chunk: Buffer) => (length += chunk.length))
       .on('end', () => response.end(JSON.stringify({ length })));
   });
-  async function* slowly(): AsyncGenerator<Buffer> {
+  async function* slowly(pause: () => Promise<void>): AsyncGenerator<Buffer> {
     yield Buffer.from('one');
-    await new Promise((resolve) => setTimeout(resolve, 1500));
+    await pause();
     yield Buffer.from('two');
   }
+  const stalling = slowly(async () => {
+    await begun.promise;
+    for (let times = 0; times < 2; times++) await expire(latestSocket());
+  });
+  const patient = new Client({ endpoints: () => [echo] });
+  assert.deepEqual(await patient.upload('/api/v1/blobs', Readable.from(stalling)), { length: 6 });
   const upload = (node: Endpoint, bytes: Readable): Promise<unknown> =>
     new Client({ endpoints: () => [node], writeMs: 500 }).upload('/api/v1/blobs', bytes);
-  assert.deepEqual(await upload(echo, Readable.from(slowly())), { length: 6 });
   const deaf = await serve(t, (request) => void request.pause());
   const mute = await serve(t, (request) => void request.resume());
   for (const node of [deaf, mute])
@@ -329,7 +357,9 @@ test('an upload waits for a slow source, but times out if the node stops reading
       upload(node, Readable.from([Buffer.alloc(32 * 1024 * 1024)])),
       /The connection broke during an upload \(the request timed out\)/,
     );
-  await assert.rejects(upload(mute, Readable.from(slowly())), /the request timed out/);
+  // The real timeout must expire during the pause, and again after the last byte.
+  const late = slowly(() => sleep(1500));
+  await assert.rejects(upload(mute, Readable.from(late)), /the request timed out/);
 });
 
 test('a request is retried after HTTP 429 only if the node marks it as retryable', async (t) => {

@@ -257,6 +257,7 @@ test('the CLI does not send overlapping requests when it asks a slow node why mo
   let [open, most] = [0, 0];
   t.mock.method(api, 'explainRun', async () => {
     most = Math.max(most, ++open);
+    // No second request may arrive during this time.
     await new Promise((resolve) => setTimeout(resolve, 500));
     open--;
     return answer;

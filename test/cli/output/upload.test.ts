@@ -196,7 +196,8 @@ test('if no node is reachable, an upload fails immediately without reporting a b
     join(bed.home, 'p.yaml'),
     'params: { src: { type: file } }\nmodules: { a: { run: a, inputs: { SRC: "${{ params.src }}" } } }\n',
   );
-  const before = performance.now();
+  // An upload in progress waits for its node to return. With the clock stopped, it would never end.
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
   for (const argv of [
     ['blob', 'put', 'small'],
     ['run', 'p.yaml', '-p', 'src=small'],
@@ -205,8 +206,6 @@ test('if no node is reachable, an upload fails immediately without reporting a b
     assert.deepEqual([code, stdout], [3, '']);
     assert.match(stderr, /^error API_UNREACHABLE: Cannot reach a node [^\n]*\nhint: [^\n]*\n$/);
   }
-  // An upload in progress waits 30 s for its node to return.
-  assert.ok(performance.now() - before < 20_000);
 });
 
 test('an upload resumes after a brief outage, and reports the interruption once [full]', async (t) => {
@@ -214,6 +213,7 @@ test('an upload resumes after a brief outage, and reports the interruption once 
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, (server) => {
     const { port } = server.address() as AddressInfo;
     server.close();
+    // The outage lasts for several of the client's attempts, and far less than its 30 s of patience.
     setTimeout(() => server.listen(port, '127.0.0.1'), 1000);
   });
   const { code, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);

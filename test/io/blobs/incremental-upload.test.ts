@@ -88,6 +88,7 @@ test('an incremental upload reads a changed file even if its modification time w
   const file = path.join(folder, 'a');
   writeFileSync(file, 'a');
   utimesSync(file, 1, 1);
+  // Wait longer than the coarsest timestamp resolution of a file system.
   await pause(2200);
   const [first] = await put([local('a')]);
   writeFileSync(file, 'b');

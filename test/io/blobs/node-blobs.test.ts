@@ -306,6 +306,7 @@ test('a blob is kept if it is stored again while being removed', async (t) => {
   const again = store.temporary();
   writeFileSync(again, bytes);
   const { rm } = fsPromises;
+  // The delay invites the store to overtake the removal. Any order must keep the blob.
   t.mock.method(fsPromises, 'rm', async (...given: Parameters<typeof rm>) => {
     await setTimeout(100);
     return rm(...given);
@@ -328,6 +329,7 @@ test('removing a blob while it is being stored again deletes only the earlier co
   writeFileSync(again, bytes);
   store.isDoubted = () => true;
   const { rename, rm } = fsPromises;
+  // The delays invite the removal to hit the new copy. Any order must keep the blob.
   t.mock.method(fsPromises, 'rename', async (...given: Parameters<typeof rename>) => {
     await setTimeout(100);
     return rename(...given);
@@ -350,6 +352,7 @@ test("a module's output is not evicted to free disk space while it is being stor
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
   const judged = blobs.get(cid)?.usedAt;
+  // The clock must advance, so that the next use has a later time.
   await setTimeout(5);
   const again = store.temporary();
   writeFileSync(again, bytes);

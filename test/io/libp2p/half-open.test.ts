@@ -46,6 +46,10 @@ test('replies to a reconnected peer on its new connection while the old one is h
 });
 
 test('uses the new connection after redialling an unresponsive peer', async (t) => {
+  // The message must arrive although the peer never finds out that the old connection is silent.
+  const { inbound } = PING_AFTER_MS;
+  Object.assign(PING_AFTER_MS, { inbound: 600_000 });
+  t.after(() => Object.assign(PING_AFTER_MS, { inbound }));
   const asked = await makeTransport();
   const dials = await makeTransport();
   t.after(() => stopAll([asked, dials]));
@@ -59,12 +63,7 @@ test('uses the new connection after redialling an unresponsive peer', async (t) 
   const outcome = await redialUntilReached(dials, asked.self, asked.bootId);
   assert.equal(outcome, 'connected');
   assert.ok(dials.send(asked.self, 'work', Uint8Array.of(42)));
-  const since = performance.now();
   await until(() => heard.includes('42'), 'it is heard');
-  assert.ok(
-    performance.now() - since < PING_AFTER_MS.inbound / 2,
-    'and not only when the old one is found to be silent',
-  );
 });
 
 test('a node answers several concurrent pings from one peer', async (t) => {

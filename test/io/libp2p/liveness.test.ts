@@ -27,6 +27,7 @@ async function pair(t: TestContext) {
 
 test('a connection that carries messages is not pinged [full]', async (t) => {
   const { a, b, sizes } = await pair(t);
+  // Neither end's real timer may expire during this time.
   for (let waitedMs = 0; waitedMs < 1.5 * PING_AFTER_MS.inbound; waitedMs += 250) {
     assert.ok(a.send(b.self, 'work', Uint8Array.of(1)) && b.send(a.self, 'work', Uint8Array.of(2)));
     await sleep(250);
@@ -41,6 +42,7 @@ test('an idle connection is pinged repeatedly, but only from one end [full]', as
   let single = 0;
   for (let round = 0; round < 5 && single < 2; round++) {
     await until(() => sizes.length > 0, 'a ping');
+    // The other end must not ping during this time.
     await sleep(PING_AFTER_MS.outbound / 2);
     if (isDeepStrictEqual(sizes.splice(0), [PING_BYTES, PING_BYTES])) single += 1;
   }

@@ -66,6 +66,7 @@ test(
       const before = responses;
       for (let i = 0; i < 50; i++) socket.send(encodeMdnsQuery(serviceTag('test')), 5353, '224.0.0.251');
       await until(() => responses > before && isFound, 'the burst gets a response');
+      // Surplus responses would arrive during this time. The limit grows with the time that passes.
       await new Promise((resolve) => setTimeout(resolve, 200));
       console.log(JSON.stringify({ responses, seconds: (performance.now() - startedAt) / 1000 }));
       socket.close();

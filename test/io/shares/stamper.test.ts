@@ -56,6 +56,7 @@ test('checks share one reading of a large file until it changes [full]', { skip 
 test('a small file is remembered once the clock has ticked [full]', { skip }, async (t) => {
   const { reads, check } = lab(t, NFS, 1);
   await check();
+  // The file system's clock must tick.
   await sleep(30);
   await check();
   await check();
