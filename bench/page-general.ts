@@ -69,6 +69,7 @@ function kbOf(files: readonly string[]): number {
 async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promise<void> {
   const { url, ms } = visitor;
   const tabs = await visitor.browser.newContext();
+  tabs.setDefaultTimeout(PAGE_MS);
   const open = async (): Promise<number> => {
     const pages = await Promise.all(Array.from({ length: count }, () => tabs.newPage()));
     const began = performance.now();

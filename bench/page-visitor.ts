@@ -170,6 +170,7 @@ export class Visitor {
    */
   async open(path: string, until: string, what?: Measured, slower = 1): Promise<Page> {
     const page = await this.browser.newPage({ viewport: { width: 1200, height: 800 } });
+    page.setDefaultTimeout(PAGE_MS);
     const tools = await page.context().newCDPSession(page);
     await tools.send('Performance.enable', { timeDomain: 'threadTicks' });
     await tools.send('Emulation.setCPUThrottlingRate', { rate: slower });

@@ -118,17 +118,17 @@ async function type(page: Page, text: string): Promise<number[]> {
 async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<void> {
   const all = run.modules.length;
   const limit = runMs(all);
+  const { url, ms } = visitor;
+  // The run must wait until the page is open. A small one could end before a request to pause it.
+  await changeQueue(url, 'pause');
   const { runId } = await within(
     limit,
     `a run of ${all} modules submitted`,
     node.request<{ readonly runId: string }>({ op: 'submit', spec: run }),
   );
-  const { url, ms } = visitor;
-  // Pause the run until the page is open.
-  await post(url, runId, 'pause');
   const page = await visitor.open(`/runs/${runId}?tab=modules`, 'row');
   await valueOf(page, 'the frame recorder', 'void (globalThis.shown = [])');
-  await post(url, runId, 'resume');
+  await changeQueue(url, 'resume');
   const watched = frames(`(shown.push([Date.now(), ${DONE}]), shown.at(-1)[1] < ${all})`);
   const [gaps, ends] = await Promise.all([
     valueOf<number[]>(page, `the end of ${all} modules`, watched, limit),
@@ -152,8 +152,8 @@ function agesOf(shown: readonly Shown[], ends: readonly number[]): number[] {
   return shown.map(([at, count]) => Math.max(0, at - (ends[count] ?? at)));
 }
 
-async function post(url: string, run: string, verb: string): Promise<void> {
-  const { ok, status } = await fetch(`${url}/api/v1/runs/${run}:${verb}`, {
+async function changeQueue(url: string, verb: 'pause' | 'resume'): Promise<void> {
+  const { ok, status } = await fetch(`${url}/api/v1/queue:${verb}`, {
     method: 'POST',
     signal: AbortSignal.timeout(PAGE_MS),
   });
