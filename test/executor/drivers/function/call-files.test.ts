@@ -157,7 +157,7 @@ test("output collection waits for a function's slow writes [full]", async (t) =>
 test('a function finishes even if it leaves a background task polling other files [full]', async (t) => {
   const one = lab(t);
   const outputs = [{ name: 'upper', pattern: 'upper.txt' }];
-  assert.equal((await one.execute('restless', { outputs }, [], 5000)).error, null);
+  assert.equal((await one.execute('restless', { outputs })).error, null);
   assert.equal(
     (
       await one.execute(
