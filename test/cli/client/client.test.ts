@@ -189,10 +189,9 @@ test('the client skips a node that times out', async (t) => {
   const latestSocket = watchSockets(t);
   const hanging = await serve(t, () => void latestSocket().setTimeout(1));
   const fine = await serve(t, ok);
-  assert.deepEqual(
-    await new Client({ endpoints: () => [hanging, fine] }).request('GET', '/x'),
-    { fine: true },
-  );
+  assert.deepEqual(await new Client({ endpoints: () => [hanging, fine] }).request('GET', '/x'), {
+    fine: true,
+  });
   const mute = await serve(t, () => undefined);
   await assert.rejects(
     new Client({ endpoints: () => [mute], requestMs: 30 }).request('GET', '/x'),

@@ -49,27 +49,31 @@ scenario(
   },
 );
 
-scenario('the commands in the README work as documented', NODE_WITH_TOOLS, async (cluster, step) => {
-  const { blocks, prose } = pages.find(({ file }) => file === 'README.md')!;
-  const pipeline = blocks.find(({ language }) => language === 'yaml')!.text;
-  const [, file = '', command = ''] = /Save it as `(.+?)` and run `(.+?)`/.exec(prose)!;
-  const workspace = new Workspace(cluster, { [file]: pipeline });
+scenario(
+  'the commands in the README work as documented',
+  NODE_WITH_TOOLS,
+  async (cluster, step) => {
+    const { blocks, prose } = pages.find(({ file }) => file === 'README.md')!;
+    const pipeline = blocks.find(({ language }) => language === 'yaml')!.text;
+    const [, file = '', command = ''] = /Save it as `(.+?)` and run `(.+?)`/.exec(prose)!;
+    const workspace = new Workspace(cluster, { [file]: pipeline });
 
-  await step('a command runs on a temporary node', async () => {
-    const { code, stdout, stderr } = await workspace.run('skein exec --local -- uname -a');
-    assert.equal(code, 0, stderr);
-    assert.equal(stdout, (await workspace.run('uname -a')).stdout);
-  });
+    await step('a command runs on a temporary node', async () => {
+      const { code, stdout, stderr } = await workspace.run('skein exec --local -- uname -a');
+      assert.equal(code, 0, stderr);
+      assert.equal(stdout, (await workspace.run('uname -a')).stdout);
+    });
 
-  await step('the pipeline returns every number in order', async () => {
-    const { code, stdout, stderr } = await workspace.run(command);
-    assert.equal(code, 0, stdout + stderr);
-    const packed = readFileSync(join(workspace.cwd, 'results/all.gz'));
-    const lines = gunzipSync(packed).toString().trimEnd().split('\n');
-    assert.equal(lines.length, Number(/seq (\d+)/.exec(pipeline)![1]));
-    assert.equal(
-      lines.find((line, at) => line !== String(at + 1)),
-      undefined,
-    );
-  });
-});
+    await step('the pipeline returns every number in order', async () => {
+      const { code, stdout, stderr } = await workspace.run(command);
+      assert.equal(code, 0, stdout + stderr);
+      const packed = readFileSync(join(workspace.cwd, 'results/all.gz'));
+      const lines = gunzipSync(packed).toString().trimEnd().split('\n');
+      assert.equal(lines.length, Number(/seq (\d+)/.exec(pipeline)![1]));
+      assert.equal(
+        lines.find((line, at) => line !== String(at + 1)),
+        undefined,
+      );
+    });
+  },
+);

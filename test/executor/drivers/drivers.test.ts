@@ -240,7 +240,12 @@ test(
 );
 
 /** Creates an executor in this process. Its `start` resolves when the action is ready. */
-async function lab(t: TestContext, fixture: Fixture, graceMs: number, options: Partial<ExecutorInit> = {}) {
+async function lab(
+  t: TestContext,
+  fixture: Fixture,
+  graceMs: number,
+  options: Partial<ExecutorInit> = {},
+) {
   const tools = bench(t, {
     graceMs,
     registered: functions,

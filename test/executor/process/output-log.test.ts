@@ -75,7 +75,7 @@ test('a live log can be streamed even if a character spans two log files', async
   await until(() => live() !== undefined);
   const read: Buffer[] = [];
   let at = 0;
-  for (const end = performance.now() + 60_000; at < bytes.length && performance.now() < end; ) {
+  for (const end = performance.now() + 60_000; at < bytes.length && performance.now() < end;) {
     const piece = await readLog(live()!, at, 500, sizes);
     const whole = piece.bytes.subarray(0, wholeCharacters(piece.bytes));
     assert.equal(piece.offset, at);
