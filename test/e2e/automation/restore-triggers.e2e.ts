@@ -124,6 +124,7 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
           const headers = { 'x-github-event': 'star', 'x-hub-signature-256': signature };
           for (const route of ['/hooks/daily', '/api/v1/key:rotate'])
             assert.match(JSON.stringify(await node.ask('POST', route, {}, headers)), /rehearses/);
+          // No trigger may fire and no notification may be sent during this time.
           await delay(2000);
           assert.deepEqual([await phasesOn(node), notifications], ['', 0]);
           assert.doesNotMatch(JSON.stringify(await original.get('/api/v1/nodes')), /"n1"/);

@@ -45,6 +45,7 @@ async function runsOn(node: TestNode): Promise<RunListJson['runs']> {
   return (await node.get<RunListJson>('/api/v1/runs')).runs;
 }
 
+/** Waits for a time of day, because the schedules under test follow the real clock. */
 function sleepUntil(time: number): Promise<void> {
   return sleep(Math.max(0, time - Date.now()));
 }

@@ -134,27 +134,26 @@ scenario(
           await cluster.ready();
         };
         let [operations, runs] = [0, 0];
-        const isEnough = (): boolean => operations > 50 && runs > 5;
         // On a slow machine, few requests fit into one round of faults.
-        for (let round = 0; round < 4 && !isEnough(); round++) {
+        while (operations <= 50 || runs <= 5) {
           const history = await withClients(cluster, faults);
           operations += history.operations;
           runs += history.runs;
         }
-        assert.ok(isEnough(), `${operations} operations on ${runs} runs`);
         await cluster.check();
       },
     );
   },
 );
 
-/** Long effectful modules, so many that every node holds one when its leader goes. */
-function effectful({ ledger }: Cluster): Work {
+/**
+ * Returns so many effectful modules that every node holds one. They never end on the leader, so its
+ * executions are still running whenever the test stops it.
+ */
+function effectful({ ledger }: Cluster, leader: TestNode): Work {
+  const run = ticking(1.5, `[ "$SKEIN_NODE" = ${leader.name} ]`);
   const modules = Object.fromEntries(
-    Array.from({ length: 6 }, (_, index) => [
-      `touch${index}`,
-      { run: ticking(1.5), effectful: true },
-    ]),
+    Array.from({ length: 6 }, (_, index) => [`touch${index}`, { run, effectful: true }]),
   );
   return { ledger, name: 'effectful', modules };
 }
@@ -162,7 +161,7 @@ function effectful({ ledger }: Cluster): Work {
 /** Submits, and waits until the leader itself executes one of the modules. */
 async function leaderAtWork(cluster: Cluster): Promise<{ leader: TestNode; runId: string }> {
   const leader = await cluster.leader();
-  const runId = await cluster.submit(cluster.others(leader)[0]!, effectful(cluster));
+  const runId = await cluster.submit(cluster.others(leader)[0]!, effectful(cluster, leader));
   await until('the leader executes an effectful module', () =>
     readLedger(cluster.ledger).some(
       (execution) => execution.runId === runId && execution.node === leader.name,

@@ -75,7 +75,8 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
     await cluster.final(ids.at(-1)!, cluster.node('n0'));
   }
   const [failed, secret, retained] = ids as [string, string, string];
-  // Runs age only from the node's first mark of its uptime, which it makes after a second.
+  // Runs age only from the node's first mark of its uptime, which it makes after a second. No
+  // status shows the mark, but on a busy machine its overdue timer fires before the clock is moved.
   await sleep(2000);
   writeFileSync(path('next'), String(2 * RUN_AGE_MIN_MS));
   renameSync(path('next'), path('ahead'));
@@ -85,7 +86,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
 
   await cluster.launch('n1', { env });
   await cluster.redundant();
-  await until('a second copy', () => segments('n1').length > 0, 30_000);
+  await until('a second copy', () => segments('n1').length > 0);
 
   await step('any node lists and shows expired runs', async () => {
     const listed = await cli('n1', ['runs', 'history', '--branch', 'trunk', '--commit', commit]);
@@ -118,7 +119,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
       (await history('n1')).runs.map(({ runId }) => runId),
       [retained, failed],
     );
-    await until('the rewritten segment', () => segments('n0').length > before, 30_000);
+    await until('the rewritten segment', () => segments('n0').length > before);
     await until('a backup without the run', async () => {
       await cli('n0', ['backup', file, '--force']);
       return !readFileSync(file).includes('hunter2');

@@ -61,6 +61,7 @@ while [ ! -e ${gate} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.05; do
   await step('a checkpoint written on SIGTERM is transferred to another node', async () => {
     const file = join(cluster.root, 'last.yaml');
     const ready = join(cluster.root, 'ready');
+    // The pause lets a periodic checkpoint be taken first. The last one must win with or without it.
     const run = `if [ -e ${ready} ]; then echo "from=$(cat state/n)" >> "$SKEIN_OUTPUT"; exit; fi
 trap 'echo last > state/n; exit 0' TERM; echo early > state/n; sleep 2; : > ${ready}
 while :; do sleep 0.1 & wait; done`;

@@ -18,6 +18,8 @@ const PARTS = 6;
 function pipeline(cluster: Cluster): string {
   const file = join(cluster.root, 'files.yaml');
   const parts = Array.from({ length: PARTS }, (_, i) => i);
+  const nodes = cluster.newDirectory();
+  const awaitSecondNode = `touch ${nodes}/$SKEIN_NODE; until [ $(ls ${nodes} | wc -l) -gt 1 ]; do sleep 0.05; done`;
   const modules: Record<string, unknown> = {
     split: {
       run: parts
@@ -30,7 +32,7 @@ function pipeline(cluster: Cluster): string {
     modules[`work${i}`] = {
       needs: ['split'],
       inputs: { PARTS: '${{ needs.split.outputs.parts }}' },
-      run: `sleep 0.5; mkdir made; tr 0-9 a-j < "$PARTS/p${i}" > made/w${i}; echo "$SKEIN_NODE" > node`,
+      run: `${awaitSecondNode}; mkdir made; tr 0-9 a-j < "$PARTS/p${i}" > made/w${i}; echo "$SKEIN_NODE" > node`,
       outputs: { made: `made/w${i}`, node: 'node' },
     };
   }

@@ -135,7 +135,7 @@ scenario('foreach', { size: 3, slots: 2 }, async (cluster, step) => {
       const each = {
         foreach: ['0', '1', '2', '3'],
         'max-parallel': 2,
-        run: 'sleep "0.${{ item }}"; test "${{ item }}" != 1 || exit 3; sleep 20',
+        run: 'sleep "0.${{ item }}"; test "${{ item }}" != 1 || exit 3; sleep 600',
       };
       writeFileSync(
         file,

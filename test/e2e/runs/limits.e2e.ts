@@ -10,6 +10,7 @@ import { ticking, working } from '../support/pipelines.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
+/** How long the cancelled module takes to exit. The next one must not start during this time. */
 const STOP_SECONDS = 2;
 
 function executionOf(cluster: Cluster, module: string): Execution | undefined {
@@ -28,7 +29,7 @@ scenario(
     const submit = (name: string, run: string, phase?: 'cancelled'): Promise<string> =>
       cluster.submit(
         cluster.alive[0]!,
-        { ledger: cluster.ledger, name, modules: { [name]: { run, mutex: 'nas' } } },
+        { ledger: cluster.ledger, name, modules: { [name]: { run, mutex: 'nas', grace: '5m' } } },
         phase,
       );
 

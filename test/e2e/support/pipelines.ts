@@ -12,6 +12,7 @@ interface ModuleText {
   readonly if?: string;
   readonly effectful?: boolean;
   readonly timeout?: string;
+  readonly grace?: string;
   readonly requires?: { readonly labels: readonly string[] };
   readonly mutex?: string | readonly string[];
   readonly duration?: string;
@@ -36,9 +37,13 @@ export function working(seconds: number): string {
   return `${NOTE}; note begin; sleep ${seconds}; note end`;
 }
 
-/** One that gives a sign of life every 20 ms, to tell when it really stopped. */
-export function ticking(seconds: number): string {
-  return `${NOTE}; note begin; for i in $(seq ${Math.round(seconds * 50)}); do sleep 0.02; note tick; done; note end`;
+/**
+ * Returns a command that gives a sign of life every 20 ms, to tell when it really stopped.
+ * @param prolong A shell condition. After `seconds`, the command continues while it is true.
+ */
+export function ticking(seconds: number, prolong = 'false'): string {
+  const tick = 'do sleep 0.02; note tick; done';
+  return `${NOTE}; note begin; for i in $(seq ${Math.round(seconds * 50)}); ${tick}; while ${prolong}; ${tick}; note end`;
 }
 
 /** One that works until the file is there. */

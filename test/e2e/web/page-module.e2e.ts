@@ -275,7 +275,7 @@ scenario(
     await step('shows a node loss between the attempts of a watched module', async () => {
       const long = await submit(
         node,
-        'modules: { work: { run: "for i in $(seq 600); do echo step $i; sleep 0.1; done" } }',
+        'modules: { work: { run: "for i in $(seq 60000); do echo step $i; sleep 0.1; done" } }',
       );
       const { moduleList } = await cluster.run(
         long,
