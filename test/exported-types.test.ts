@@ -7,6 +7,7 @@ import { API } from 'typescript/unstable/sync';
 import { compileRun, expandPipeline } from '../src/pipeline/library.ts';
 import { releasedSource } from './e2e/support/released.ts';
 import { load } from './pipeline/helpers.ts';
+import { RELEASES } from './protocol/releases.ts';
 import { breakingChanges } from './support/type-changes.ts';
 
 const root = resolve(import.meta.dirname, '..');
@@ -39,7 +40,10 @@ const conflicts: Readonly<Record<string, Partial<Record<'creates' | 'receives', 
   },
 };
 
-for (const [commit, expected] of Object.entries(conflicts))
+/** Every release from level 4 on is compared. Of the earlier ones, only the first is. */
+const compared = RELEASES.filter(({ level }) => level === 0 || level >= 4);
+
+for (const { commit } of compared)
   test(`no exported member has been removed or made required since commit ${commit} [full]`, (t) => {
     const { folder, skip } = releasedSource(commit, 'src', 'package.json');
     if (skip !== undefined) return t.skip(skip);
@@ -52,6 +56,7 @@ for (const [commit, expected] of Object.entries(conflicts))
     const api = new API({ cwd: folder });
     t.after(() => api.close());
     const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
+    const expected = conflicts[commit] ?? { creates: [], receives: [] };
     const uses = (['creates', 'receives'] as const).filter((use) => use in expected);
     const found = uses.map((use) => [use, breakingChanges(project!, ...files, use)]);
     assert.deepEqual(Object.fromEntries(found), expected);

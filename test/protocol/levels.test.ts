@@ -28,19 +28,11 @@ import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.t
 import { decodeRaft, encodeRaft, withNodes, withoutNodes } from '../../src/protocol/raft-codec.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
+import { RELEASES } from './releases.ts';
 import { cell, commands, raftMessages, spec, workMessages } from './samples.ts';
 
 /** Its level, and what it said. */
-const releases = (
-  [
-    ['64ead81', 0],
-    ['db159df', 1],
-    ['9f9b8b6', 2],
-    ['d70089f', 3],
-    ['97e97275', 4],
-    ['e8a103da', 5],
-  ] as const
-).map(([commit, level]) => {
+const releases = RELEASES.map(({ commit, level }) => {
   const text = readFileSync(new URL(`./released/${commit}.json`, import.meta.url), 'utf8');
   return { commit, level, said: JSON.parse(text) as Record<string, string[]> };
 });
@@ -83,16 +75,11 @@ for (const { commit, level, said } of releases) {
     const aboutImages = ['pin', 'pinReply'];
     // These are sent only to nodes of level 5.
     const ofLevel5 = level < 5 ? [...aboutImages, 'backlog', 'wake'] : [];
-    const newer = [
-      ...ofLevel5,
-      'messagePart',
-      'started',
-      'recall',
-      'roster',
-      'rosterReply',
-      'findTools',
-      'foundTools',
-    ];
+    const ofLevel6 =
+      level < 6
+        ? ['messagePart', 'started', 'recall', 'roster', 'rosterReply', 'findTools', 'foundTools']
+        : [];
+    const newer = [...ofLevel5, ...ofLevel6];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

@@ -1,6 +1,7 @@
 /**
  * A data directory as a released version left it, and what its API said of it. `node test/e2e/releases/released.e2e.ts --record COMMIT`
- * makes `test/protocol/released/COMMIT.tar.gz` and `COMMIT.expected.json`, and `COMMIT.json` of all messages.
+ * makes `test/protocol/released/COMMIT.tar.gz` and `COMMIT.expected.json`, `COMMIT.json` of all messages, and
+ * `COMMIT.formats.json` of all declared formats.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -9,10 +10,13 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { RunJson } from '../../../src/http/views/runs.ts';
+import { HOST_FILE } from '../../../src/io/data-dir/host-dirs.ts';
+import { recordFormats } from '../../protocol/formats.ts';
 import { allSaid } from '../../protocol/said.ts';
 import { Cluster } from './cluster.ts';
 import { released } from './released.ts';
 import type { TestNode } from './test-node.ts';
+import { PATIENCE_MS } from './until.ts';
 import { shownError, shownNote, shownReason } from '../../../src/core/cell/spec/sentences.ts';
 
 const folder = fileURLToPath(new URL('../../protocol/released/', import.meta.url));
@@ -151,13 +155,21 @@ async function untilSnapshot(node: TestNode): Promise<void> {
     readdirSync(join(node.dataDir, 'log')).some((file) => file.startsWith('snapshot-'));
   while (!written()) {
     const verbs = Array.from({ length: ENTRIES_AT_ONCE }, (_, at) => (at % 2 ? 'pause' : 'resume'));
-    await Promise.all(verbs.map((verb) => node.ask('POST', `/api/v1/queue:${verb}`)));
+    await Promise.all(
+      verbs.map((verb) => node.ask('POST', `/api/v1/queue:${verb}`, undefined, {}, PATIENCE_MS)),
+    );
   }
   await node.ask('POST', '/api/v1/queue:resume');
 }
 
 async function submitted(node: TestNode, pipeline: string, params = {}): Promise<string> {
-  const { status, body } = await node.ask('POST', '/api/v1/runs', { pipeline, params });
+  const { status, body } = await node.ask(
+    'POST',
+    '/api/v1/runs',
+    { pipeline, params },
+    {},
+    PATIENCE_MS,
+  );
   assert.equal(status, 202, JSON.stringify(body));
   return (body as RunJson).runId;
 }
@@ -211,6 +223,7 @@ export async function told(node: TestNode): Promise<Pick<Recorded, 'runs' | 'blo
 export async function record(commit: string): Promise<void> {
   execFileSync('git', ['diff', '--exit-code', '--stat', commit, '--', 'src'], { stdio: 'inherit' });
   writeFileSync(join(folder, `${commit}.json`), `${JSON.stringify(allSaid(), null, 2)}\n`);
+  recordFormats(commit);
   const { program, skip } = released(commit);
   assert.equal(skip, undefined);
   const cluster = new Cluster({ program, slots: 4 });
@@ -227,10 +240,20 @@ export async function record(commit: string): Promise<void> {
     await cluster.run(run, 'is executed', held, node);
     const expected: Recorded = { cellId, ...(await told(node!)), live: { ...early, ...late } };
     await cluster.kill(node!);
+    anonymise(node!.dataDir, cluster.root);
     pack(commit, node!.dataDir, expected);
   } finally {
     await cluster.end();
   }
+}
+
+/** Replaces the path of the key file and the identity of the host, which belong to this machine. */
+function anonymise(dataDir: string, root: string): void {
+  const keyring = join(dataDir, 'keyring.json');
+  writeFileSync(keyring, readFileSync(keyring, 'utf8').replaceAll(root, '/nonexistent'));
+  const file = join(dataDir, HOST_FILE);
+  const host = JSON.parse(readFileSync(file, 'utf8')) as object;
+  writeFileSync(file, JSON.stringify({ ...host, name: 'host', machine: 'machine', boot: 'boot' }));
 }
 
 function pack(commit: string, dataDir: string, expected: Recorded): void {

@@ -40,7 +40,7 @@
  *    - Modules have `wait`, and the log may contain `waits` and `answer`.
  *    - Nodes sleep and wake: the tables `sleepers` and `backlogs`, and the messages `backlog` and
  *      `wake`.
- * 6: Version 0.3.0.
+ * 6: Commit 9dafa073, version 0.3.0.
  *    - Modules have `failedValues`, runs have `alignsValues`, and notes warn about failed values.
  *    - Modules keep their names of level 4 in `legacyName` and `legacyItemNames`, and a resume
  *      records that it matches modules by them.

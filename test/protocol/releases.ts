@@ -1,0 +1,12 @@
+/** Every released version, oldest first. The tests of compatibility take their releases from here. */
+export const RELEASES = [
+  { commit: '64ead81', level: 0 },
+  { commit: 'db159df', level: 1 },
+  { commit: '9f9b8b6', level: 2 },
+  { commit: 'd70089f', level: 3 },
+  { commit: '97e97275', level: 4 },
+  { commit: 'e8a103da', level: 5 },
+  { commit: '9dafa073', level: 6 },
+] as const;
+
+export const LAST_RELEASE: { readonly commit: string; readonly level: number } = RELEASES.at(-1)!;
