@@ -1,0 +1,195 @@
+/** Clusters of older releases are upgraded one node at a time, with runs in progress. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { RunListJson } from '../../../src/http/views/run-lists.ts';
+import { runCli } from '../support/cli.ts';
+import { withClients } from '../support/clients.ts';
+import { HeldRun, lossesOf } from '../support/held-run.ts';
+import { readLedger } from '../support/ledger.ts';
+import { released } from '../support/released.ts';
+import { scenario } from '../support/scenario.ts';
+import { script } from '../support/test-node.ts';
+import { until } from '../support/until.ts';
+import {
+  again,
+  assertOnlyWorks,
+  inTurn,
+  raised,
+  replace,
+  STEADY,
+  upgradeUnderLoad,
+} from '../support/upgrade.ts';
+
+const oldest = { commit: '64ead81', size: 3, ...released('64ead81') };
+const level4 = { commit: '97e97275', size: 3, ...released('97e97275') };
+const level5 = { commit: 'e8a103da', size: 3, ...released('e8a103da') };
+
+for (const release of [oldest, level5]) {
+  const { commit, program } = release;
+  scenario(
+    `a three-node cluster survives a graceful rolling upgrade from release ${commit}`,
+    release,
+    async (cluster, step) => {
+      await step('every module runs once despite long modules and active clients', () =>
+        upgradeUnderLoad(cluster, program),
+      );
+      await step(
+        'the upgraded cluster enables new features and admits old nodes only as workers',
+        () => assertOnlyWorks(cluster, program),
+      );
+    },
+  );
+}
+
+scenario(
+  'a cluster survives a rolling upgrade from release 64ead81 in which each node is killed',
+  oldest,
+  async (cluster, step) => {
+    await step('only killed modules run again', async () => {
+      const killed = new Set<string>();
+      for (const { name } of await inTurn(cluster)) {
+        const node = cluster.node(name);
+        const run = await HeldRun.begin(cluster, cluster.others(node)[0]!);
+        const held = run.executions(node).filter(({ module }) => module.startsWith('held'));
+        for (const { module } of held) killed.add(`${run.runId} ${module}`);
+        await cluster.kill(node);
+        await cluster.launch(name, { program: script });
+        assert.ok(lossesOf(await run.end(cluster.others(node)[0]!)) >= held.length);
+        await cluster.ready();
+      }
+      await cluster.check();
+      for (const { runId, module } of again(readLedger(cluster.ledger)))
+        assert.ok(killed.has(`${runId} ${module}`), `${module} was not killed`);
+      await raised(cluster);
+    });
+  },
+);
+
+scenario(
+  'a run in progress survives a rolling upgrade from release 97e97275',
+  level4,
+  async (cluster, step) => {
+    const keys = join(dirname(cluster.ledger), 'keys');
+    const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
+    writeFileSync(keys, '');
+    // Every attempt fails until the cluster has been upgraded, and the pause holds the next one back.
+    const pay = {
+      effectful: true,
+      retry: { attempts: 100, backoff: '200ms', factor: 1 },
+      run: `echo "$SKEIN_IDEMPOTENCY_KEY" >> '${keys}'; test -e '${keys}.paid'`,
+    };
+    const nodes = await inTurn(cluster);
+    const runId = await cluster.submit(nodes[0]!, { ledger: cluster.ledger, modules: { pay } });
+    await until('the first attempt', () => keysSeen()[0] !== '');
+    await nodes[0]!.ask('POST', `/api/v1/runs/${runId}:pause`);
+    await nodes[0]!.ask('POST', '/api/v1/queue:pause');
+
+    await step("pauses and the run's idempotency key survive the upgrade", async () => {
+      for (const node of nodes) await replace(cluster, node, script);
+      await raised(cluster);
+      const leader = await cluster.leader();
+      assert.notEqual((await leader.status()).queuePaused, null);
+      const attempts = keysSeen().length;
+      writeFileSync(`${keys}.paid`, '');
+      await leader.ask('POST', '/api/v1/queue:resume');
+      await leader.ask('POST', `/api/v1/runs/${runId}:resume`);
+      assert.equal((await cluster.final(runId)).phase, 'succeeded');
+      assert.equal(keysSeen().length, attempts + 1);
+      assert.equal(new Set(keysSeen()).size, 1);
+      assert.ok(keysSeen()[0]!.startsWith(runId));
+    });
+  },
+);
+
+const MINUTE_MS = 60_000;
+
+/** One item of `check` fails after it has set its name, and `publish` iterates over the names. */
+const checkAndPublish = {
+  check: {
+    foreach: ['good', 'broken'],
+    'continue-on-error': true,
+    run: 'echo "name=${{ item }}" >> "$SKEIN_OUTPUT"; test "${{ item }}" = good',
+  },
+  publish: { needs: 'check', foreach: '${{ needs.check.outputs.name }}', run: 'true' },
+};
+
+scenario(
+  'a run and a schedule survive a rolling upgrade from release e8a103da',
+  level5,
+  async (cluster, step) => {
+    const ticks = join(cluster.root, 'ticks');
+    const times = (): number[] =>
+      readFileSync(ticks, { encoding: 'utf8', flag: 'a+' })
+        .split('\n')
+        .slice(0, -1)
+        .map(Date.parse);
+    const tickAfter = async (since: number): Promise<void> => {
+      await until(
+        'the schedule fires',
+        () => times().some((time) => time > since),
+        1.5 * MINUTE_MS,
+      );
+    };
+    const skein = (pipeline: object, ...args: string[]) => {
+      const file = join(cluster.root, 'tick.json');
+      writeFileSync(file, JSON.stringify(pipeline));
+      return runCli(cluster, [...args, file, '--data-dir', cluster.alive[0]!.dataDir]);
+    };
+    const published = async (runId: string) => {
+      const { phase, moduleList } = await cluster.final(runId);
+      return [phase, moduleList.find(({ name }) => name === 'publish')!.items];
+    };
+    const on = { schedule: '* * * * *', overlap: 'allow' };
+    const tick = { effectful: true, run: `echo "\${{ trigger.time }}" >> '${ticks}'` };
+    const added = await skein({ on, modules: { tick, ...checkAndPublish } }, 'trigger', 'add');
+    assert.equal(added.code, 0, added.stderr);
+    const { check, publish } = checkAndPublish;
+    const gate = { needs: 'check', wait: 'approval' };
+    const modules = { check, gate, publish: { ...publish, needs: ['check', 'gate'] } };
+    const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
+    const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
+    const [first, second, third] = await inTurn(cluster);
+
+    await step('a mixed-version cluster fires the schedule and rejects new features', async () => {
+      let mixedAt = Infinity;
+      await withClients(
+        cluster,
+        async () => {
+          for (const node of [first!, second!]) await replace(cluster, node, script);
+          mixedAt = Date.now();
+        },
+        STEADY,
+      );
+      for (const args of [['run'], ['trigger', 'add']])
+        assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
+      await tickAfter(mixedAt);
+    });
+
+    await step("the run in progress finishes with the old version's semantics", async () => {
+      await replace(cluster, third!, script);
+      await raised(cluster);
+      const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
+      const { code, stderr } = await runCli(cluster, args);
+      assert.equal(code, 0, stderr);
+      assert.deepEqual(await published(waiting), ['succeeded', 2]);
+    });
+
+    await step(
+      'the schedule fires once per minute, and its latest run uses the new semantics',
+      async () => {
+        await tickAfter(Date.now());
+        const leader = await cluster.leader();
+        await leader.ask('POST', '/api/v1/triggers/tick:pause');
+        const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
+        assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
+        assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
+        assert.deepEqual(
+          times(),
+          runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
+        );
+        assert.equal((await skein(chosen, 'run')).code, 0);
+      },
+    );
+  },
+);
