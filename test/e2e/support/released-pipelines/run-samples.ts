@@ -13,7 +13,7 @@ import type { AcceptedJson, RunJson } from '../../../../src/http/views/runs.ts';
 import { until } from '../until.ts';
 import { getJson, NODE_URL, readResult, request, TOKEN, type Result } from './result.ts';
 import type { Sample } from './samples.ts';
-import { RECEIVER_URL, SECRETS, STAND_INS } from './surroundings.ts';
+import { RECEIVER_URL, SECRETS, SHARE, SHARED_FILES, STAND_INS } from './surroundings.ts';
 
 const RUN_MS_MAX = 180_000;
 const EXIT_UNREACHABLE = 3;
@@ -43,6 +43,9 @@ function write(path: string, text: string): void {
 }
 
 function prepareHost(): void {
+  process.umask(0o022);
+  mkdirSync('/srv/shop', { recursive: true });
+  for (const [name, text] of Object.entries(SHARED_FILES)) write(join(SHARE, name), text);
   write('/tmp/home/.gitconfig', '[user]\nname = Ada\nemail = ada@example.org\n');
   for (const [name, script] of Object.entries(STAND_INS))
     write(`/tmp/stand-ins/${name}`, `#!/bin/sh\n${script}\n`);
@@ -61,7 +64,10 @@ function prepareHost(): void {
 }
 
 async function startNode(): Promise<void> {
-  const labels = ['gpu', 'ssd', 'rack=a', 'room=attic'].flatMap((label) => ['--label', label]);
+  const labels = ['gpu', 'ssd', 'rack=a', 'room=attic', 'shop'].flatMap((label) => [
+    '--label',
+    label,
+  ]);
   const gpu = uses(/\bgpu: /) ? ['--gpu', 'demo:memory=48GB'] : [];
   const args = [
     '--name',
@@ -74,6 +80,7 @@ async function startNode(): Promise<void> {
     ...labels,
     ...gpu,
     ...gpu,
+    ...(uses(/share:/) ? ['--share', `lab=${SHARE}`] : []),
   ];
   spawn('node', [program, ...args], {
     env: {
@@ -120,25 +127,38 @@ async function run({ name, entry, files, params }: Sample, cwd: string): Promise
   if (code !== 0)
     return { phase: 'refused', errors: stdout + errors, facts: { 'exit code': code } };
   const { runId } = JSON.parse(stdout) as AcceptedJson;
-  if (/^ {2}confirm:/m.test(files[entry]!))
-    await until(
-      `${name} is approved`,
-      () => send('POST', `/runs/${runId}/modules/confirm:approve`, {}),
-      RUN_MS_MAX,
-    );
+  if (/^ {2}confirm:/m.test(files[entry]!)) await approve(runId, files[entry]!);
   // The stream ends with the run. A run that takes too long is reported with its current phase.
   const events = await request(`/runs/${runId}/events`, {
     signal: AbortSignal.timeout(RUN_MS_MAX),
   });
   await events.text().catch(() => '');
   const { phase } = await getJson<RunJson>(`/runs/${runId}`);
-  return readResult(runId, phase);
+  const usesPython = Object.keys(files).some((file) => file.endsWith('.py'));
+  return readResult(runId, phase, usesPython);
+}
+
+/** Approves the module `confirm`, with a token for its first approver if it names any. */
+async function approve(runId: string, pipeline: string): Promise<void> {
+  const name = /approvers: \[(\w+)/.exec(pipeline)?.[1];
+  let token = TOKEN;
+  if (name !== undefined) {
+    const body = JSON.stringify({ name, role: 'runner' });
+    const created = await request('/tokens', { method: 'POST', body });
+    ({ token } = (await created.json()) as { token: string });
+  }
+  const path = `/runs/${runId}/modules/confirm:approve`;
+  await until(
+    `run ${runId} is approved`,
+    async () => (await request(path, { method: 'POST', body: '{}' }, token)).ok,
+    RUN_MS_MAX,
+  );
 }
 
 /** Turns the directory into a checkout, with the same commit ID every time. */
 function commit(cwd: string): void {
   const date = '2020-01-01T00:00:00Z';
   const env = { ...process.env, GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
-  for (const args of ['init -q -b main', 'add .', 'commit -q -m first'])
+  for (const args of ['init -q -b main --object-format=sha1', 'add .', 'commit -q -m first'])
     execFileSync('git', args.split(' '), { cwd, env });
 }

@@ -26,6 +26,7 @@ interface Block {
 const OBSTACLES: readonly (readonly [RegExp, string])[] = [
   [/^\s+container:/m, 'needs a container engine and a registry'],
   [/^\s+worker:/m, 'needs an HTTP worker'],
+  [/^\s+packages:/m, 'needs a package registry'],
   [/^source: \{ git:/m, 'needs a remote repository'],
   [/createNode\(/, 'is a program'],
 ];
@@ -46,10 +47,14 @@ export function samplesOf(tree: string): { samples: Sample[]; leftOut: string[] 
 }
 
 function obstacleOf(text: string): string | undefined {
-  const gibibytes = Number(/memory: (\d+)GiB/.exec(text)?.[1] ?? 0);
-  const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  if (gibibytes * 2 ** 30 > memory * 0.75) return 'needs more memory than this host has';
   return OBSTACLES.find(([pattern]) => pattern.test(text))?.[1];
+}
+
+/** Whether this host has the memory that the pipeline requires. */
+export function fitsHost({ files, entry }: Sample): boolean {
+  const gibibytes = Number(/memory: (\d+)GiB/.exec(files[entry]!)?.[1] ?? 0);
+  const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return gibibytes * 2 ** 30 <= memory * 0.75;
 }
 
 function examplesOf(tree: string): Sample[] {
@@ -93,7 +98,9 @@ function adapted(text: string): string {
 /** Pipelines of the same name have other parameters in other releases. */
 function withoutUnknownParams(sample: Sample): Sample {
   const text = sample.files[sample.entry]!;
-  const params = sample.params.filter((param) => text.includes(` ${param.split('=')[0]!}: {`));
+  const params = sample.params.filter((param) =>
+    new RegExp(` ${param.split('=')[0]!}:(?: \\{|\\n)`).test(text),
+  );
   return { ...sample, params };
 }
 

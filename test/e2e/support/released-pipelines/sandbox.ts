@@ -30,6 +30,7 @@ const env = {
   PATH: '/runtime:/usr/bin:/bin',
   HOME: '/tmp/home',
   LANG: 'C.UTF-8',
+  DOCKER_HOST: 'unix:///tmp/no-engine.sock',
   NODE_COMPILE_CACHE: '/tmp/compiled',
 };
 
@@ -43,6 +44,7 @@ export function sandboxProblem(): string | undefined {
 
 /** Returns one result for each sample, from a new node of the build whose `dist/node.js` is given. */
 export async function runInSandbox(program: string, samples: readonly Sample[]): Promise<Result[]> {
+  if (samples.length === 0) return [];
   const args = [...OPTIONS, 'node', join(import.meta.dirname, 'run-samples.ts'), program];
   const running = promisify(execFile)('bwrap', args, { env, maxBuffer: 2 ** 28 });
   running.child.stdin!.end(JSON.stringify(samples));

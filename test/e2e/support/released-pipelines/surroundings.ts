@@ -9,15 +9,27 @@ export const SECRETS: Readonly<Record<string, string>> = {
   NPM_TOKEN: 'npm-token',
 };
 
-/** The files beside each pipeline of the manual. */
+/** The files beside each pipeline of the manual. `lint.sh` lists them, so a new one changes stored results. */
 export const INPUT_FILES: Readonly<Record<string, string>> = {
   'data/sizes.txt': '1\n20\n300\n',
   'greet.sh': 'echo "Hello, $WHO"\n',
   'lint.sh': '#!/bin/sh\nfind . -type f | sort\n',
-  Makefile: 'all:\n\tmkdir -p build && cp text.txt build/app\n',
+  Makefile: 'all:\n\tmkdir -p build && cp text.txt build/app\ntest:\n\ttest -s text.txt\n',
   'sizes.env': 'UNIT=kB\n',
   'text.txt': 'the quick fox and the lazy dog\n',
   'web/package.json': '{}\n',
+};
+
+/** The directory of the share `lab`. */
+export const SHARE = '/tmp/lab';
+
+/** The files in `SHARE`. */
+export const SHARED_FILES: Readonly<Record<string, string>> = {
+  '.skein-share': '',
+  'reads/007.fq': 'ACGT\nTTGA\n',
+  'reads/sept2.fq': 'GGCC\n',
+  'ref/hg38.fa': '>chr1\n',
+  'sheet.csv': 'sample,reads,depth\n007,reads/007.fq,30\nSEPT2,reads/sept2.fq,2.5\n',
 };
 
 /** Required parameters, and those that keep an example small. run-samples.ts makes the files in /tmp. */
@@ -33,6 +45,8 @@ export const PARAMS: Readonly<Record<string, readonly string[]>> = {
   'greet.yaml': ['who=Ada', 'event=text.txt'],
   'release-branch.yaml': ['main=main'],
   'report.yaml': ['text=text.txt'],
+  'sample-lines.yaml': [`samples=${SHARE}/sheet.csv`],
+  'sample-stages.yaml': [`samples=${SHARE}/sheet.csv`],
   'transcode.yaml': ['src=/tmp/videos/day/clip.mov'],
   'tree.yaml': ['videos=/tmp/videos'],
   'word-count.yaml': ['text=text.txt'],
@@ -42,7 +56,7 @@ export const PARAMS: Readonly<Record<string, readonly string[]>> = {
 const ECHO = 'echo "${0##*/}" "$@"';
 const REAL = 'exec "/usr/bin/${0##*/}" "$@"';
 const FICTIONAL =
-  'clean copy cut-film download encode fetch join load merge print publish render report scan unlock upload work';
+  'backup clean copy cut-film download encode fetch join load merge print publish render report scan unlock upload work';
 
 /**
  * Shell scripts that come first on the node's PATH. They print their arguments instead of programs
@@ -50,13 +64,23 @@ const FICTIONAL =
  */
 export const STAND_INS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(`${FICTIONAL} df java npx torchrun`.split(' ').map((name) => [name, ECHO])),
+  // The arguments of these are paths that differ between runs.
+  align: 'cat "$@"',
+  trim: 'cat "$@"',
+  // Warnings depend on the compiler's version.
+  cc: `${REAL} 2> /dev/null`,
+  gcc: `${REAL} 2> /dev/null`,
   npm: `${ECHO}; if [ "$*" = 'run build' ]; then mkdir dist; cp package.json dist; fi`,
   git: `[ "$1" = clone ] || ${REAL}; ${ECHO}`,
   sleep: `[ "$1" = 3600 ] || ${REAL}`,
   make: `if [ -e Makefile ] || [ "$1" = --version ]; then ${REAL}; fi; ${ECHO}`,
   python3: `case "$*" in --version) echo Python 3.13.0;; train.py | '-m trainer') ${ECHO};; *) ${REAL};; esac`,
   // The first manual splits a file that no module has made, and has a fictional `split` too.
-  split: `[ $# = 0 ] && exit; [ -e words.txt ] || seq 1000 > words.txt; ${REAL}`,
+  // Where `-n` cuts a file depends on the version of coreutils.
+  split: `[ $# = 0 ] && exit; [ -e words.txt ] || seq 1000 > words.txt
+if [ "$1" = -n ]; then shift 2; set -- -l 250 "$@"; fi; ${REAL}`,
   // The real log has timings and addresses, and the real probe times out on a busy host.
   ffmpeg: `case "$1" in *-version) echo ffmpeg version 5.1;; *) ${REAL} 2> /dev/null;; esac`,
+  // The sections of the JSON depend on the version.
+  ffprobe: `case "$*" in *'-of json'*) ${ECHO};; *) ${REAL};; esac`,
 };

@@ -1,0 +1,74 @@
+/**
+ * The results that each release gave for its own pipelines, in `results/COMMIT.yaml`. Most pipelines
+ * are the same in several releases, and belong to the first one that has them. A later release has
+ * passed the comparison, so its result is the same.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { parse, stringify } from 'yaml';
+import { RELEASES } from '../../../protocol/releases.ts';
+import { released, releasedSource } from '../released.ts';
+import type { Result } from './result.ts';
+import { fitsHost, samplesOf, type Sample } from './samples.ts';
+import { runInSandbox, sandboxProblem } from './sandbox.ts';
+
+export type StoredResult = Omit<Result, 'errors'>;
+
+/** The pipelines with which the manual shows an error. All others must succeed on their release. */
+const FAULTY = / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$/;
+
+const unpacked = new Map<string, ReturnType<typeof releasedSource>>();
+
+function sourceOf(commit: string): ReturnType<typeof releasedSource> {
+  if (!unpacked.has(commit))
+    unpacked.set(commit, releasedSource(commit, 'README.md', 'docs', 'examples'));
+  return unpacked.get(commit)!;
+}
+
+/** Returns the pipelines of a release that no earlier release has, from the Git history. */
+export function newSamplesOf(commit: string): {
+  samples: Sample[];
+  leftOut: string[];
+  skip?: string;
+} {
+  const keyOf = ({ entry, files, params }: Sample): string =>
+    JSON.stringify([entry, files, params]);
+  const known = new Set<string>();
+  for (const release of RELEASES) {
+    const { folder, skip } = sourceOf(release.commit);
+    if (skip !== undefined) return { samples: [], leftOut: [], skip };
+    const { samples, leftOut } = samplesOf(folder);
+    if (release.commit === commit)
+      return { samples: samples.filter((sample) => !known.has(keyOf(sample))), leftOut };
+    for (const sample of samples) known.add(keyOf(sample));
+  }
+  throw new Error(`${commit} is not a release; add it to test/protocol/releases.ts`);
+}
+
+function fileOf(commit: string): URL {
+  return new URL(`results/${commit}.yaml`, import.meta.url);
+}
+
+/** Returns the results of a release by the names of their samples. */
+export function storedResults(commit: string): Readonly<Record<string, StoredResult>> {
+  return parse(readFileSync(fileOf(commit), 'utf8')) as Record<string, StoredResult>;
+}
+
+/** Builds a release, runs its new pipelines on it, and stores their results. */
+export async function record(commit: string): Promise<void> {
+  const { samples, skip } = newSamplesOf(commit);
+  assert.equal(skip ?? sandboxProblem(), undefined);
+  assert.ok(samples.every(fitsHost), 'record on a host with more memory');
+  const names = samples.map(({ name }) => name);
+  assert.deepEqual([...new Set(names)], names, 'two pipelines have the same name');
+
+  const results = await runInSandbox(released(commit).program, samples);
+  const failures = results.flatMap(({ phase, errors }, index) =>
+    phase === 'succeeded' || FAULTY.test(names[index]!)
+      ? []
+      : `${names[index]!}: ${phase} on its own release: ${errors}`,
+  );
+  assert.ok(failures.length === 0, failures.join('\n'));
+  const byName = results.map(({ phase, facts }, index) => [names[index]!, { phase, facts }]);
+  writeFileSync(fileOf(commit), stringify(Object.fromEntries(byName), { lineWidth: 0 }));
+}
