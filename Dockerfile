@@ -17,8 +17,7 @@ COPY clients clients
 COPY sim sim
 # The context has no .git, so this argument gives the commit that `skein version` shows.
 ARG SKEIN_BUILD_COMMIT
-RUN npm run build \
- && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+RUN npm run build
 
 FROM ${BASE_IMAGE}
 WORKDIR /app
@@ -26,7 +25,8 @@ WORKDIR /app
 RUN mkdir -m 0700 /data /key \
  && chown 1000:1000 /data /key \
  && ln -s /app/dist/node.js /usr/local/bin/skein
-COPY --from=build /app/node_modules node_modules
+# dist/ includes every package but the binary of esbuild.
+COPY --from=build /app/node_modules/@esbuild node_modules/@esbuild
 COPY --from=build /app/dist dist
 COPY LICENSE package.json ./
 COPY examples examples

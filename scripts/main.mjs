@@ -47,9 +47,9 @@ const bundledCommands = ['status', 'run', 'up'];
 
 /**
  * Copies esbuild's JavaScript into `dist/`, because Skein needs it to bundle modules at submission.
- * esbuild cannot itself be bundled, and as a dependency it would make npm warn about its install
- * script, which saves only a few milliseconds per start. The copy finds its binary in the optional
- * dependencies, which have no scripts.
+ * esbuild cannot itself be bundled, and as a dependency of the tarball it would make npm warn about
+ * its install script, which saves only a few milliseconds per start. The copy finds its binary in
+ * an `@esbuild/*` package, which has no scripts.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -111,13 +111,16 @@ writeTypes();
  */
 function installTools() {
   const quietly = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+  // An npm that runs this script passes its own flags on, such as `--global` and `--omit=dev`.
+  const flags = [...quietly, '--global=false', '--location=project', '--include=dev'];
   const isHere = (/** @type {string} */ name) =>
     existsSync(path.join(root, 'node_modules', ...name.split('/')));
-  const { devDependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+  const manifest = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+  const names = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
   // Only `package.mjs` uses postject.
-  const needed = Object.keys(devDependencies).filter((name) => name !== 'postject');
-  if (!isHere('typescript')) run('npm', ['ci', ...quietly]);
-  else if (!needed.every(isHere)) run('npm', ['install', ...quietly]);
+  const needed = names.filter((name) => name !== 'postject');
+  if (!isHere('typescript')) run('npm', ['ci', ...flags]);
+  else if (!needed.every(isHere)) run('npm', ['install', ...flags]);
 }
 
 async function bundle() {

@@ -24,12 +24,3 @@ test('the lock file lists the binaries for every platform', () => {
   );
   assert.deepEqual(missing, []);
 });
-
-test('the optional platform binaries match the installed version of esbuild', () => {
-  const read = (file: string): Locked & { devDependencies?: Readonly<Record<string, string>> } =>
-    JSON.parse(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8')) as Locked;
-  const own = read('package.json');
-  const esbuild = read('node_modules/esbuild/package.json');
-  assert.equal(own.devDependencies?.['esbuild'], esbuild.version);
-  assert.deepEqual(own.optionalDependencies, esbuild.optionalDependencies);
-});

@@ -115,7 +115,7 @@ test('the two-stage Dockerfile sets a configurable base, a non-root user, volume
     'ENTRYPOINT ["node", "/app/dist/node.js"]',
   ])
     assert.ok(image.includes(line), line);
-  assert.ok(stages.at(-2)?.some((line) => /^RUN npm run build .* npm prune --omit=dev/.test(line)));
+  assert.ok(stages.at(-2)?.includes('RUN npm run build'));
   const env = Object.fromEntries(
     (image.find((line) => line.startsWith('ENV ')) ?? '')
       .slice(4)

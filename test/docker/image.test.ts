@@ -6,14 +6,12 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
-  unlinkSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -61,16 +59,6 @@ async function runNpm(command: string, stage: string): Promise<void> {
   const packages = path.join(stage, 'node_modules');
   if (command.startsWith('npm ci '))
     return symlinkSync(path.join(repository, 'node_modules'), packages);
-  if (command.startsWith('npm prune --omit=dev ')) {
-    unlinkSync(packages);
-    const lock = JSON.parse(read('package-lock.json')) as {
-      packages: Record<string, { dev?: boolean; link?: boolean }>;
-    };
-    for (const [name, { dev = false, link = false }] of Object.entries(lock.packages))
-      if (name !== '' && !dev && !link && existsSync(path.join(repository, name)))
-        cpSync(path.join(repository, name), path.join(stage, name), { recursive: true });
-    return;
-  }
   assert.match(command, /^npm run /, 'this test does not know how to replay the command');
   await run('npm', command.trim().split(' ').slice(1), { cwd: stage, env: npmEnvironment() });
 }
@@ -96,7 +84,7 @@ test(
       }
     }
     rmSync(build, { recursive: true });
-    // A TypeScript pipeline needs the one package that is left after pruning: the bundler's binary.
+    // A TypeScript pipeline needs the one package that is not in dist/: the bundler's binary.
     const { stdout } = await run(
       process.execPath,
       ['dist/node.js', 'pipeline', 'validate', 'examples/four-modules/pipeline.ts'],

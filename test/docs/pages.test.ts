@@ -11,7 +11,7 @@ import { commandsOf, pages, repository } from './support/pages.ts';
 
 interface PackageJson {
   readonly scripts: Readonly<Record<string, string>>;
-  readonly optionalDependencies: Readonly<Record<string, string>>;
+  readonly dependencies: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
@@ -95,7 +95,9 @@ test('every documented npm script exists, and every script is documented', () =>
   }
   // Lifecycle scripts, `npm test` and `format:check` need not be mentioned as `npm run NAME`.
   const unnamed = Object.keys(manifest.scripts).filter(
-    (name) => !named.has(name) && !['prepublish', 'prepack', 'test', 'format:check'].includes(name),
+    (name) =>
+      !named.has(name) &&
+      !['prepare', 'prepack', 'postpack', 'test', 'format:check'].includes(name),
   );
   assert.deepEqual(unnamed, []);
 });
@@ -156,7 +158,7 @@ test('every documented command and flag exists', async (t) => {
 
 test('the dependencies page and package.json name the same packages', () => {
   const page = pages.find(({ file }) => file === 'docs/internals/dependencies.md')?.prose ?? '';
-  const [installed = '', bundled = ''] = page.split('\n## In the bundle\n');
+  const [bundled = '', development = ''] = page.split('\n## Development\n');
   const namesIn = (text: string): string[] =>
     text
       .split('\n')
@@ -165,11 +167,6 @@ test('the dependencies page and package.json name the same packages', () => {
         Array.from((line.split('|')[1] ?? '').matchAll(/`([^`]+)`/g), ([, name = '']) => name),
       )
       .toSorted();
-  assert.deepEqual(
-    namesIn(installed),
-    Array.from(
-      new Set(Object.keys(manifest.optionalDependencies).map((name) => name.replace(/\/.*/, '/*'))),
-    ),
-  );
-  assert.deepEqual(namesIn(bundled), Object.keys(manifest.devDependencies).toSorted());
+  assert.deepEqual(namesIn(bundled), Object.keys(manifest.dependencies).toSorted());
+  assert.deepEqual(namesIn(development), Object.keys(manifest.devDependencies).toSorted());
 });

@@ -1,14 +1,18 @@
 /**
- * Tests the packed package, installed and started outside the repository. npm takes the binary
- * that bundles TypeScript from its cache, or from the registry.
+ * Installs Skein from the tarball and from a Git URL, and starts it outside the repository. npm
+ * takes packages from its cache, or from the registry.
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import {
+  cpSync,
+  existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -17,8 +21,10 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { after } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { gunzipSync } from 'node:zlib';
+import { VERSION } from '../../../src/version.ts';
 import { npmEnvironment, plainEnvironment } from '../../support/environment.ts';
 import { oldNode } from '../../support/old-node.ts';
 import { TestNode } from '../support/test-node.ts';
@@ -36,9 +42,12 @@ const env = {
   ...plainEnvironment(),
   HOME: home,
   SKEIN_DATA_DIR: path.join(home, 'data'),
+  DOCKER_HOST: `unix://${path.join(home, 'no-engine.sock')}`,
   PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin`,
 };
 const run = promisify(execFile);
+const old = oldNode();
+const needsOld = { skip: old === undefined && 'no Node.js older than 22 on this machine' };
 
 function bytesIn(folder: string): number {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -46,71 +55,123 @@ function bytesIn(folder: string): number {
     .reduce((sum, { parentPath, name }) => sum + statSync(path.join(parentPath, name)).size, 0);
 }
 
-/** As `npm` on PATH, with its cache, for whoever runs the tests. */
-async function npm(...args: readonly string[]): Promise<string> {
+/** Runs the `npm` on PATH with the user's cache, and returns all that it printed. */
+async function npm(cwd: string, ...args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await run('npm', [...args, '--no-audit', '--no-fund'], {
-    cwd: repository,
-    env: npmEnvironment(),
+    cwd,
+    env: { ...npmEnvironment(), npm_config_prefer_offline: 'true' },
     timeout: NPM_MS_MAX,
     killSignal: 'SIGKILL',
   });
   return stdout + stderr;
 }
 
-test('the package installs and works outside the repository', { skip }, async (t) => {
-  const [{ filename }] = JSON.parse(
-    execFileSync('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', home], {
-      cwd: repository,
-      env: npmEnvironment(),
-      timeout: NPM_MS_MAX,
-      killSignal: 'SIGKILL',
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    }),
-  ) as [{ filename: string }];
+/** Commits the working tree to a new repository, so that no test builds or packs in this one. */
+function copyOfCheckout(): string {
+  const copy = mkdtempSync(path.join(home, 'checkout-'));
+  const git = (cwd: string, ...args: readonly string[]): string =>
+    execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe' });
+  const files = git(repository, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
+  for (const file of files.split('\0'))
+    if (file !== '' && !file.startsWith('test/') && existsSync(path.join(repository, file)))
+      cpSync(path.join(repository, file), path.join(copy, file));
+  git(copy, 'init');
+  git(copy, 'add', '.');
+  git(copy, '-c', 'user.name=a', '-c', 'user.email=a@example.org', 'commit', '-m', 'Copy');
+  return copy;
+}
 
-  await t.test('the package is small and installs without npm warnings', async () => {
-    const said = await npm(
-      'install',
-      '--global',
-      '--prefer-offline',
-      '--prefix',
-      prefix,
-      path.join(home, filename),
+/** Calls `use` while a new node of the installed `command` runs. */
+async function withNode(
+  command: string,
+  use: (cli: (...args: readonly string[]) => Promise<string>, cwd: string) => Promise<void>,
+): Promise<void> {
+  const cwd = mkdtempSync(path.join(home, 'work-'));
+  const own = { ...env, SKEIN_DATA_DIR: mkdtempSync(path.join(home, 'data-')) };
+  const node = new TestNode({
+    name: 'installed',
+    dataDir: own.SKEIN_DATA_DIR,
+    mark: home,
+    args: ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'],
+    env: own,
+    program: realpathSync(command),
+  });
+  try {
+    await until('a leader', () => node.event('leader-elected'));
+    await use(async (...args) => (await run(command, args, { cwd, env: own })).stdout, cwd);
+  } finally {
+    node.kill('SIGTERM');
+    await node.exited;
+  }
+}
+
+function runsReadmePipeline(command: string): Promise<void> {
+  return withNode(command, async (cli, cwd) => {
+    const readme = readFileSync(path.join(repository, 'README.md'), 'utf8');
+    const [, pipeline = ''] = /```yaml\n(name: compress\n[^`]+)```/.exec(readme) ?? [];
+    writeFileSync(path.join(cwd, 'compress.yaml'), pipeline);
+    await cli('run', 'compress.yaml', '--out', 'results');
+    const [file = ''] = globSync('results/**/all.gz', { cwd });
+    const numbers = Array.from({ length: 500_000 }, (_, index) => `${index + 1}\n`).join('');
+    assert.ok(gunzipSync(readFileSync(path.join(cwd, file))).equals(Buffer.from(numbers)));
+  });
+}
+
+function runsTypeScriptFunction(command: string): Promise<void> {
+  return withNode(command, async (cli, cwd) => {
+    writeFileSync(
+      path.join(cwd, 'pipeline.yaml'),
+      'params: { n: { type: integer, default: 21 } }\nmodules:\n  double: { uses: ./double.ts#double }\n  say: { needs: [double], env: { N: "${{ needs.double.outputs.n }}" }, run: echo "it is $N" }\n',
     );
-    assert.doesNotMatch(said, /warn/i);
+    writeFileSync(
+      path.join(cwd, 'double.ts'),
+      "import type { ModuleContext } from 'skein';\nexport const double = ({ params }: ModuleContext) => ({ n: Number(params['n']) * 2 });\n",
+    );
+    assert.match(await cli('run', '--logs', 'pipeline.yaml'), /it is 42/);
+  });
+}
+
+async function rejectsOldNode(command: string): Promise<void> {
+  const program = realpathSync(command);
+  const library = path.join(program, '../index.js');
+  const sentence = /skein needs Node\.js 22 or later, but this is /;
+  await assert.rejects(
+    run(old!, [program, 'status'], { env }),
+    (error: Error & { stderr: string }) => {
+      assert.match(error.stderr, sentence);
+      assert.equal(error.stderr.trim().split('\n').length, 1);
+      return true;
+    },
+  );
+  await assert.rejects(
+    run(old!, ['--input-type=module', '-e', `import ${JSON.stringify(library)}`], { env }),
+    (error: Error & { stderr: string }) => sentence.test(error.stderr),
+  );
+}
+
+test('the tarball installs and works outside the repository', { skip }, async (t) => {
+  const checkout = copyOfCheckout();
+  symlinkSync(path.join(repository, 'node_modules'), path.join(checkout, 'node_modules'));
+  await npm(checkout, 'pack', '--pack-destination', home);
+  const tarball = path.join(home, `skein-${VERSION}.tgz`);
+
+  await t.test('the tarball is small and installs without npm warnings', async () => {
+    assert.doesNotMatch(await npm(home, 'install', '-g', '--prefix', prefix, tarball), /warn/i);
     const bytes = bytesIn(prefix);
     assert.ok(bytes < MAX_BYTES, `${bytes} bytes`);
   });
 
-  await t.test('an installed node runs a TypeScript function outside the repository', async () => {
-    const folder = path.join(home, 'work');
-    mkdirSync(folder);
-    writeFileSync(
-      path.join(folder, 'pipeline.yaml'),
-      'params: { n: { type: integer, default: 21 } }\nmodules:\n  double: { uses: ./double.ts#double }\n  say: { needs: [double], env: { N: "${{ needs.double.outputs.n }}" }, run: echo "it is $N" }\n',
-    );
-    writeFileSync(
-      path.join(folder, 'double.ts'),
-      "import type { ModuleContext } from 'skein';\nexport const double = ({ params }: ModuleContext) => ({ n: Number(params['n']) * 2 });\n",
-    );
-    const node = new TestNode({
-      name: 'installed',
-      dataDir: env.SKEIN_DATA_DIR,
-      mark: home,
-      args: ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'],
-      env,
-      program: readlinkOf(skein),
-    });
-    try {
-      await until('a leader', () => node.event('leader-elected'));
-      const { stdout } = await run(skein, ['run', '--logs', 'pipeline.yaml'], { cwd: folder, env });
-      assert.match(stdout, /it is 42/);
-    } finally {
-      node.kill('SIGTERM');
-      await node.exited;
-    }
-  });
+  await t.test(
+    "it installs without a registry or cache, and runs the README's pipeline",
+    async () => {
+      const offline = path.join(home, 'offline');
+      const flags = ['--offline', '--cache', path.join(home, 'empty-cache')];
+      await npm(home, 'install', '-g', '--prefix', offline, ...flags, tarball);
+      await runsReadmePipeline(path.join(offline, 'bin/skein'));
+    },
+  );
+
+  await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(skein));
 
   await t.test("the manual's embedding example type-checks and runs", async () => {
     const project = path.join(home, 'project');
@@ -153,29 +214,40 @@ test('the package installs and works outside the repository', { skip }, async (t
     assert.match(stdout, /succeeded/);
   });
 
-  const old = oldNode();
-  await t.test(
-    'the CLI and the library give a one-line error on an outdated Node.js version',
-    { skip: old === undefined && 'no Node.js older than 22 on this machine' },
-    async () => {
-      const library = path.join(prefix, 'lib/node_modules/skein/dist/index.js');
-      const sentence = /skein needs Node\.js 22 or later, but this is /;
-      await assert.rejects(
-        run(old!, [readlinkOf(skein), 'status'], { env }),
-        (error: Error & { stderr: string }) => {
-          assert.match(error.stderr, sentence);
-          assert.equal(error.stderr.trim().split('\n').length, 1);
-          return true;
-        },
-      );
-      await assert.rejects(
-        run(old!, ['--input-type=module', '-e', `import ${JSON.stringify(library)}`], { env }),
-        (error: Error & { stderr: string }) => sentence.test(error.stderr),
-      );
-    },
+  await t.test('it names the Node.js version that it needs', needsOld, () => rejectsOldNode(skein));
+});
+
+test('a global installation from a Git URL works', { skip }, async (t) => {
+  const global = path.join(home, 'git-prefix');
+  const command = path.join(global, 'bin/skein');
+  await npm(
+    home,
+    'install',
+    '-g',
+    '--prefix',
+    global,
+    `git+${pathToFileURL(copyOfCheckout()).href}`,
+  );
+  assert.ok(existsSync(command), 'npm installed no command');
+
+  await t.test("it runs the README's pipeline", () => runsReadmePipeline(command));
+  await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(command));
+  await t.test('it names the Node.js version that it needs', needsOld, () =>
+    rejectsOldNode(command),
   );
 });
 
-function readlinkOf(link: string): string {
-  return execFileSync('readlink', ['-f', link], { encoding: 'utf8' }).trim();
-}
+test('a project gets the command and the library from a Git URL', { skip }, async (t) => {
+  const cwd = mkdtempSync(path.join(home, 'project-'));
+  const command = path.join(cwd, 'node_modules/.bin/skein');
+  writeFileSync(path.join(cwd, 'package.json'), '{"type":"module"}');
+  await npm(cwd, 'install', `git+${pathToFileURL(copyOfCheckout()).href}`);
+
+  await t.test("it runs the README's pipeline", () => runsReadmePipeline(command));
+  await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(command));
+  await t.test('the library can be imported', async () => {
+    const program = "console.log(typeof (await import('skein')).createNode)";
+    const { stdout } = await run(process.execPath, ['-e', program], { cwd, env });
+    assert.equal(stdout, 'function\n');
+  });
+});
