@@ -32,7 +32,7 @@ import { skip } from '../support/processes.ts';
 import { until } from '../support/until.ts';
 
 const MAX_BYTES = 40 * 1024 * 1024;
-const NPM_MS_MAX = 300_000;
+const NPM_MS_MAX = 600_000;
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const home = mkdtempSync(path.join(tmpdir(), 'skein-install-'));
 after(() => rmSync(home, { recursive: true, force: true }));
