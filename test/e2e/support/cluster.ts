@@ -20,6 +20,12 @@ import { storedLog } from './stored-log.ts';
 import { TestNode } from './test-node.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
+/**
+ * The time within which all module processes must be gone once their killed node has exited. The
+ * protocol allows one second on an idle machine (see docs/internals/leases.md). Overlapping
+ * executions are checked separately.
+ */
+const ORPHANS_MS = 5000;
 /** The longest time between two ticks of a node, in the profiles `test` and `default`. */
 const TICK_MS_MAX = 500;
 
@@ -269,14 +275,17 @@ export class Cluster {
     });
   }
 
-  /** Kills nodes with SIGKILL and waits until their modules and supervisors have exited. */
+  /** Kills nodes with SIGKILL and asserts that their modules and supervisors exit soon after. */
   async kill(...nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) node.kill('SIGKILL');
     await Promise.all(nodes.map((node) => node.exited));
+    // A killed node first finishes its disk syncs. Only then can its supervisor notice.
+    const exitedAt = performance.now();
     for (const node of nodes) {
       await until(
         `no process of ${node.name} is left`,
         () => markedProcesses(node.mark).length === 0,
+        Math.max(0, exitedAt + ORPHANS_MS - performance.now()),
       ).catch((error: unknown) => {
         throw new Error(`${String(error)}: ${JSON.stringify(markedProcesses(node.mark))}`);
       });
@@ -350,6 +359,7 @@ export class Cluster {
     const left = await until(
       'nothing is left',
       () => markedProcesses(this.mark).length === 0,
+      ORPHANS_MS,
     ).catch(() => markedProcesses(this.mark));
     if (left !== true) for (const { pid } of left) process.kill(pid, 'SIGKILL');
     rmSync(this.root, { recursive: true, force: true, maxRetries: 5 });
