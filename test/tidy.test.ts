@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { partOf } from './support/files.ts';
+import { kindOf } from './support/files.ts';
 
 const root = path.join(import.meta.dirname, '..');
 
@@ -393,7 +393,7 @@ function importsOf({ file, text }: Source): string[] {
 
 test('tests that run in parallel do not use the real clock', () => {
   const timeless = sources.filter(
-    ({ file }) => file.endsWith('.test.ts') && partOf(file) !== 'timed',
+    ({ file }) => file.endsWith('.test.ts') && kindOf(file) !== 'timed',
   );
   assert.ok(timeless.length > 100);
   const found = timeless.flatMap(({ file, lines }) =>

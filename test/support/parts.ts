@@ -18,6 +18,11 @@ export const PREFIXES = {
     'e2e/cli/exec.',
     'e2e/cluster/network.',
     'e2e/web/page.e2e.',
+    // One test each for the cache, triggers, backups and Python.
+    'e2e/files/cache.',
+    'e2e/automation/webhooks.',
+    'e2e/cluster/backup.',
+    'e2e/python/python-client.',
     // Failures of real nodes.
     'e2e/cluster/crash.',
     'e2e/cluster/two-machines.',
