@@ -11,6 +11,14 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 const POLL_MS = 50;
+/** The fields that only a checkout needs. */
+const CHECKOUT_FIELDS = [
+  'scripts',
+  'dependencies',
+  'devDependencies',
+  'bundleDependencies',
+  'allowScripts',
+];
 
 const script = fileURLToPath(import.meta.url);
 const root = path.dirname(path.dirname(script));
@@ -26,8 +34,8 @@ else throw new Error('Usage: node scripts/manifest.mjs replace [NPM_PID] | resto
 
 /** Returns the manifest of a package that needs only `dist/` and the binary of esbuild. */
 function tarballManifest() {
-  const { scripts, dependencies, devDependencies, bundleDependencies, allowScripts, ...kept } =
-    JSON.parse(readFileSync(manifest, 'utf8'));
+  const kept = JSON.parse(readFileSync(manifest, 'utf8'));
+  for (const field of CHECKOUT_FIELDS) delete kept[field];
   const esbuild = JSON.parse(readFileSync(path.join(root, 'dist/esbuild/package.json'), 'utf8'));
   return {
     ...kept,
