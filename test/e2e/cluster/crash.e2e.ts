@@ -134,12 +134,14 @@ scenario(
           await cluster.ready();
         };
         let [operations, runs] = [0, 0];
+        const isEnough = (): boolean => operations > 50 && runs > 5;
         // On a slow machine, few requests fit into one round of faults.
-        while (operations <= 50 || runs <= 5) {
+        for (let round = 0; round < 10 && !isEnough(); round++) {
           const history = await withClients(cluster, faults);
           operations += history.operations;
           runs += history.runs;
         }
+        assert.ok(isEnough(), `${operations} operations on ${runs} runs`);
         await cluster.check();
       },
     );

@@ -16,6 +16,11 @@ import { fixtures, functions, type Behaviour, type Fixture } from './fixtures.ts
 const GRACE_MS = 300;
 /** A grace period that outlasts the test, so that waiting for it is a failure. */
 const ENDLESS_GRACE_MS = 600_000;
+/**
+ * Leases rely on processes ending within a second of their node's death or fence deadline. This limit leaves room for
+ * a busy machine.
+ */
+const PROMPT_MS = 5_000;
 const types = Object.keys(actionKinds).filter((type) => type !== 'worker') as NodeAction['type'][];
 const needsProc = process.platform === 'linux' ? false : 'needs /proc';
 
@@ -120,7 +125,7 @@ function commonCases(killable: boolean): Case[] {
       },
     ],
     [
-      'kill -9 of the node ends all processes without a grace period',
+      'kill -9 of the node ends all processes promptly',
       async (t, fixture) => {
         const node = await startNode(t, fixture, killable);
         assert.equal(node.supervisor !== undefined, killable);
@@ -129,6 +134,9 @@ function commonCases(killable: boolean): Case[] {
         if (node.supervisor !== undefined) all.push(node.supervisor);
         assert.ok(all.every(lives));
         node.child.kill('SIGKILL');
+        // The supervisor of a container waits until the engine has removed it.
+        const prompt = fixture.isContainer ? [...node.plain, ...node.effectful] : all;
+        assert.ok(await until(() => !prompt.some(lives), PROMPT_MS));
         await until(() => !all.some(lives));
         assert.deepEqual(all.filter(lives), []);
       },
@@ -160,7 +168,7 @@ function killableCases(): Case[] {
         child.kill('SIGUSR2');
         assert.ok(await until(() => messages.length >= 2));
         child.kill('SIGSTOP');
-        assert.ok(await until(() => !effectful.some(lives)));
+        assert.ok(await until(() => !effectful.some(lives), PROMPT_MS));
         const tookMs = performance.now() - from;
         assert.ok(tookMs > 900, `${tookMs} ms`);
         assert.ok(plain.every(lives));
