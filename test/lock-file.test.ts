@@ -1,4 +1,4 @@
-/** Checks package-lock.json. `node test/lock-file.test.ts --rewrite` removes its `engines`. */
+/** Checks package-lock.json. `npx node test/lock-file.test.ts --rewrite` removes its `engines`. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'node:test';
@@ -37,7 +37,7 @@ test('the lock file has no `engines` for dependencies', () => {
   assert.deepEqual(
     dependencies.filter(([, { engines }]) => engines !== undefined).map(([path]) => path),
     [],
-    'run `node test/lock-file.test.ts --rewrite`',
+    'run `npx node test/lock-file.test.ts --rewrite`',
   );
 });
 

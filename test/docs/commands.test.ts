@@ -36,7 +36,7 @@ const notRun: readonly (readonly [RegExp, string])[] = [
     'runs this very test, or is a step of npm test',
   ],
   [/^npm run (?:demo|bench|sim)\b/, 'takes minutes, and is run on purpose'],
-  [/^node --test /, 'runs as a part of the unit tests'],
+  [/^npx node --test /, 'runs as a part of the unit tests'],
   [/^npm run (?:docs|pictures|pictures:demo)$/, 'writes into the source tree'],
   [/^(?:[A-Z_]+=\S+ )*docker |\$\(docker /, 'needs a container engine'],
 ];
