@@ -1,5 +1,5 @@
 /** npm runs this after `npm ci` in a checkout, and in its temporary clone of a Git URL. */
-import { existsSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, realpathSync, renameSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { spawnSync } from 'node:child_process';
@@ -11,6 +11,7 @@ if (isTemporaryClone) {
   removeGlobalLink();
   // npm prepares its clone twice.
   if (!existsSync(path.join(root, 'dist'))) run('main.mjs');
+  copyEsbuildCommand();
   // `npm pack URL` does not run `prepack`.
   if (process.env['npm_command'] === 'pack') run('manifest.mjs', 'replace');
 } else run('main.mjs');
@@ -30,6 +31,16 @@ function removeGlobalLink() {
   if (!existsSync(target) || realpathSync(target) !== realpathSync(root)) return;
   unlinkSync(target);
   mkdirSync(target);
+}
+
+/**
+ * The install script of esbuild makes its command a hard link to the binary. npm would pack the
+ * link and then refuse to unpack it, so this replaces it with a copy.
+ */
+function copyEsbuildCommand() {
+  const command = path.join(root, 'node_modules/esbuild/bin/esbuild');
+  copyFileSync(command, `${command}.copy`);
+  renameSync(`${command}.copy`, command);
 }
 
 /**
