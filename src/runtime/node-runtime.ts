@@ -394,7 +394,7 @@ export class NodeRuntime {
       replica: () => this.replica,
       current: () => this.current,
       hasLeader: () => this.leaderHint().node !== '',
-      workers: () => this.host.leader?.workers,
+      workers: () => this.host.leader?.duties.named.workers,
     });
   }
 

@@ -3,6 +3,7 @@
  * files will not arrive. See docs/internals/uploads.md.
  */
 import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
+import type { CellEvent } from '../../core/cell/spec/types.ts';
 import { yieldProblem } from '../../core/cell/state/remote-executions.ts';
 import { countOf, isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import { arrivalOf, isWhole, uploadOf } from '../../core/cell/state/requests/uploads.ts';
@@ -10,6 +11,7 @@ import type { RunNumber } from '../../core/lib/ids.ts';
 import type { Upload } from '../../records/upload.ts';
 import { UPLOAD_SILENCE_MS } from './upload-limits.ts';
 import type { NodeContext } from '../context.ts';
+import type { Duty, Holds } from '../leader/duties/duty.ts';
 import type { Replica } from '../member/replica.ts';
 
 /** The time between two searches of one run for modules to fail. */
@@ -34,21 +36,28 @@ interface Watched {
   searchAt: number;
 }
 
-export class UploadWatch {
+export class UploadWatch implements Duty {
+  /** It has no holds, because a merge or a partition stops the timer of each run by itself. */
+  readonly holds: Holds = {};
   readonly #init: UploadWatchInit;
   readonly #runs = new Map<RunNumber, Watched>();
 
   constructor(init: UploadWatchInit) {
     this.#init = init;
     const { state } = init.replica;
-    if (state.tables.uploads.rows.size > 0) for (const run of state.runs.keys()) this.add(run);
+    if (state.tables.uploads.rows.size > 0) for (const run of state.runs.keys()) this.#add(run);
+  }
+
+  applied(events: readonly CellEvent[]): void {
+    for (const event of events)
+      if (event.type === 'runSubmitted' || event.type === 'runAdopted') this.#add(event.run);
   }
 
   /**
    * Watches a run that has an upload, until the run ends. Even a complete upload can be set back, if
    * its node fails before it has answered the last report.
    */
-  add(number: RunNumber): void {
+  #add(number: RunNumber): void {
     const { state } = this.#init.replica;
     const run = state.runs.get(number);
     const upload = run && !isRunFinal(run.phase) ? uploadOf(state, run.requestKey) : undefined;

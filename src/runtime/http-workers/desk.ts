@@ -15,8 +15,10 @@ import {
   registeredWorkers,
   workerOf,
 } from '../../core/cell/workers/registrations.ts';
+import type { Fence } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { holderOf } from '../../core/lib/worker-ids.ts';
+import type { Planner } from '../../core/plan/planner.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Change } from '../../records/access.ts';
 import {
@@ -27,6 +29,7 @@ import {
 } from '../../records/http-workers.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
+import type { Duty, Holds } from '../leader/duties/duty.ts';
 import type { WorkerView } from './api.ts';
 import { readCall, type Call, type CallOf, type Replies } from './calls.ts';
 import {
@@ -64,7 +67,9 @@ export function fullProblem(state: CellState, owner: string): SkeinError | undef
   );
 }
 
-export class WorkerDesk {
+export class WorkerDesk implements Duty {
+  /** It has no holds, because it claims modules only after a plan, and planning has its own. */
+  readonly holds: Holds = {};
   readonly presence: Presence;
   readonly polls: Polls;
   readonly #context: NodeContext;
@@ -99,9 +104,20 @@ export class WorkerDesk {
     return this.#replica.state;
   }
 
-  onEvent(event: Extract<CellEvent, { type: 'module' }>): void {
-    const module = moduleAt(this.#state, event.run, event.module);
-    if (module !== undefined) this.#noteCarried(module);
+  applied(events: readonly CellEvent[]): void {
+    for (const event of events) {
+      if (event.type !== 'module') continue;
+      const module = moduleAt(this.#state, event.run, event.module);
+      if (module !== undefined) this.#noteCarried(module);
+    }
+  }
+
+  afterPlan(planner: Planner, stamp: number): void {
+    this.polls.dispatch(planner, stamp);
+  }
+
+  isFinishing(fence: Fence): boolean {
+    return this.presence.isFinishing(fence);
   }
 
   #noteCarried(module: ModuleRecord): void {
@@ -263,7 +279,6 @@ export class WorkerDesk {
     }
   }
 
-  /** Call this only while the leader's lease is valid. */
   tick(): void {
     this.polls.tick();
     const sinceMs = this.#context.now() - this.#reviewedAt;

@@ -10,11 +10,14 @@ import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
+import type { Duty, Holds } from './duties/duty.ts';
 
 /** The interval between runs of the fence command for the same node. */
 const FENCE_AGAIN_MS = 60_000;
 
-export class DivergedCells {
+export class DivergedCells implements Duty {
+  /** It has no holds, because it only ends waits. A rehearsal has no fence command. */
+  readonly holds: Holds = {};
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #silentSince = new Map<CellId, number>();

@@ -13,19 +13,22 @@ import type { RunRecord } from '../../core/cell/state/state.ts';
 import { RETENTION_OVERRIDES_MAX } from '../../records/limits.ts';
 import type { StateLimit } from '../../records/retention.ts';
 import type { NodeContext } from '../context.ts';
+import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
+import type { Duty, Holds } from './duties/duty.ts';
 
 const RETIRE_EVERY_MS = 1000;
 const RETIRED_PER_ENTRY = 1000;
 const WARN_EVERY_MS = 3_600_000;
 const CHECK_KEPT_EVERY_MS = 60_000;
 
-export class Retirement {
+export class Retirement implements Duty {
+  /** It has no holds, because the state must stay within its limits in every situation. */
+  readonly holds: Holds = {};
   readonly #replica: Replica;
   readonly #context: Pick<NodeContext, 'note'>;
   readonly #pendingBytes: () => number;
   readonly #mayRetire: (run: RunRecord) => boolean;
-  #retireAt = 0;
   #warnAt = -Infinity;
   #checkKeptAt = 0;
   /** The kept runs whose deletion has been reported. */
@@ -47,13 +50,8 @@ export class Retirement {
     this.#mayRetire = mayRetire;
   }
 
-  /**
-   * Proposes the removal of runs that are due.
-   * @param now The monotonic time in milliseconds.
-   */
-  tick(now: number): void {
-    if (now < this.#retireAt) return;
-    this.#retireAt = now + RETIRE_EVERY_MS;
+  /** Proposes the removal of runs that are due. */
+  *tick(now: number): Flow<number> {
     this.#warnOfDeleted(now);
     const { state, ages } = this.#replica;
     const ageOf = (finishedAt: number): number => ages.of(finishedAt);
@@ -63,7 +61,7 @@ export class Retirement {
     const uncached = withExpiredResults(state, ageOf)
       .slice(0, RETIRED_PER_ENTRY)
       .map(({ number }) => number);
-    if (due.length + uncached.length === 0) return;
+    if (due.length + uncached.length === 0) return RETIRE_EVERY_MS;
     const batch = due.slice(0, RETIRED_PER_ENTRY);
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
@@ -73,12 +71,11 @@ export class Retirement {
       ...(isRecorded && { overrides }),
       ...(uncached.length > 0 && { uncached }),
     };
-    this.#retireAt = Infinity;
-    this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), ...fields }, (answer) => {
-      // The rest follows at the next tick, or runs could finish faster than they are removed.
-      const hasMore = answer !== undefined && due.length > batch.length;
-      this.#retireAt = hasMore ? 0 : now + RETIRE_EVERY_MS;
-    });
+    const command = { type: 'retire', now: this.#replica.stamp(), ...fields } as const;
+    const answer = yield* wait<unknown>((done) => this.#replica.propose(command, done));
+    // The rest follows at the next tick, or runs could finish faster than they are removed.
+    const hasMore = answer !== undefined && due.length > batch.length;
+    return hasMore ? 0 : RETIRE_EVERY_MS;
   }
 
   /** Reports the runs that a user believes to be deleted, although a keep has saved them. */

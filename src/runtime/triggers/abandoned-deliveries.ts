@@ -6,12 +6,11 @@ import type { CommandOf } from '../../core/cell/spec/commands.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { progressOf } from '../../core/cell/occasions/progress.ts';
-import { leavesSchedules } from '../../core/cell/occasions/rows.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { fitWords } from '../../core/text/phrase.ts';
 import { FETCHING_MS_MAX, OCCASION_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import type { Occasion, PushedRef, Subject } from '../../records/automation/trigger.ts';
-import type { NodeContext } from '../context.ts';
+import type { Duty, Holds, Pause } from '../leader/duties/duty.ts';
 
 const SEARCH_EVERY_MS = 10_000;
 /** The most deliveries that one search fails. */
@@ -20,16 +19,21 @@ const PROPOSALS_MAX = 100;
 type Fire = Omit<CommandOf<'fire'>, 'now' | 'legacyKeys'>;
 
 interface Init {
-  readonly context: Pick<NodeContext, 'now'>;
   state(): CellState;
   wall(): number;
+  /** Whether the wall clock can be trusted. A clock that is ahead would fail young deliveries. */
+  isClockSettled(): boolean;
   propose(command: Fire, done: () => void): void;
 }
 
-export class AbandonedDeliveries {
+export class AbandonedDeliveries implements Duty {
+  readonly holds: Holds = {
+    rehearsal: 'The real cluster may still be fetching the commit.',
+    yielding:
+      'The cell does not see how the fetches of the other side end, and reports its own stall.',
+    merge: 'The cell refuses the command, and the merge target gets the deliveries.',
+  };
   readonly #init: Init;
-  /** The monotonic time of the next search. */
-  #searchAt = 0;
   /** The monotonic time at which this leader first found each open delivery. */
   #foundAt = new Map<string, number>();
 
@@ -37,13 +41,14 @@ export class AbandonedDeliveries {
     this.#init = init;
   }
 
-  tick(): void {
-    const now = this.#init.context.now();
-    if (now < this.#searchAt) return;
-    this.#searchAt = now + SEARCH_EVERY_MS;
+  tick(now: number): Pause {
+    if (!this.#init.isClockSettled()) return;
     const state = this.#init.state();
-    // A cell that yields does not see how the other side's fetches end, and reports its own stall.
-    if (!supports(state.level, 'triggerResults') || leavesSchedules(state)) return;
+    if (supports(state.level, 'triggerResults')) this.#search(state, now);
+    return SEARCH_EVERY_MS;
+  }
+
+  #search(state: CellState, now: number): void {
     // A merge brings an old entry before the run that ends it, so its age proves nothing.
     const mayLackRuns = [...state.lineage.divergedCells.values()].some(({ over }) => !over);
     const before = this.#foundAt;

@@ -19,6 +19,7 @@ import {
   OCCASION_LENGTH_MAX,
 } from '../../records/automation/trigger-limits.ts';
 import type { NodeContext } from '../context.ts';
+import type { Duty, Holds } from '../leader/duties/duty.ts';
 import { encodeRun } from './encode-run.ts';
 
 const AT_ONCE_MAX = 8;
@@ -39,7 +40,9 @@ interface Job {
     | { readonly type: 'done'; readonly spec: string };
 }
 
-export class Compilations {
+export class Compilations implements Duty {
+  /** It has no holds, because it only drops the work that other duties no longer poll. */
+  readonly holds: Holds = {};
   readonly #context: Pick<NodeContext, 'now' | 'note'>;
   readonly #compile: CompileTrigger | undefined;
   readonly #jobs = new Map<string, Job>();
@@ -82,7 +85,7 @@ export class Compilations {
   }
 
   /** Drops the work that was not polled since the last call, so that no result can grow old. */
-  sweep(): void {
+  tick(): void {
     for (const [key, job] of this.#jobs)
       if (job.isWanted) job.isWanted = false;
       else this.#drop(key, job);

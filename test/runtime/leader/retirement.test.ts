@@ -9,6 +9,7 @@ import type { Replica } from '../../../src/runtime/member/replica.ts';
 import { emptyTables } from '../../../src/core/cell/tables/snapshot.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { agesAt, module, spec, succeeded, TestCell } from '../../core/cell/support/cells.ts';
+import { runnerOf } from './duties/running.ts';
 
 const DAY_MS = 86_400_000;
 const TICK_MS = 100;
@@ -17,6 +18,23 @@ const RUNS_PER_TICK = 300;
 function stateWith(finished: ReadonlyMap<number, unknown>) {
   const counts = { finishedModules: 0, finishedBytes: 0, appliedIndex: 0 };
   return { finished, ...counts, tables: emptyTables(), hooks: {} };
+}
+
+function retirementOf(fake: object): { tick(now: number): void } {
+  const replica = fake as Replica;
+  let time = 0;
+  const retirement = new Retirement(replica, { note: () => undefined });
+  const runner = runnerOf(
+    () => replica.state,
+    () => time,
+    { retirement },
+  );
+  return {
+    tick(now) {
+      time = now;
+      runner.tick();
+    },
+  };
 }
 
 test('at 3,000 runs a second, the number of retained runs exceeds the limit by at most 3,000', () => {
@@ -32,7 +50,7 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
       done?.({ reply: { type: 'ok' }, index: 1 });
     },
   };
-  const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
+  const retirement = retirementOf(replica);
   const run = {
     spec: { name: 'a' },
     finishedAt: 0,
@@ -65,7 +83,7 @@ test("the leader does not propose a run's removal again while the first proposal
   const propose = t.mock.fn((_command: Command, _done: ProposalDone) => {});
   const state = stateWith(finished);
   const replica = { state, ages: { of: () => 0 }, stamp: () => 0, propose };
-  const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
+  const retirement = retirementOf(replica);
   for (const now of [0, 2000, 4000]) retirement.tick(now);
   assert.equal(propose.mock.callCount(), 1);
   propose.mock.calls[0]!.arguments[1](undefined);
@@ -89,7 +107,7 @@ test('a cached result expires seven days after its last use, although its run st
         done({ reply: cell.apply(command), index: cell.index });
       },
     };
-    const retirement = new Retirement(replica as unknown as Replica, { note: () => undefined });
+    const retirement = retirementOf(replica);
     const outcomes = [0, 6, 6, 8, 6].map((days) => {
       cell.now += days * DAY_MS;
       for (const ms of [0, 1000]) retirement.tick(cell.now + ms);

@@ -11,6 +11,7 @@ import { Followers } from '../../../src/runtime/repositories/followers.ts';
 import { module, spec, type TestCell } from '../../core/cell/support/cells.ts';
 import { isWhole } from '../../core/cell/support/halves.ts';
 import { Schedules } from '../triggers/schedules.ts';
+import { runnerOf, type Runner } from '../leader/duties/running.ts';
 
 export const settings: RepositorySettings = {
   url: 'https://git.example.org/team/app.git',
@@ -89,7 +90,7 @@ export class Following extends Schedules {
   /** The calls that get no answer for now. */
   stalled: keyof Repositories | undefined;
   readonly #answers = new Map<() => void, keyof Repositories>();
-  #followers: Followers | undefined;
+  #followers: Runner | undefined;
 
   constructor(server = new FakeServer(), cell?: TestCell) {
     super('2026-05-01T02:00', cell);
@@ -100,7 +101,7 @@ export class Following extends Schedules {
 
   newLeader(): void {
     this.#followers?.stop();
-    this.#followers = new Followers({
+    const followers = new Followers({
       context: { now: () => this.wall, note: () => undefined },
       port: this.server.port((answer, call) => {
         this.#answers.set(answer, call);
@@ -114,6 +115,8 @@ export class Following extends Schedules {
         done();
       },
     });
+    const state = () => this.cell.state;
+    this.#followers = runnerOf(state, () => this.wall, { followers });
   }
 
   follow(more: Partial<RepositorySettings> = {}, on: Partial<TriggerSettings> = {}): this {

@@ -9,11 +9,13 @@ import type {
   Withheld,
 } from '../../../src/records/automation/trigger.ts';
 import type { TriggerView } from '../../../src/runtime/api.ts';
+import { AbandonedDeliveries } from '../../../src/runtime/triggers/abandoned-deliveries.ts';
 import { Compilations } from '../../../src/runtime/triggers/compilations.ts';
 import { Scheduler, type SchedulerInit } from '../../../src/runtime/triggers/scheduler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
 import { findTriggers } from '../../../src/runtime/triggers/views.ts';
 import { module, spec, TestCell } from '../../core/cell/support/cells.ts';
+import { runnerOf, type Runner } from '../leader/duties/running.ts';
 
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;
@@ -43,7 +45,7 @@ export class Schedules {
   compilations!: Compilations;
   #monotonic = 0;
   #writes = 0;
-  #scheduler!: Scheduler;
+  #runner!: Runner;
 
   constructor(at: string, cell = new TestCell()) {
     this.cell = cell;
@@ -63,7 +65,8 @@ export class Schedules {
       this.compiling.add(done);
       return () => void this.compiling.delete(done);
     });
-    this.#scheduler = new Scheduler({
+    const scheduler = new Scheduler({
+      tickNow: (duty) => this.#runner.tickNow(duty),
       compilations: this.compilations,
       context,
       nextTime: (schedules, after) => {
@@ -82,6 +85,16 @@ export class Schedules {
         this.cell.apply({ type: 'retire', runs: [reply.run] });
       },
     });
+    const state = () => this.cell.state;
+    const wall = () => this.wall;
+    const abandoned = new AbandonedDeliveries({
+      state,
+      wall,
+      isClockSettled: () => scheduler.isClockSettled,
+      propose: (command) => void this.cell.apply(command),
+    });
+    const duties = { compilations: this.compilations, scheduler, abandoned };
+    this.#runner = runnerOf(state, () => this.#monotonic, duties);
   }
 
   /** Lets time pass, with a tick after every `stepMs`. */
@@ -89,15 +102,14 @@ export class Schedules {
     for (let passed = 0; passed < ms; passed += stepMs) {
       this.wall += stepMs;
       this.#monotonic += stepMs;
-      this.compilations.sweep();
-      this.#scheduler.tick();
+      this.#runner.tick();
     }
   }
 
   /** Moves only the wall clock, as sleep or an administrator does. */
   jump(ms: number): void {
     this.wall += ms;
-    this.#scheduler.tick();
+    this.#runner.tickNow(this.#runner.named['scheduler']!);
   }
 
   put(on: Partial<TriggerSettings>, run: RunSpec = spec([module('a')]), name = 't'): Reply {

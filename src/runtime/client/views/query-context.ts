@@ -50,8 +50,8 @@ export function queryContext(
     progress: (fence) =>
       awaitingCopies.has(fence)
         ? COPIED
-        : (progress.of(fence) ?? leader.workers.presence.progressOf(fence)),
-    workers: leader.workers.polledAgoMs,
+        : (progress.of(fence) ?? leader.duties.named.workers.presence.progressOf(fence)),
+    workers: leader.duties.named.workers.polledAgoMs,
   };
 }
 

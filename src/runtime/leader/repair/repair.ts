@@ -28,6 +28,7 @@ import {
 import { retainedBy } from '../../blobs/retained.ts';
 import { triggerBlobs } from '../../blobs/roots.ts';
 import { run, type Flow } from '../../flow.ts';
+import type { Duty, Holds } from '../duties/duty.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
 import { Shortfall, type ShortBlob } from './shortfall.ts';
@@ -42,7 +43,9 @@ export interface RepairInit extends Pick<
   readonly stamp: () => number;
 }
 
-export class Repair {
+export class Repair implements Duty {
+  /** It has no holds, because a further copy of a file is safe in every situation. */
+  readonly holds: Holds = {};
   readonly #init: RepairInit;
   readonly #shortfall = new Shortfall();
   readonly #parts: AuditInit & CopyRoundInit;
@@ -138,7 +141,11 @@ export class Repair {
     return supports(this.#init.state().level, 'inventory');
   }
 
-  onEvent(event: CellEvent): void {
+  applied(events: readonly CellEvent[]): void {
+    for (const event of events) this.#onEvent(event);
+  }
+
+  #onEvent(event: CellEvent): void {
     switch (event.type) {
       case 'sessionOpened':
       case 'sessionClosed': {
