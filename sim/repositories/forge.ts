@@ -1,7 +1,7 @@
 /** A simulated forge with one repository: its refs, the pipelines of its commits and their statuses. */
 import type { Notifier, SendResult, StatusReport } from '../../src/ports/notifier.ts';
 import type { BuildOutcome, Repositories } from '../../src/ports/repositories.ts';
-import type { Revision } from '../../src/records/automation/repository.ts';
+import type { RepositorySettings, Revision } from '../../src/records/automation/repository.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Process } from '../kernel/kernel.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -17,6 +17,21 @@ export interface Commit {
   readonly kind: 'passes' | 'fails' | 'fails-on-main' | 'broken' | 'filtered';
   readonly durationMs: number;
   readonly overlap: 'queue' | 'replace';
+}
+
+/** Returns the settings that follow the forge. They need the secrets TOKEN and DEPLOY. */
+export function repositorySettings(pollMs: number): RepositorySettings {
+  return {
+    url: 'https://forge.test/team/app',
+    file: 'skein.yaml',
+    forge: { kind: 'gitea', api: 'https://forge.test/api/v1', project: 'team/app' },
+    tokenSecret: 'TOKEN',
+    webhookSecret: '',
+    pollMs,
+    grants: [{ secret: 'DEPLOY', branches: ['main'], tags: [] }],
+    approvers: [],
+    params: {},
+  };
 }
 
 export class SimForge {

@@ -60,6 +60,7 @@ import { nodesSleep } from './membership/nodes-sleep.ts';
 import { sleepApart } from './partitions/sleep-apart.ts';
 import { noInbound } from './consensus/no-inbound.ts';
 import { notifiedAgain } from './automation/notified-again.ts';
+import { replacedVoter } from './automation/replaced-voter.ts';
 import { followedRepository } from './automation/followed-repository.ts';
 import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
@@ -240,6 +241,7 @@ export const scenarios: readonly Scenario[] = [
   notifiedApart,
   triggersInTrouble,
   followedRepository,
+  replacedVoter,
   cancelResent,
   publishedApart,
   groupApart,

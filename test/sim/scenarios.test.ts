@@ -75,6 +75,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'removed-returns',
   'replaced-key',
   'replaced-long-ago',
+  'replaced-voter',
   'rerun-apart',
   'restart-alone',
   'restart-every-order',

@@ -11,7 +11,7 @@ import { COMPILE_RETRY_MS_MAX } from '../../../src/records/automation/trigger-li
 import { RepositoryChecker } from '../../checkers/automation/repositories.ts';
 import type { Prng } from '../../kernel/prng.ts';
 import { Developers, TRIGGER } from '../../repositories/developers.ts';
-import { LATE_STATUS_MS, MAIN, SimForge } from '../../repositories/forge.ts';
+import { LATE_STATUS_MS, MAIN, repositorySettings, SimForge } from '../../repositories/forge.ts';
 import { setSecret } from '../../workload/secrets.ts';
 import { TriggerClient } from '../../workload/triggering.ts';
 import { send } from '../apart.ts';
@@ -77,18 +77,7 @@ function follow(scene: Scene, client: TriggerClient, pollMs: number): void {
   const { leader } = scene;
   for (const [at, name] of ['TOKEN', 'DEPLOY'].entries())
     send(scene, leader, setSecret(leader, name, at));
-  const repository = {
-    url: 'https://forge.test/team/app',
-    file: 'skein.yaml',
-    forge: { kind: 'gitea', api: 'https://forge.test/api/v1', project: 'team/app' },
-    tokenSecret: 'TOKEN',
-    webhookSecret: '',
-    pollMs,
-    grants: [{ secret: 'DEPLOY', branches: ['main'], tags: [] }],
-    approvers: [],
-    params: {},
-  } as const;
-  client.put(leader, TRIGGER, { repository }, standInRun(TRIGGER));
+  client.put(leader, TRIGGER, { repository: repositorySettings(pollMs) }, standInRun(TRIGGER));
   scene.run(3000);
 }
 

@@ -29,6 +29,7 @@ interface Init {
 export class AbandonedDeliveries implements Duty {
   readonly holds: Holds = {
     rehearsal: 'The real cluster may still be fetching the commit.',
+    restart: 'The fetch may have started its run in the cell that took over.',
     yielding:
       'The cell does not see how the fetches of the other side end, and reports its own stall.',
     merge: 'The cell refuses the command, and the merge target gets the deliveries.',
