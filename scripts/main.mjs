@@ -35,7 +35,7 @@ const entries = {
   'local-node': 'src/cli/local/node-process.ts',
   'module-helper': 'src/executor/workdir/isolation/helper-main.ts',
   publisher: 'src/io/shares/publisher/main.ts',
-  scanner: 'src/io/watch/scanner-main.ts',
+  scanner: 'src/features/triggers/io/watch/scanner-main.ts',
   'share-reader': 'src/io/shares/reader/main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',

@@ -54,7 +54,7 @@ export { errorCodes, isSkeinError, SkeinError, type ErrorCode } from './errors.t
 
 // Nodes
 export { createNode, type CreateNodeOptions } from './io/create-node.ts';
-export type { Followed, FollowRequest } from './io/automation/follow-types.ts';
+export type { Followed, FollowRequest } from './features/repositories/io/follow-types.ts';
 export type { NodeExit, RunningNode, StopMode } from './io/running-node.ts';
 export type { NodeOptions } from './options.ts';
 export type {

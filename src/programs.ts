@@ -12,7 +12,7 @@ const sources = {
   'local-node': './cli/local/node-process.ts',
   'module-helper': './executor/workdir/isolation/helper-main.ts',
   publisher: './io/shares/publisher/main.ts',
-  scanner: './io/watch/scanner-main.ts',
+  scanner: './features/triggers/io/watch/scanner-main.ts',
   'share-reader': './io/shares/reader/main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './io/submissions/submission-thread.ts',

@@ -21,7 +21,7 @@ export const commandGroups: Readonly<Record<string, CommandGroup>> = {
     module: async () => (await import('./commands/module.ts')).moduleCommand,
     queue: async () => (await import('./commands/queue.ts')).queueCommand,
     'trigger|schedule': async () =>
-      (await import('./commands/automation/trigger.ts')).triggerCommand,
+      (await import('../features/triggers/cli/trigger.ts')).triggerCommand,
     ps: async () => (await import('./commands/runs.ts')).psCommand,
     cancel: async () => (await import('./commands/runs.ts')).cancelCommand,
   },
@@ -38,7 +38,7 @@ export const commandGroups: Readonly<Record<string, CommandGroup>> = {
   'Configuration commands': {
     config: async () => (await import('./commands/setup/config.ts')).configCommand,
     doctor: async () => (await import('./commands/setup/doctor.ts')).doctorCommand,
-    notify: async () => (await import('./commands/automation/notify.ts')).notifyCommand,
+    notify: async () => (await import('../features/notifications/cli/notify.ts')).notifyCommand,
   },
   'Access commands': {
     token: async () => (await import('./commands/access/token.ts')).tokenCommand,

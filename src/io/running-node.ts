@@ -3,7 +3,7 @@ import type { NodeId } from '../core/lib/ids.ts';
 import type { NodeOptions } from '../options.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { NodeApi } from '../runtime/api.ts';
-import type { Followed, FollowRequest } from './automation/follow-types.ts';
+import type { Followed, FollowRequest } from '../features/repositories/io/follow-types.ts';
 import type { NodeBlobs } from './blobs/node-blobs.ts';
 
 /**

@@ -9,8 +9,8 @@ import type { Libp2pTransport } from './libp2p/transport.ts';
 import type { NodeExit, StopMode } from './running-node.ts';
 import type { SubmissionThreads } from './submissions/threads.ts';
 import type { Tracer } from './tracing/tracer.ts';
-import type { Watches } from './watch/watches.ts';
-import type { Webhooks } from './webhooks/start-webhooks.ts';
+import type { Watches } from '../features/triggers/io/watch/watches.ts';
+import type { Webhooks } from '../features/triggers/io/webhooks/start-webhooks.ts';
 
 export interface Parts {
   readonly runtime: NodeRuntime;

@@ -197,7 +197,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows (`core/cell/occasions/progress.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/occasions/progress.ts`). */
   triggerProgress: {
     kind: 'object',
     key: 'trigger id',
@@ -205,7 +205,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows (`core/cell/triggers/seen-files.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/seen-files.ts`). */
   triggerFiles: {
     kind: 'object',
     key: 'trigger id and start of a digest',
@@ -213,7 +213,7 @@ export const tables = {
     keysMax: 256 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows (`core/cell/triggers/watchers.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/watchers.ts`). */
   triggerWatchers: {
     kind: 'object',
     key: 'trigger id and node id',
@@ -221,7 +221,7 @@ export const tables = {
     keysMax: TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only a restore or a log recovery writes these rows, at level 6 (`core/cell/triggers/holds.ts`). */
+  /** Only a restore or a log recovery writes these rows, at level 6 (`src/features/triggers/core/holds.ts`). */
   triggerHolds: {
     kind: 'object',
     key: 'trigger id',
@@ -274,7 +274,7 @@ export const tables = {
     keysMax: 256,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/withdrawals.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/withdrawals.ts`). */
   triggerWithdrawals: {
     kind: 'object',
     key: 'trigger id',
@@ -321,7 +321,7 @@ export const tables = {
     keysMax: REQUEST_FACTS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/alerts.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/alerts.ts`). */
   triggerAlerts: {
     kind: 'object',
     key: 'trigger id and code',
@@ -329,7 +329,7 @@ export const tables = {
     keysMax: problemCodes.length * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/marks.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/marks.ts`). */
   triggerMarks: {
     kind: 'object',
     key: 'trigger id and kind of mark',
@@ -377,7 +377,7 @@ export const tables = {
     keysMax: RETENTION_OVERRIDES_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/notifications/summaries.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`src/features/notifications/core/summaries.ts`). */
   burstSummaries: {
     kind: 'object',
     key: 'receiver id and burst',
@@ -394,7 +394,7 @@ export const tables = {
     keysMax: REQUEST_FACTS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/notifications/statuses.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`src/features/notifications/core/statuses.ts`). */
   commitStatuses: {
     kind: 'object',
     key: 'trigger id and digest of a commit and an event',

@@ -2,7 +2,7 @@
 import type { NodeApi } from './api.ts';
 import { ClusterClient } from './client/cluster-client.ts';
 import type { NodeRuntime } from './node-runtime.ts';
-import { ReceiversApi } from './notifications/receivers-api.ts';
+import { ReceiversApi } from '../features/notifications/runtime/receivers-api.ts';
 import { clusterApi } from './resources/cluster.ts';
 import { historyApi } from './resources/history.ts';
 import { nodesApi } from './resources/nodes.ts';
@@ -14,8 +14,8 @@ import { secretsApi } from './resources/secrets.ts';
 import { streamsApi } from './resources/streams.ts';
 import { submissionsApi } from './resources/submissions.ts';
 import { tablesApi } from './resources/tables.ts';
-import { BackfillApi } from './triggers/backfill-api.ts';
-import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
+import { BackfillApi } from '../features/triggers/runtime/backfill-api.ts';
+import { RuntimeTriggerApi } from '../features/triggers/runtime/trigger-api.ts';
 
 function resources(runtime: NodeRuntime) {
   const client = new ClusterClient(runtime);

@@ -49,7 +49,7 @@ import { IdleWatch } from './cluster/idle-watch.ts';
 import { Leaver, type Departure } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
-import { Notifications } from './notifications/notifications.ts';
+import { Notifications } from '../features/notifications/runtime/notifications.ts';
 import { DiskSpaceWatch } from './worker/disk-space-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
 import { queryContext } from './client/views/query-context.ts';

@@ -12,7 +12,7 @@ import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { auditEntries } from '../../src/core/cell/state/audit.ts';
 import { isAudited } from '../../src/http/auth/audit-hook.ts';
 import { operations } from '../../src/http/operations.ts';
-import { follower } from '../../src/io/automation/follow.ts';
+import { follower } from '../../src/features/repositories/io/follow.ts';
 import { ClusterAccess } from '../../src/runtime/client/cluster-access.ts';
 import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';

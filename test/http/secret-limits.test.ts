@@ -13,7 +13,7 @@ import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import { createNodeApi } from '../../src/runtime/node-api.ts';
-import { listedTarget } from '../../src/runtime/notifications/attempt.ts';
+import { listedTarget } from '../../src/features/notifications/runtime/attempt.ts';
 import { triggerSecret, unlimitedSecret } from '../../src/runtime/secrets/trigger-secrets.ts';
 import { within } from '../runtime/within.ts';
 import { createToken, OWNER, serve } from './access-cluster.ts';

@@ -20,7 +20,7 @@ import { webSocketAcceptor } from '../../src/io/libp2p/websocket/sockets.ts';
 import { Collector } from '../../src/io/tracing/collector.ts';
 import { withCheckout } from '../../src/pipeline/git/remote-checkout.ts';
 import { proxyFor } from '../../src/proxy/settings.ts';
-import { errorOf } from '../io/notify/support.ts';
+import { errorOf } from '../features/notifications/io/support.ts';
 
 /** Only `lan.test` resolves, so other names are reachable only through the proxy. */
 const resolve = (name: string): Promise<dns.LookupAddress[]> =>

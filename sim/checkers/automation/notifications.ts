@@ -6,8 +6,8 @@
  * - S73: a notification that is given up leaves a delivery problem.
  * - L24: every outcome reaches each subscriber in the end, or is given up.
  */
-import { parseKey } from '../../../src/core/cell/notifications/outbox.ts';
-import { valueOf } from '../../../src/core/cell/notifications/rows.ts';
+import { parseKey } from '../../../src/features/notifications/core/outbox.ts';
+import { valueOf } from '../../../src/features/notifications/core/rows.ts';
 import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';

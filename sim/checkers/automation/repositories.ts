@@ -6,7 +6,7 @@
  * - L40: an acknowledged delivery, and the last commit of a polled ref, has a run or a reason.
  * - L41: in the end, the forge's status of each commit agrees with its runs.
  */
-import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
+import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { Build, Revision } from '../../../src/records/automation/repository.ts';

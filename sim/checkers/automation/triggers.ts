@@ -20,7 +20,7 @@ import {
 } from '../../../src/core/cell/state/state.ts';
 import { isBackfilled, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import { decodeValue } from '../../../src/core/cell/tables/values.ts';
-import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
+import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { triggerRow, triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import type { LogIndex } from '../../../src/core/lib/ids.ts';

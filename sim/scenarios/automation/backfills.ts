@@ -1,9 +1,12 @@
 /** Starts and checks backfills for their scenarios. */
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
-import { timeKey } from '../../../src/core/cell/triggers/backfill/statuses.ts';
-import { seriesOf } from '../../../src/core/cell/occasions/series.ts';
-import { listBackfills, type BackfillView } from '../../../src/runtime/triggers/backfill-views.ts';
+import { timeKey } from '../../../src/features/triggers/core/backfill/statuses.ts';
+import { seriesOf } from '../../../src/features/triggers/core/occasions/series.ts';
+import {
+  listBackfills,
+  type BackfillView,
+} from '../../../src/features/triggers/runtime/backfill-views.ts';
 import { WALL_EPOCH_MS } from '../../kernel/machine-clock.ts';
 import { every } from '../../ports/schedule.ts';
 import type { SimNode } from '../../sim-node.ts';

@@ -2,7 +2,7 @@
  * Developers work on a followed repository while nodes crash, the cluster splits and the forge fails.
  * The seed decides all of it. With two nodes both sides of a partition build, and with three one yields.
  */
-import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
+import { standInRun } from '../../../src/features/triggers/core/occasions/stand-ins.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { isRunFinal, type CellState } from '../../../src/core/cell/state/state.ts';
 import { isApprovalRun, refOf } from '../../../src/core/cell/state/trigger-runs.ts';

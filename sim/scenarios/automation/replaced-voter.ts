@@ -2,7 +2,7 @@
  * The only voter is off for a while, and its standby takes over. When the voter starts again, its
  * log says that scheduled times were missed and that a commit is green. Neither is true any more.
  */
-import { standInRun } from '../../../src/core/cell/occasions/stand-ins.ts';
+import { standInRun } from '../../../src/features/triggers/core/occasions/stand-ins.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';
 import { every } from '../../ports/schedule.ts';

@@ -1,9 +1,9 @@
 /** A schedule over a share meets a lost share, a partition, a lost leader and a backfill. */
-import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
-import { seriesOf } from '../../../src/core/cell/occasions/series.ts';
+import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
+import { seriesOf } from '../../../src/features/triggers/core/occasions/series.ts';
 import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
-import { timeKey } from '../../../src/core/cell/triggers/backfill/statuses.ts';
+import { timeKey } from '../../../src/features/triggers/core/backfill/statuses.ts';
 import { every } from '../../ports/schedule.ts';
 import { COMPILE_MS } from '../../ports/trigger-compiler.ts';
 import type { SimNode } from '../../sim-node.ts';

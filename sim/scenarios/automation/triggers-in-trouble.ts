@@ -2,7 +2,7 @@
  * Triggers stop doing their work without any run failing. Each problem is notified once, although
  * the leader dies, a write is resent and the cells split and merge, and it ends with its cause.
  */
-import { openAlerts } from '../../../src/core/cell/triggers/alerts.ts';
+import { openAlerts } from '../../../src/features/triggers/core/alerts.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';
 import type { SimNode } from '../../sim-node.ts';

@@ -2,7 +2,7 @@
  * Two nodes watch one share and offer its files again and again, as they do after every restart.
  * Some files appear during a partition, on one side or on both.
  */
-import { hasSeen } from '../../../src/core/cell/triggers/seen-files.ts';
+import { hasSeen } from '../../../src/features/triggers/core/seen-files.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';

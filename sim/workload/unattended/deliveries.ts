@@ -1,4 +1,4 @@
-/** Webhook deliveries, which a node handles in the steps of `src/io/webhooks/receiver.ts`. */
+/** Webhook deliveries, which a node handles in the steps of `src/features/triggers/io/webhooks/receiver.ts`. */
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import type { Occasion } from '../../checkers/automation/silence.ts';
 import type { Cluster } from '../../cluster.ts';

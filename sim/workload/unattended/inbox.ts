@@ -1,9 +1,9 @@
 /**
- * A watched directory. `src/io/watch` needs a real file system, so this sends the same queries and
+ * A watched directory. `src/features/triggers/io/watch` needs a real file system, so this sends the same queries and
  * requests in its place.
  */
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
-import { selects } from '../../../src/core/cell/triggers/watchers.ts';
+import { selects } from '../../../src/features/triggers/core/watchers.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';
 import type { Occasion } from '../../checkers/automation/silence.ts';
 import type { Cluster } from '../../cluster.ts';

@@ -7,7 +7,7 @@ import { apply } from './cell.ts';
 import { featureLevels, supports } from './spec/level.ts';
 import { specOf } from './state/accessors.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
-import { hasEffects, holdTrigger } from './triggers/holds.ts';
+import { hasEffects, holdTrigger } from '../../features/triggers/core/holds.ts';
 import { triggerValueOf } from './occasions/rows.ts';
 import { decodeStoredRun } from './occasions/stored-run.ts';
 

@@ -5,7 +5,7 @@ import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../pipeline/compile/trigger-
 import { SECRET_BYTES_MAX, SECRET_TRIGGERS_MAX } from '../../records/automation/secret.ts';
 import type { NodeApi, SecretVersion } from '../../runtime/api.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
-import { triggersBySecret, triggersUsing } from '../../io/automation/secret-users.ts';
+import { triggersBySecret, triggersUsing } from '../../features/triggers/io/secret-users.ts';
 import { checkSecretName } from '../../core/cell/secrets/checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { count, time, warningShape } from '../views/common.ts';

@@ -8,7 +8,7 @@ import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { RunJob } from '../../records/automation/job.ts';
 import type { SubmitOptions } from '../../runtime/api.ts';
-import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
+import { fireTrigger, triggersOf } from '../../features/triggers/io/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
 import { count } from '../views/common.ts';
 import { describeClaim } from '../workers/claim.ts';

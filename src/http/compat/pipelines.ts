@@ -16,8 +16,8 @@ import { WorkLimit } from '../../pipeline/work-limit.ts';
 import { mapStrings } from '../../records/http-workers.ts';
 import { literalTemplate } from '../../records/steps.ts';
 import type { TriggerView } from '../../runtime/api.ts';
-import { triggersOf } from '../../io/automation/fire-trigger.ts';
-import { loadRegistered, type RegisteredPipeline } from '../../io/automation/recompile.ts';
+import { triggersOf } from '../../features/triggers/io/fire-trigger.ts';
+import { loadRegistered, type RegisteredPipeline } from '../../features/triggers/io/recompile.ts';
 import type { Services } from '../server/services.ts';
 
 type Values = Readonly<Record<string, Json>>;

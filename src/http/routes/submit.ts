@@ -10,7 +10,10 @@ import { refuseOldListing } from '../../io/submissions/share-listings.ts';
 import { inSlices } from '../../io/in-slices.ts';
 import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { pipelineCheckSchema } from '../views/pipelines.ts';
-import { compiledTriggerSchema, type CompiledTriggerJson } from '../automation/triggers.ts';
+import {
+  compiledTriggerSchema,
+  type CompiledTriggerJson,
+} from '../../features/triggers/http/triggers.ts';
 import { callerOf } from '../auth/guard.ts';
 import { accepted } from './runs.ts';
 import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../server/schemas.ts';

@@ -7,7 +7,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { SkeinError } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { acceptLongBodies } from '../routes/blobs.ts';
-import { deliveryBodies } from '../automation/hooks.ts';
+import { deliveryBodies } from '../../features/triggers/http/hooks.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';

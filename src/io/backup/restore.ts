@@ -21,7 +21,7 @@ import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
-import { fileTriggers, hasOneWatcher } from '../../core/cell/triggers/watchers.ts';
+import { fileTriggers, hasOneWatcher } from '../../features/triggers/core/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { usageError } from '../../errors.ts';
 import { restoreImage } from '../../runtime/member/snapshot-image.ts';

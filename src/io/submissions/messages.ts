@@ -4,7 +4,7 @@ import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../erro
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
-import type { CompiledCommit } from '../repositories/compile-commit.ts';
+import type { CompiledCommit } from '../../features/repositories/io/git/compile-commit.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =

@@ -5,7 +5,7 @@ import { SkeinError } from '../../errors.ts';
 import { authoredOfRun } from '../../http/routes/run-origin.ts';
 import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { triggersOf, withStoredPipeline } from '../automation/fire-trigger.ts';
+import { triggersOf, withStoredPipeline } from '../../features/triggers/io/fire-trigger.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { SubmissionStore } from './compile-text.ts';
 

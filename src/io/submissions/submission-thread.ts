@@ -4,7 +4,10 @@
  */
 import { parentPort } from 'node:worker_threads';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
-import { compileCommit, type CommitTask } from '../repositories/compile-commit.ts';
+import {
+  compileCommit,
+  type CommitTask,
+} from '../../features/repositories/io/git/compile-commit.ts';
 import { checkPipelineText } from './check.ts';
 import { compileTextWith, type SubmissionStore } from './compile-text.ts';
 import { compileTriggerText } from './compile-trigger.ts';

@@ -9,7 +9,10 @@ import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
-import type { CommitTask, CompiledCommit } from '../repositories/compile-commit.ts';
+import type {
+  CommitTask,
+  CompiledCommit,
+} from '../../features/repositories/io/git/compile-commit.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
 import type { SubmissionStore } from './compile-text.ts';
 import {

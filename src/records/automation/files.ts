@@ -46,7 +46,7 @@ const problem = text(WATCH_PROBLEM_LENGTH_MAX);
 
 /**
  * The file that a run is started for. `digest` covers its relative path, size and modification
- * time, and `place` identifies where a node found it (`io/watch/lister.ts`).
+ * time, and `place` identifies where a node found it (`src/features/triggers/io/watch/lister.ts`).
  */
 export const seenFile = struct({ digest, place });
 export type SeenFile = Infer<typeof seenFile>;

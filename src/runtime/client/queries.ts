@@ -9,7 +9,7 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
-import { seenIn } from '../../core/cell/triggers/seen-files.ts';
+import { seenIn } from '../../features/triggers/core/seen-files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { type Slice, runToCompletion } from '../../core/lib/slice.ts';
 import { Explainer } from '../../core/plan/explain/explain.ts';
@@ -21,14 +21,14 @@ import { blobHolders } from '../blobs/offline-holders.ts';
 import { isHistoryQuery, retainedPage } from '../history/retained-page.ts';
 import { withExpiredRuns } from '../history/search.ts';
 import { imageHistory } from '../images/history.ts';
-import { listReceivers } from '../notifications/views.ts';
+import { listReceivers } from '../../features/notifications/runtime/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
 import { triggerSecret, unlimitedSecret } from '../secrets/trigger-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
-import { listBackfills, statusesOfTimes } from '../triggers/backfill-views.ts';
-import { findKnownRef } from '../repositories/views.ts';
-import { findTriggers, listTriggers } from '../triggers/views.ts';
-import { fileAdmission, watchedTriggers } from '../triggers/watch-queries.ts';
+import { listBackfills, statusesOfTimes } from '../../features/triggers/runtime/backfill-views.ts';
+import { findKnownRef } from '../../features/repositories/runtime/views.ts';
+import { findTriggers, listTriggers } from '../../features/triggers/runtime/views.ts';
+import { fileAdmission, watchedTriggers } from '../../features/triggers/runtime/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
 import {
   type AuditFilter,

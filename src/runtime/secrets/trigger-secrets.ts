@@ -4,7 +4,7 @@ import { describeLimit, isWithheld, limitOf } from '../../core/cell/secrets/limi
 import { sealedSecret, type SealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { trustedName } from '../../core/cell/secrets/trust.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { outlineOf } from '../../core/cell/triggers/outline.ts';
+import { outlineOf } from '../../features/triggers/core/outline.ts';
 import { SkeinError } from '../../errors.ts';
 
 /** The version of a trigger whose settings name a secret. */

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
 import type { HistoryRunJson } from '../../http/views/history.ts';
 import { now } from '../api/cluster.ts';
 import { query } from '../route.ts';

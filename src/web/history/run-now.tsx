@@ -1,7 +1,7 @@
 /** The dialog that starts a pipeline with parameters, from a trigger or from its latest run. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
 import type { HistoryRunJson } from '../../http/views/history.ts';
 import { ApiError, errorText, get } from '../api/api.ts';
 import type { Submission } from '../api/submit.ts';

@@ -1,5 +1,5 @@
 /** Hooks that load the summaries of runs, and the triggers of a pipeline. */
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
 import type { HistoryJson } from '../../http/views/history.ts';
 import { get, nodeNow, nonEmpty, type Fields } from '../api/api.ts';
 import { useLoaded, type Loaded } from '../api/use-query.ts';

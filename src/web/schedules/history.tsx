@@ -4,7 +4,7 @@ import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
-} from '../../http/automation/trigger-views.ts';
+} from '../../features/triggers/http/trigger-views.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import { useQuery } from '../api/use-query.ts';

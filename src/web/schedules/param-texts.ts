@@ -1,6 +1,6 @@
 /** Formats the registered parameters of a trigger. */
 import { groupedCount } from '../../core/text/count.ts';
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
 
 /** Returns the parameters that have a value. A file is shown by name, and a directory by its count. */
 export function paramTexts(trigger: TriggerJson | undefined): Record<string, string> {

@@ -1,6 +1,6 @@
 /** Loads a stored trigger into the form, and saves the form as a trigger. */
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
-import type { CompiledTriggerJson } from '../../http/automation/triggers.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
+import type { CompiledTriggerJson } from '../../features/triggers/http/triggers.ts';
 import { ApiError, call, get } from '../api/api.ts';
 import type { Submission } from '../api/submit.ts';
 import { change } from '../api/writes.tsx';

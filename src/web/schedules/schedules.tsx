@@ -1,7 +1,7 @@
 /** The Schedules page: schedules, repositories, webhooks and watched folders. */
 import { useSignal } from '@preact/signals';
 import { grouped } from '../../core/text/count.ts';
-import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';

@@ -7,7 +7,7 @@ import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
-} from '../../http/automation/trigger-views.ts';
+} from '../../features/triggers/http/trigger-views.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { pipelinePath } from '../pages.ts';

@@ -1,7 +1,7 @@
 /** The page that creates or edits a trigger. It shares its editor and parameters with New run. */
 import { useSignal, type Signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { errorText } from '../api/api.ts';
 import { now } from '../api/cluster.ts';

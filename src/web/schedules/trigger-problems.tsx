@@ -1,6 +1,6 @@
 /** Shows why a trigger does not start runs as it should. */
 import { capitalized } from '../../core/text/phrase.ts';
-import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
 import { reloadAll } from '../api/use-query.ts';
 import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';

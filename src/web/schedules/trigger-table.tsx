@@ -1,7 +1,7 @@
 /** The table of triggers, with the controls to pause and run each one. */
 import { groupedCount } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
-import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
 import { ApiError, errorText } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { reloadAll } from '../api/use-query.ts';

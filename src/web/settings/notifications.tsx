@@ -1,7 +1,7 @@
 /** The channels that receive the cluster's notifications. The API calls them receivers. */
 import { useSignal } from '@preact/signals';
 import { groupedCount } from '../../core/text/count.ts';
-import type { ReceiverListJson } from '../../http/automation/receivers.ts';
+import type { ReceiverListJson } from '../../features/notifications/http/receivers.ts';
 import { nodeNow } from '../api/api.ts';
 import { useQuery } from '../api/use-query.ts';
 import { change } from '../api/writes.tsx';

@@ -5,7 +5,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
 import type { HistoryRunJson } from '../../http/views/history.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { get } from '../api/api.ts';

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { isDeepStrictEqual, promisify } from 'node:util';
-import { forgeOf } from '../../../src/io/forges/forge-of.ts';
-import { listPullRequests } from '../../../src/io/forges/pull-requests.ts';
-import { revisionsOfDelivery } from '../../../src/io/forges/revisions.ts';
+import { forgeOf } from '../../../src/features/repositories/io/forges/forge-of.ts';
+import { listPullRequests } from '../../../src/features/repositories/io/forges/pull-requests.ts';
+import { revisionsOfDelivery } from '../../../src/features/repositories/io/forges/revisions.ts';
 import type { Revision } from '../../../src/records/automation/repository.ts';
-import { send, serve, signal } from '../../io/forges/support.ts';
+import { send, serve, signal } from '../../features/repositories/io/forges/support.ts';
 import { startGitea, withoutGitea } from '../support/gitea.ts';
 import { until } from '../support/until.ts';
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { checkout, commit, git, home, skip, write } from '../../pipeline/git/checkout.ts';
 import { runCli } from '../support/cli.ts';

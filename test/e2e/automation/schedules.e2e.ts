@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lanProblem } from '../../../sim/hosts/lan.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import { play } from '../../hosts/support/world.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { runCli } from '../support/cli.ts';

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import { skip } from '../../pipeline/git/checkout.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';

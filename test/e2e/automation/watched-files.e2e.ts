@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
 import { never, until } from '../support/until.ts';

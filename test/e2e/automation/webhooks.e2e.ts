@@ -6,7 +6,7 @@ import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import { checkout, commit, git, home, skip, write } from '../../pipeline/git/checkout.ts';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Page } from 'playwright-core';
-import type { TriggerJson } from '../../../src/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
 import type { HistoryJson } from '../../../src/http/views/history.ts';
 import type { AcceptedJson, RunJson } from '../../../src/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';

@@ -6,8 +6,11 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import type { Page } from 'playwright-core';
 import type { SecretListJson } from '../../../src/http/automation/secrets.ts';
-import type { TriggerJson, TriggerListJson } from '../../../src/http/automation/trigger-views.ts';
-import type { CompiledTriggerJson } from '../../../src/http/automation/triggers.ts';
+import type {
+  TriggerJson,
+  TriggerListJson,
+} from '../../../src/features/triggers/http/trigger-views.ts';
+import type { CompiledTriggerJson } from '../../../src/features/triggers/http/triggers.ts';
 import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';

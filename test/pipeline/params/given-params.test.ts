@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { recompile } from '../../../src/io/automation/recompile.ts';
+import { recompile } from '../../../src/features/triggers/io/recompile.ts';
 import { rerunSubmission } from '../../../src/http/routes/run-origin.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../../src/io/submissions/read.ts';

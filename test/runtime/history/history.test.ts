@@ -27,7 +27,7 @@ import {
   successor,
 } from '../../core/cell/support/halves.ts';
 import { byTier } from '../../support/tiers.ts';
-import { cron, HOUR, Schedules } from '../triggers/schedules.ts';
+import { cron, HOUR, Schedules } from '../../features/triggers/runtime/schedules.ts';
 import { HistoryBed } from './history-bed.ts';
 
 const DAY_MS = 24 * 3_600_000;

@@ -10,7 +10,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { eventNames } from '../../../src/records/automation/notifications.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
-import { DELIVERY_ATTEMPTS_MAX } from '../../../src/runtime/notifications/limits.ts';
+import { DELIVERY_ATTEMPTS_MAX } from '../../../src/features/notifications/runtime/limits.ts';
 import { sealText } from '../../../src/runtime/secrets/sealed-text.ts';
 import { within } from '../../runtime/within.ts';
 

@@ -6,9 +6,9 @@ import { merge, pairOf, partition, TWO_NODES } from '../../../sim/scenarios/apar
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { bundledRun, uploadRunFiles } from '../../../sim/workload/bundles.ts';
-import { describeTrigger } from '../../../src/cli/commands/automation/trigger-text.ts';
+import { describeTrigger } from '../../../src/features/triggers/cli/trigger-text.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { presentTrigger } from '../../../src/http/automation/trigger-views.ts';
+import { presentTrigger } from '../../../src/features/triggers/http/trigger-views.ts';
 import type { TriggerApi, TriggerView } from '../../../src/runtime/api.ts';
 import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';

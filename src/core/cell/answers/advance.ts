@@ -4,7 +4,7 @@ import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent, Outcome } from '../spec/types.ts';
-import { notifyApproval } from '../notifications/causes.ts';
+import { notifyApproval } from '../../../features/notifications/core/causes.ts';
 import { endModule, maybeEndRun, moduleEvent } from '../rules/finish.ts';
 import { ownFailure } from '../rules/outcome.ts';
 import { valuesBytes } from '../rules/summary.ts';

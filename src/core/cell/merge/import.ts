@@ -22,12 +22,12 @@ import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
-import { settleProgress } from '../triggers/progress.ts';
-import { oweFinalStatus, settleStatuses } from '../notifications/statuses.ts';
-import { alignRanTimes, noteResult } from '../occasions/ran-times.ts';
+import { settleProgress } from '../../../features/triggers/core/progress.ts';
+import { oweFinalStatus, settleStatuses } from '../../../features/notifications/core/statuses.ts';
+import { alignRanTimes, noteResult } from '../../../features/triggers/core/occasions/ran-times.ts';
 import { triggerIds } from '../occasions/rows.ts';
-import { pauseOvertaken } from '../repositories/overtaken.ts';
-import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
+import { pauseOvertaken } from '../../../features/repositories/core/overtaken.ts';
+import { settleWithdrawals, stopIfWithdrawn } from '../../../features/triggers/core/withdrawals.ts';
 import {
   HEADER_KEYS,
   readMergeHeader,

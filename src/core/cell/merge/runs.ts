@@ -3,7 +3,7 @@
  * the other is folded into it. See docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { notifyRunEnded } from '../notifications/causes.ts';
+import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { forgetResultsOf } from '../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
@@ -24,7 +24,7 @@ import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { awaitsCancelledRun } from '../state/requests/facts.ts';
 import { keepSource } from '../state/stored-specs.ts';
-import { recordResult } from '../occasions/results.ts';
+import { recordResult } from '../../../features/triggers/core/occasions/results.ts';
 import { waitsOf } from '../waits/status.ts';
 import { settleRequest } from '../rules/requests/duplicates.ts';
 import { isComplete, type Fate } from './fate.ts';

@@ -2,7 +2,7 @@
  * Reruns a finished run as a new run with the same spec, optionally reusing the results of
  * succeeded modules.
  */
-import { repeatProblem } from '../occasions/stand-ins.ts';
+import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { storedLength } from '../state/execution-log.ts';
@@ -39,7 +39,7 @@ import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 import { initPhase } from '../state/mutate.ts';
 import { unfinishedLists } from '../state/requests/uploads.ts';
-import { withOccasion } from '../occasions/results.ts';
+import { withOccasion } from '../../../features/triggers/core/occasions/results.ts';
 import { withTrustOfRerun } from '../secrets/trust.ts';
 import { isSkippedOffline } from '../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../waits/status.ts';

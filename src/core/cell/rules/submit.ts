@@ -34,8 +34,8 @@ import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/sta
 import type { CellEvent, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
-import { notifyReplaced } from '../notifications/causes.ts';
-import { owePendingStatus } from '../notifications/statuses.ts';
+import { notifyReplaced } from '../../../features/notifications/core/causes.ts';
+import { owePendingStatus } from '../../../features/notifications/core/statuses.ts';
 import { oversizedProblem } from '../state/users/slots.ts';
 import { setStarter } from '../state/users/user.ts';
 import { actor } from '../../../records/access.ts';
@@ -52,8 +52,8 @@ import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { findRun } from '../state/accessors.ts';
-import { recordRepeat, withOccasion } from '../occasions/results.ts';
-import { repeatProblem } from '../occasions/stand-ins.ts';
+import { recordRepeat, withOccasion } from '../../../features/triggers/core/occasions/results.ts';
+import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
 import { runsOnEveryNode } from '../spec/foreach-spec.ts';
 import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 

@@ -13,7 +13,7 @@ import {
 } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { forgetRemovedReceivers } from '../notifications/outbox.ts';
+import { forgetRemovedReceivers } from '../../../features/notifications/core/outbox.ts';
 import { limitOf, withLimit } from '../secrets/limits.ts';
 import { describeUnusable } from '../secrets/lookup.ts';
 import { buryLimits, mergeSecrets } from '../secrets/merge.ts';

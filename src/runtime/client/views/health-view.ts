@@ -5,7 +5,7 @@ import { formatCount } from '../../../core/text/count.ts';
 import { problemPhrase } from '../../../core/text/trigger-problem.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
-import { triggerConflicts } from '../../triggers/conflicts.ts';
+import { triggerConflicts } from '../../../features/triggers/runtime/conflicts.ts';
 import { isNotice } from '../../../core/lib/node-condition.ts';
 
 export function healthView(

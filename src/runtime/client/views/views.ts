@@ -1,5 +1,5 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
-import { rebuildRefOf } from '../../../core/cell/occasions/stand-ins.ts';
+import { rebuildRefOf } from '../../../features/triggers/core/occasions/stand-ins.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { jobOf } from './job-view.ts';
 import { usageFields } from './usage.ts';

@@ -18,8 +18,8 @@ import { RUN_TOMBSTONES_PER_ROW } from '../../../../src/records/tables.ts';
 import { agesAt, module, spec, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 import { testRule } from '../support/mutation.ts';
-import { iso, Schedules } from '../../../runtime/triggers/schedules.ts';
-import { encodeDefinition } from '../../../../src/runtime/triggers/trigger-api.ts';
+import { iso, Schedules } from '../../../features/triggers/runtime/schedules.ts';
+import { encodeDefinition } from '../../../../src/features/triggers/runtime/trigger-api.ts';
 
 const DAY_MS = 86_400_000;
 

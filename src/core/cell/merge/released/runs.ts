@@ -8,7 +8,7 @@ import { reserveForNode, wasRunning } from '../../rules/carried-claims.ts';
 import { raiseFences } from '../fences.ts';
 import { keepPinsOf, mergePins } from './images.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../../rules/finish.ts';
-import { notifyRunEnded } from '../../notifications/causes.ts';
+import { notifyRunEnded } from '../../../../features/notifications/core/causes.ts';
 import { producersOf } from '../../state/foreach.ts';
 import { lastTurn } from '../../state/groups.ts';
 import { setOrigins } from '../../state/lineage.ts';

@@ -1,0 +1,364 @@
+/**
+ * The outbox of commit statuses. A forge shows only the latest status, so each commit and context has
+ * one row, which a newer status replaces. The row outlasts its delivery, so that neither an older run
+ * nor a merge can bring back an older status. The receiver's ID is that of the trigger.
+ */
+import type { QueuedBuild } from '../../../records/automation/build-queue.ts';
+import {
+  COMMIT_STATUSES_MAX,
+  EARLIER_REQUESTS_MAX,
+  gitLabRefOf,
+  isPending,
+  OTHER_REFS_MAX,
+  STATUS_CHECKS_MS,
+  statusStates,
+  type CommitStatus,
+  type StatusState,
+} from '../../../records/automation/commit-status.ts';
+import type { Build } from '../../../records/automation/repository.ts';
+import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { isHeldByRestore } from '../../../core/cell/state/trigger-runs.ts';
+import { resultOf } from '../../triggers/core/occasions/results.ts';
+import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { trustedName } from '../../../core/cell/secrets/trust.ts';
+import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
+import { clip } from '../../../core/cell/state/mutate.ts';
+import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
+import { countDrop, countFailure, parseKey, recordProblem, type Problem } from './outbox.ts';
+import { displayAddress } from './receivers.ts';
+import { erase, read } from './rows.ts';
+
+type RunStatus = CommitStatus['others'][number];
+type Context = Pick<CommitStatus, 'trigger' | 'event' | 'target'>;
+
+/** Each ref may run other modules of a commit, so one's success must not hide another's failure. */
+const PRECEDENCE: readonly StatusState[] = ['succeeded', 'running', 'failed'];
+
+/** A side of a partition that could not fetch a commit must not outrank the side that ran it. */
+const ROLE_RANKS = { approval: 0, problem: 1, pipeline: 2 } as const;
+
+export function statusAt(state: CellState, key: string): CommitStatus | undefined {
+  return copiesAt(state, 'commitStatuses', key)[0];
+}
+
+/** Returns the key for the command `notified`. It no longer matches once the row has changed. */
+export function deliveryKey(state: CellState, key: string): string {
+  return `${key} ${state.tables.commitStatuses.rows.get(key)![0]!.versions[0].id}`;
+}
+
+/** Returns where a trigger sends its statuses, if it exists and sends any. */
+function statusTarget(
+  state: CellState,
+  name: string,
+  id: string,
+): CommitStatus['target'] | undefined {
+  const row = triggerRow(state, name, id);
+  const settings = row && triggerValueOf(row.versions[0]).on.repository;
+  if (settings?.forge === undefined || settings.tokenSecret === '') return undefined;
+  const { forge, tokenSecret, webUrl = '' } = settings;
+  return { forge, tokenSecret, webUrl, isTrusted: trustedName(state, name, row!) !== undefined };
+}
+
+function keyOf(
+  trigger: string,
+  { event, revision }: Pick<Build, 'event' | 'revision'>,
+  isGitLab: boolean,
+): string {
+  const ref = isGitLab ? gitLabRefOf(revision) : '';
+  return `${trigger} ${new Hasher().text(revision.commit).text(event).text(ref).hex()}`;
+}
+
+function requestOf({ requestKey }: RunRecord): string {
+  return new Hasher().text(requestKey).hex().slice(0, 16);
+}
+
+/** Returns the latest run of each ref, starting with the one that is shown. */
+function runsIn(status: CommitStatus): RunStatus[] {
+  const { revision, request, role, runId, shortId, state, reason, submittedAt, earlier } = status;
+  return [
+    { revision, request, role, runId, shortId, state, reason, submittedAt, earlier },
+    ...status.others,
+  ];
+}
+
+/** A stranger can propose any commit, so an approval comes after every other run. */
+function rankOf({ role, state }: RunStatus): number {
+  return role === 'approval' ? Number(isPending(state)) - 3 : PRECEDENCE.indexOf(state);
+}
+
+/** @param sent The row as it was. If the new one shows the same, it is not owed again. */
+function store(
+  state: CellState,
+  key: string,
+  { trigger, event, target }: Context,
+  runs: readonly RunStatus[],
+  sent?: CommitStatus,
+): void {
+  const isFollowed = statusTarget(state, trigger, parseKey(key).receiver) !== undefined;
+  const isRanked = !mutant(state.hooks, 'newest-ref-sets-status');
+  const ranked = runs
+    .map((run) =>
+      isFollowed || run.state !== 'approved' ? run : skipped(run, sentence('repositoryUnfollowed')),
+    )
+    .sort((a, b) => (isRanked && rankOf(b) - rankOf(a)) || b.submittedAt - a.submittedAt);
+  const shown = ranked[0]!;
+  const isSame = sent?.runId === shown.runId && sent.state === shown.state;
+  const { rounds, at } = isSame ? sent : { rounds: 0, at: state.now };
+  const others = ranked.slice(1, 1 + OTHER_REFS_MAX);
+  storeCombined(state, 'commitStatuses', key, {
+    trigger,
+    event,
+    target,
+    ...shown,
+    others,
+    rounds,
+    at,
+  });
+}
+
+function skipped(approval: RunStatus, reason: string): RunStatus {
+  return { ...approval, state: 'skipped', reason: clip(reason, NOTIFICATION_TEXT_LENGTH_MAX) };
+}
+
+function pendingOf(run: RunRecord): RunStatus {
+  const { submittedAt, runId, shortId, spec } = run;
+  const { revision, role } = spec.occasion!.build!;
+  const state = role === 'approval' ? 'waiting' : 'running';
+  return {
+    revision,
+    request: requestOf(run),
+    role,
+    runId,
+    shortId,
+    state,
+    reason: '',
+    submittedAt,
+    earlier: [],
+  };
+}
+
+/**
+ * Makes a new run the one that speaks for its ref.
+ * @param wasHeld Whether a restore has held it until now. A duplicate or a newer run goes first.
+ */
+export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = false): void {
+  const { occasion, trigger } = run.spec;
+  if (occasion?.build === undefined || trigger === undefined) return;
+  const { event, revision, role, hasOwnParams } = occasion.build;
+  const target = statusTarget(state, trigger.name, occasion.trigger);
+  if (target === undefined || revision.commit === '' || hasOwnParams === true) return;
+  const key = keyOf(occasion.trigger, occasion.build, target.forge.kind === 'gitlab');
+  const row = statusAt(state, key);
+  const runs = row ? runsIn(row) : [];
+  const before = runs.find((one) => one.revision.ref === revision.ref);
+  if (role === 'approval' && before !== undefined && before.role !== 'approval') return;
+  if (wasHeld && before) {
+    const isOlder = before.role === 'pipeline' && run.submittedAt < before.submittedAt;
+    if (isOlder || [before.request, ...before.earlier].includes(requestOf(run))) return;
+  }
+  const earlier = before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [];
+  const own = { ...pendingOf(run), earlier };
+  const context = { trigger: trigger.name, event, target };
+  store(state, key, context, [own, ...runs.filter((one) => one !== before)], row);
+  const { rows } = state.tables.commitStatuses;
+  // A removed trigger of this name would overwrite the same status on the forge.
+  const { id } = parseKey(key);
+  for (const other of rows.keys())
+    if (
+      other.endsWith(id) &&
+      statusAt(state, other)!.trigger === trigger.name &&
+      triggerRow(state, trigger.name, parseKey(other).receiver) === undefined
+    )
+      rows.delete(other);
+  while (rows.size > COMMIT_STATUSES_MAX) evict(state);
+}
+
+/** Changes the runs of a commit. It tries both keys, because the trigger may be gone or edited. */
+function update(
+  state: CellState,
+  trigger: string,
+  build: Pick<Build, 'event' | 'revision'>,
+  change: (runs: RunStatus[]) => RunStatus[],
+): void {
+  for (const key of [keyOf(trigger, build, false), keyOf(trigger, build, true)]) {
+    const row = statusAt(state, key);
+    if (row !== undefined) store(state, key, row, change(runsIn(row)), row);
+  }
+}
+
+/** Records the result of a run and its duplicates. Calling it again matters only if that has changed. */
+export function oweFinalStatus(state: CellState, run: RunRecord): void {
+  const { trigger = '', build } = run.spec.occasion ?? {};
+  if (build === undefined || build.hasOwnParams === true) return;
+  update(state, trigger, build, (runs) => [
+    ...runs.map((one) => withResult(state, one, run)),
+    ...(runs.length > OTHER_REFS_MAX ? runsLeftOut(state, trigger, build, runs) : []),
+  ]);
+}
+
+/**
+ * Returns the latest run of each ref that a full row has no space for. A release of many packages
+ * can put dozens of tags on one commit.
+ */
+function runsLeftOut(
+  state: CellState,
+  trigger: string,
+  { event, revision }: Build,
+  kept: readonly RunStatus[],
+): RunStatus[] {
+  const latest = new Map<string, RunRecord>();
+  for (const run of state.runs.values()) {
+    const { trigger: owner, build } = run.spec.occasion ?? {};
+    if (owner !== trigger || build?.event !== event) continue;
+    const { commit, ref } = build.revision;
+    if (commit !== revision.commit || build.role === 'approval') continue;
+    if (build.hasOwnParams === true || isHeldByRestore(state, run)) continue;
+    if (run.submittedAt >= (latest.get(ref)?.submittedAt ?? 0)) latest.set(ref, run);
+  }
+  for (const one of kept) latest.delete(one.revision.ref);
+  return Array.from(latest.values(), (run) => withResult(state, pendingOf(run), run));
+}
+
+/** Ends the pending status of an approved commit that gets no run. */
+export function oweSkippedStatus(
+  state: CellState,
+  trigger: string,
+  entry: QueuedBuild,
+  reason: string,
+): void {
+  // The entry's occasion has the digest of the approval's request key.
+  update(state, trigger, entry, (runs) =>
+    runs.map((one) => (entry.occasion.includes(one.request) ? skipped(one, reason) : one)),
+  );
+}
+
+function withResult(state: CellState, status: RunStatus, run: RunRecord): RunStatus {
+  if (status.request !== requestOf(run) || status.state === 'skipped') return status;
+  const runs = [run, ...runsOfKey(state, run.requestKey)];
+  const result = resultOf(runs);
+  // The other side of a partition may still be asking, for any length of time.
+  const asking =
+    result === undefined &&
+    status.role === 'approval' &&
+    runs.find(({ phase }) => !isRunFinal(phase));
+  if (asking && !isPending(status.state)) return { ...pendingOf(asking), earlier: status.earlier };
+  const next = result === 'succeeded' && status.role === 'approval' ? 'approved' : result;
+  if (next === undefined || next === status.state) return status;
+  const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
+  const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
+  return {
+    ...status,
+    runId,
+    shortId,
+    state: next,
+    reason: clip(why, NOTIFICATION_TEXT_LENGTH_MAX),
+  };
+}
+
+function oldest(
+  state: CellState,
+  test: (status: CommitStatus, key: string) => boolean,
+): string | undefined {
+  for (const key of state.tables.commitStatuses.rows.keys())
+    if (test(statusAt(state, key)!, key)) return key;
+  return undefined;
+}
+
+function evict(state: CellState): void {
+  const spare =
+    oldest(state, (one) => one.rounds > 0 && !runsIn(one).some((run) => isPending(run.state))) ??
+    oldest(state, (one) => one.role === 'approval');
+  const key = spare ?? oldest(state, () => true)!;
+  if (spare === undefined) recordProblem(state, problemOf(state, key), countDrop);
+  state.tables.commitStatuses.rows.delete(key);
+}
+
+function problemOf(state: CellState, key: string): Problem {
+  const { receiver } = parseKey(key);
+  const { trigger, target } = statusAt(state, key)!;
+  const display = displayAddress(target.forge.api);
+  return { receiver, name: '', pipeline: '', display, trigger };
+}
+
+/** Applies the command `notified`. It returns undefined if that is not about a status. */
+export function statusNotified(
+  state: CellState,
+  command: CommandOf<'notified'>,
+): Applied | undefined {
+  const { receiver, id } = parseKey(command.key);
+  const key = `${receiver} ${id}`;
+  const status = statusAt(state, key);
+  if (status === undefined) return undefined;
+  const applied = { reply: ok, events: [] };
+  if (command.key !== deliveryKey(state, key)) return applied;
+  // The status was delivered, and only its check has to wait.
+  if (command.result === 'retrying' && status.rounds > 0) return applied;
+  const isDelivered = command.result === 'delivered';
+  const rounds = (isDelivered ? status.rounds : STATUS_CHECKS_MS.length) + 1;
+  if (command.result !== 'retrying')
+    storeCombined(state, 'commitStatuses', key, { ...status, rounds, at: state.now });
+  // Nothing could end the problem of a removed trigger.
+  if (statusTarget(state, status.trigger, receiver) === undefined) return applied;
+  if (!isDelivered) recordProblem(state, problemOf(state, key), countFailure(command));
+  const problem = read(state, 'undelivered', receiver);
+  // The check of an old status says nothing about a newer one that was refused.
+  if (!isDelivered || problem === undefined || (problem.isFinal && status.rounds > 0))
+    return applied;
+  if (oldest(state, (one, at) => one.rounds === 0 && at.startsWith(receiver)) === undefined)
+    erase(state, 'undelivered', receiver);
+  return applied;
+}
+
+/** Combines the copies that a merge has left, and follows the edits and removals of triggers. */
+export function settleStatuses(state: CellState): void {
+  const { commitStatuses, undelivered } = state.tables;
+  let byRequest: Map<string, RunRecord> | undefined;
+  // A cancel may have won over this failure, and a merge does not send an unchanged run again.
+  const verified = (status: RunStatus): RunStatus => {
+    if (status.state !== 'failed') return status;
+    byRequest ??= new Map(Array.from(state.runs.values(), (run) => [requestOf(run), run]));
+    const run = byRequest.get(status.request);
+    return run !== undefined && isRunFinal(run.phase) ? withResult(state, status, run) : status;
+  };
+  for (const key of commitStatuses.rows.keys()) {
+    const copies = copiesAt(state, 'commitStatuses', key);
+    const row = copies[0]!;
+    const current = statusTarget(state, row.trigger, parseKey(key).receiver);
+    const target = current ?? row.target;
+    const isOrphan = current === undefined && row.role === 'approval';
+    if (copies.length === 1 && !isOrphan && JSON.stringify(target) === JSON.stringify(row.target))
+      continue;
+    const refs = Map.groupBy(copies.flatMap(runsIn), ({ revision }) => revision.ref);
+    const runs = Array.from(refs.values(), (ofRef) => verified(ofRef.reduce(newer)));
+    // Either cell may have written to the forge last, so a combined status is owed again.
+    store(state, key, { ...row, target }, runs, copies.length > 1 ? undefined : row);
+  }
+  for (const id of undelivered.rows.keys()) {
+    const { trigger } = read(state, 'undelivered', id)!;
+    if (trigger !== undefined && statusTarget(state, trigger, id) === undefined)
+      erase(state, 'undelivered', id);
+  }
+}
+
+/** Clocks decide only between runs that did not know of each other. */
+function newer(a: RunStatus, b: RunStatus): RunStatus {
+  const lead =
+    a.request === b.request
+      ? statusStates.indexOf(a.state) - statusStates.indexOf(b.state)
+      : Number(a.earlier.includes(b.request)) - Number(b.earlier.includes(a.request)) ||
+        ROLE_RANKS[a.role] - ROLE_RANKS[b.role] ||
+        a.submittedAt - b.submittedAt;
+  return lead >= 0 ? a : b;
+}
+
+/** Returns the log time from which a status must be sent or checked, or Infinity. */
+export function statusDueAt({ rounds, at }: CommitStatus): number {
+  if (rounds === 0) return 0;
+  return at + (STATUS_CHECKS_MS[rounds - 1] ?? Infinity);
+}

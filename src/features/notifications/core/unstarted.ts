@@ -1,0 +1,230 @@
+/**
+ * Notifies the receivers of the occasions of a trigger that will have no result: they were missed,
+ * skipped or refused, or their runs are replaced each time or by other work. All of them are the
+ * event `failure`.
+ */
+import type { UnstartedCause } from '../../../records/automation/notifications.ts';
+import type { Occasion } from '../../../records/automation/trigger.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { parseRunId } from '../../../core/cell/spec/run-id.ts';
+import { specProblem } from '../../../core/cell/spec/run-spec.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
+import {
+  isFired,
+  liveRunsOf,
+  occasionKey,
+  triggerIdOf,
+} from '../../../core/cell/state/trigger-runs.ts';
+import { blockedOccasions } from '../../triggers/core/occasions/blocked.ts';
+import { progressOf } from '../../triggers/core/occasions/progress.ts';
+import { entryOfRun } from '../../triggers/core/occasions/results.ts';
+import { overlapOf, triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import {
+  occasionText,
+  workOf,
+  workOfOccasion,
+  type Work,
+} from '../../triggers/core/occasions/subject.ts';
+import { describe } from './occurrences.ts';
+import { owe } from './outbox.ts';
+import { receiversOf, type Subject } from './receivers.ts';
+import { extendStreak, type Fault } from './streaks.ts';
+
+const faults: Readonly<Partial<Record<Occasion['outcome'] | UnstartedCause, Fault>>> = {
+  refused: 'failed',
+  failed: 'failed',
+  late: 'late',
+  overlap: 'blocked',
+  full: 'blocked',
+  replaced: 'blocked',
+};
+
+const fates: Readonly<Record<UnstartedCause, string>> = {
+  refused: 'refused',
+  failed: 'could not start',
+  late: 'missed',
+  overlap: 'skipped',
+  full: 'skipped',
+  replaced: 'replaced',
+};
+
+/** One occasion without a result, or several scheduled times. */
+interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Work {
+  readonly trigger: string;
+  readonly triggerId: string;
+  readonly cause: UnstartedCause;
+  readonly reason: string;
+  /** The default is the fault of `cause`. */
+  readonly fault?: Fault;
+  /** Whether it is reported even if the same work has failed recently. */
+  readonly isNew?: boolean;
+  /** The commit that is never built. The default is that of `subject`. */
+  readonly commit?: string;
+  /** When its fetch began, which tells a redelivery from the attempts before it. */
+  readonly fetchedAt?: number | undefined;
+}
+
+/**
+ * Reports an occasion that has started no run, unless a user chose that or it will be tried again.
+ * @param entry The entry that was just added to the history, with its full `detail`.
+ * @param before The history without it.
+ */
+export function notifySkipped(
+  state: CellState,
+  command: CommandOf<'fire'> & { readonly isBackfill?: boolean },
+  entry: Occasion,
+  before: readonly Occasion[],
+): void {
+  const { name: trigger, row: triggerId } = command;
+  const { kind, id, outcome } = entry;
+  const fault = faults[outcome];
+  if (fault === undefined || isMuted(state, fault)) return;
+  if (fault !== 'failed' && !supports(state.level, 'triggerResults')) return;
+  // A watcher offers a file again, and a user sees the answer to a manual request.
+  if (fault === 'blocked' && (kind === 'files' || kind === 'manual')) return;
+  const earlier = before.filter((one) => one.kind === kind && one.id === id);
+  if (earlier.some((one) => faults[one.outcome] === fault)) return;
+  const isTime = outcome === 'overlap' && kind === 'schedule';
+  const lost = isTime ? blockedOccasions(progressOf(state, triggerId).history, kind) : [entry];
+  if (lost.length === 0) return;
+  const text = triggerValueOf(triggerRow(state, trigger, triggerId)!.versions[0]).spec;
+  const stored = decodeStoredRun(text);
+  const given = command.spec === '' ? stored : decodeStoredRun(command.spec);
+  const isValid = stored !== undefined && specProblem(stored) === undefined;
+  const cause = outcome as UnstartedCause;
+  const fetchedAt = earlier.find((one) => one.outcome === 'fetching')?.time;
+  report(
+    state,
+    { spec: isValid ? stored : { name: '' } },
+    {
+      ...entry,
+      ...workOfOccasion(command, given, stored),
+      since: Math.min(lost.at(-1)!.since, (cause === 'late' && command.missed?.first) || Infinity),
+      trigger,
+      triggerId,
+      cause,
+      reason: reasonOf(entry, lost.length),
+      // The sender may have been told that the delivery is pending, and its commit is never built.
+      isNew: fetchedAt !== undefined,
+      fetchedAt,
+    },
+  );
+}
+
+function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): string {
+  const what = kind === 'schedule' ? formatCount(count, 'scheduled time') : 'a delivery';
+  switch (outcome) {
+    case 'late':
+      return 'the cluster was off, asleep or without a leader; only the last missed time is made up, and only within the catch-up window';
+    case 'overlap':
+      return `${what} ${count === 1 ? 'was' : 'were'} skipped, because run ${parseRunId(run).short} has not finished`;
+    case 'full':
+      return `${what} was skipped, because the trigger has reached its limit of ${detail} unfinished runs`;
+    default:
+      return detail;
+  }
+}
+
+/**
+ * Reports a run that a newer one has replaced, if no newer run does its work, or if the runs before
+ * it were replaced too. To supersede a run by the same work now and then is what the user asked for.
+ */
+export function notifyLostRun(state: CellState, run: RunRecord): void {
+  if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
+    return;
+  const { name: trigger, kind, time } = run.spec.trigger!;
+  // The history may have dropped the entry while the run cleaned up.
+  const entry = entryOfRun(state, run);
+  const id = run.spec.occasion?.id ?? entry?.id;
+  if (id === undefined || kind === 'manual') return;
+  const triggerId = triggerIdOf(run);
+  const occasion = { trigger, triggerId, kind, id, time, since: time };
+  const what = { ...occasion, ...workOf(run.spec), cause: 'replaced' } as const;
+  const { history } = progressOf(state, triggerId);
+  if (isDisplaced(state, run, history)) {
+    const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
+    return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
+  }
+  const lost = blockedOccasions(history, kind);
+  if (entry === undefined || !lost.includes(entry)) return;
+  const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
+  report(state, run, { ...what, since: lost.at(-1)!.since, reason, commit: '' });
+}
+
+/**
+ * Whether `overlap: replace` has cancelled the run of a delivery or a file, and no later run does
+ * the same work. A concurrency group is the user's own definition of the same work.
+ */
+function isDisplaced(state: CellState, run: RunRecord, history: readonly Occasion[]): boolean {
+  const { name, kind, time } = run.spec.trigger!;
+  const id = triggerIdOf(run);
+  const row = triggerRow(state, name, id);
+  if (kind === 'schedule' || row === undefined) return false;
+  if (overlapOf(triggerValueOf(row.versions[0]).on, kind) !== 'replace') return false;
+  const fired = history
+    .filter((entry) => entry.outcome === 'fired' && entry.time >= time)
+    .flatMap((entry) => runsOfKey(state, occasionKey(id, entry.kind, entry.id)));
+  const later = [...fired, ...liveRunsOf(state, id)]
+    .filter(({ number, requestKey }) => number > run.number && requestKey !== run.requestKey)
+    .map(({ spec }) => workOf(spec));
+  const { work, subject } = workOf(run.spec);
+  return (
+    later.length > 0 &&
+    later.every((other) => other.work !== work || other.subject.branch !== subject.branch)
+  );
+}
+
+function isMuted({ hooks }: CellState, fault: Fault): boolean | undefined {
+  if (fault === 'failed') return mutant(hooks, 'refused-run-not-notified');
+  if (fault === 'late') return mutant(hooks, 'missed-time-not-notified');
+  return mutant(hooks, 'blocked-schedule-not-notified');
+}
+
+function report(state: CellState, run: Subject, what: Unstarted): void {
+  const {
+    trigger,
+    triggerId,
+    kind,
+    id,
+    cause,
+    since,
+    time,
+    subject,
+    work,
+    reason,
+    isNew = false,
+    commit = subject.commit,
+    fetchedAt,
+  } = what;
+  const hasResults = supports(state.level, 'triggerResults');
+  const pipeline = run.spec.name;
+  const fault = what.fault ?? faults[cause]!;
+  const streak = hasResults
+    ? { pipeline, trigger, branch: subject.branch, work, fault }
+    : { pipeline, trigger, branch: '', work: '', fault };
+  const named = { trigger, triggerId, pipeline, occasion: `${kind} ${id}` };
+  const details = hasResults
+    ? { reason, subject, unstarted: { ...named, cause, since, time } }
+    : { reason, unstarted: named };
+  const ending = fault === 'failed' ? 'unstarted' : fault;
+  const attempt = hasResults && fetchedAt !== undefined ? [fetchedAt] : [];
+  const occasion = JSON.stringify([triggerId, named.occasion, ending, ...attempt]);
+  const failure = {
+    time,
+    commit,
+    occasion: named.occasion,
+    label: `${occasionText(what, subject)}: ${fates[cause]}`,
+    isAutomatic: kind !== 'manual',
+    isNew,
+  };
+  for (const receiver of receiversOf(state, run)) {
+    const counts = extendStreak(state, streak, receiver, failure);
+    if (counts === undefined || !receiver.on.includes('failure')) continue;
+    owe(state, receiver, occasion, describe('failure', state.now, { ...details, ...counts }));
+  }
+}

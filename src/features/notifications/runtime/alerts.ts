@@ -1,0 +1,160 @@
+/**
+ * Watches for the events that no log entry causes: a node that stays offline, a full disk, and a
+ * module that no node can run. It runs while this node leads. A new leader reports the same events
+ * again, and the outbox recognises them by their IDs.
+ */
+import { hasReceivers, receiversOf } from '../core/receivers.ts';
+import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
+import type { Command } from '../../../core/cell/spec/types.ts';
+import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { clip } from '../../../core/cell/state/mutate.ts';
+import type { RunRecord } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import { keyAdvice } from '../../../core/text/health.ts';
+import type { EventName } from '../../../records/automation/notifications.ts';
+import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
+import { isRoaming } from '../../../runtime/cluster/roaming.ts';
+import { baseStalledMs } from '../../../runtime/init.ts';
+import type { NodeContext } from '../../../runtime/context.ts';
+import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts';
+import type { Leadership, Unstamped } from '../../../runtime/leader/duties/leadership.ts';
+import type { Replica } from '../../../runtime/member/replica.ts';
+import { OWED_MS_MAX } from './limits.ts';
+import { refusingNodes } from './refusing-nodes.ts';
+import { yieldsToPredecessor } from './yielding.ts';
+
+type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
+
+/** A condition that holds now. `key` stays the same for as long as it lasts. */
+interface Sighting {
+  readonly key: string;
+  readonly alert: () => Partial<Alert> & Pick<Alert, 'event'>;
+}
+
+/** How long a condition must last, in multiples of `baseStalledMs`, which is 15 s by default. */
+const DELAYS = { offline: 4, 'disk-full': 0, unplaceable: 8 } as const;
+/** The number of checks per `baseStalledMs`. */
+const CHECKS = 3;
+/** Shortages of disk space that begin within the same period of this length are reported once. */
+const DISK_PERIOD_MS = 600_000;
+
+export class Alerts implements Duty {
+  readonly holds: Holds = {
+    rehearsal: 'The nodes of the real cluster would all seem to be offline.',
+  };
+  readonly #leadership: Leadership;
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
+  /** The number of consecutive checks that found each condition, or -1 once it is reported. */
+  #seen = new Map<string, number>();
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+    this.#context = leadership.context;
+    this.#replica = leadership.replica;
+  }
+
+  tick(): Pause {
+    const { state } = this.#replica;
+    const isIdle = state.tables.receivers.rows.size === 0 && state.liveModules === 0;
+    if (isIdle && this.#seen.size === 0) return;
+    const before = this.#seen;
+    this.#seen = new Map();
+    // A minority cannot judge the nodes that it does not see. `StallWatch` reports its isolation.
+    const seesAll =
+      !yieldsToPredecessor(state) || mutant(this.#context.init, 'minority-reports-others');
+    if (seesAll && this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
+    if (this.#isWanted('disk-full')) this.#count(before, 'disk-full', this.#fullDisks());
+    if (seesAll && state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
+    return baseStalledMs(this.#context.timing) / CHECKS;
+  }
+
+  #isWanted(event: EventName, run?: RunRecord): boolean {
+    return receiversOf(this.#replica.state, run).some(({ on }) => on.includes(event));
+  }
+
+  #count(before: Map<string, number>, event: Alert['event'], found: Iterable<Sighting>): void {
+    const delay = mutant(this.#context.init, 'alert-at-once') ? 0 : DELAYS[event];
+    for (const sighting of found) {
+      const key = `${event} ${sighting.key}`;
+      const checks = before.get(key) ?? 0;
+      const isDue = checks >= delay * CHECKS;
+      this.#seen.set(key, isDue || checks === -1 ? -1 : checks + 1);
+      if (isDue) this.#report(key, sighting);
+    }
+  }
+
+  #report(key: string, sighting: Sighting): void {
+    const { module = '', reason = '', ...alert } = sighting.alert();
+    const command: Unstamped = {
+      type: 'alert',
+      occasion: sighting.key,
+      run: 0,
+      node: '',
+      ...alert,
+      module: clip(module, NOTIFICATION_TEXT_LENGTH_MAX),
+      reason: clip(reason, NOTIFICATION_TEXT_LENGTH_MAX),
+    };
+    this.#leadership.propose(command, (answer) => {
+      if (answer?.reply.type !== 'ok') this.#seen.delete(key);
+    });
+  }
+
+  *#offline(): Generator<Sighting> {
+    const { state } = this.#replica;
+    // These nodes are running. `StallWatch` reports that this one lacks their key.
+    const refusing = refusingNodes(this.#context, state);
+    for (const { nodeId, name, stopped, asleep, seenAt } of offlineNodes(state)) {
+      // The outbox does not remember for ever what it has delivered, so old losses are left out.
+      if (stopped || asleep || state.now - seenAt > OWED_MS_MAX) continue;
+      if (refusing.includes(nodeId)) continue;
+      const isAway = isRoaming(state, nodeId, this.#leadership.knownNode(nodeId));
+      if (isAway && !mutant(this.#context.init, 'roaming-reported')) continue;
+      // A returning node gets a new row, unless it kept its session by taking over. Each departure
+      // edits the row. The first one keeps the ID that released versions give it.
+      const { id, versions } = state.tables.nodes.rows.get(nodeId)!.at(-1)!;
+      const departures = versions[0].count - 1;
+      const key = departures > 1 ? `${nodeId} ${id} ${departures}` : `${nodeId} ${id}`;
+      const isRejecting = this.#context.ports.isRejectedBy?.(nodeId) === true;
+      const reason = isRejecting
+        ? keyAdvice([name])
+        : 'it stopped responding without shutting down';
+      yield { key, alert: () => ({ event: 'offline', node: name, reason }) };
+    }
+  }
+
+  *#fullDisks(): Generator<Sighting> {
+    for (const { nodeId, bootId, name } of this.#replica.state.sessions.values()) {
+      const full = this.#conditionsOf(nodeId).find(({ code }) => code === 'disk-full');
+      if (full === undefined) continue;
+      const key = `${nodeId} ${bootId}`;
+      const period = Math.floor((this.#replica.stamp() - full.forMs) / DISK_PERIOD_MS);
+      const occasion = `${key} ${period}`;
+      yield { key, alert: () => ({ event: 'disk-full', occasion, node: name, reason: full.text }) };
+    }
+  }
+
+  #conditionsOf(node: NodeId): readonly { code: string; text: string; forMs: number }[] {
+    if (node === this.#context.self) return this.#context.troubles.list();
+    const reported = this.#leadership.knownNode(node)?.beacon.troubles ?? [];
+    return reported.filter((condition) => condition.node === node);
+  }
+
+  *#unplaceable(): Generator<Sighting> {
+    const { state } = this.#replica;
+    const placement = new PlacementCheck(state);
+    for (const run of state.runs.values()) {
+      const module = hasReceivers(state, run) ? placement.unplaceableOf(run) : undefined;
+      if (module === undefined || !this.#isWanted('unplaceable', run)) continue;
+      const alert: Sighting['alert'] = () => ({
+        event: 'unplaceable',
+        run: run.number,
+        module: moduleTitle(module),
+        reason: placement.reasonFor(module),
+      });
+      yield { key: run.runId, alert };
+    }
+  }
+}

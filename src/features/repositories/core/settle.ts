@@ -1,0 +1,256 @@
+/** The log command `build`, which decides what becomes of a queued revision or a manual request. */
+import {
+  buildFields,
+  OPEN_APPROVALS_MAX,
+  type KnownRef,
+  type QueuedBuild,
+} from '../../../records/automation/build-queue.ts';
+import type { Revision } from '../../../records/automation/repository.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
+import { struct } from '../../../records/shape.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { oweSkippedStatus } from '../../notifications/core/statuses.ts';
+import {
+  enqueue,
+  hasRun,
+  laneOf,
+  queuedBuild,
+  repositoryStateOf,
+  updateRepository,
+} from './build-queue.ts';
+import { followedWork, isPullRef, knownRef, moveRef, repositoryOf } from './known-refs.ts';
+import { progressOf } from '../../triggers/core/occasions/progress.ts';
+import { isTriggerPaused, leavesSchedules, triggerRow } from '../../../core/cell/occasions/rows.ts';
+import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { fitOf } from '../../../core/cell/spec/record-check.ts';
+import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
+import {
+  approvalRunsOf,
+  liveRunsOf,
+  refOf,
+  triggerIdOf,
+} from '../../../core/cell/state/trigger-runs.ts';
+import type { Row } from '../../../core/cell/tables/table.ts';
+import { cancelApprovals } from '../../triggers/core/approvals.ts';
+import { earlierRun, skip } from '../../triggers/core/fire.ts';
+import { isRevision, skipped } from './report.ts';
+import { fireOf, problemOccasion, startBuild } from './start-build.ts';
+
+type Settle = CommandOf<'build'>;
+
+const fits = fitOf(struct(buildFields));
+const REF_LENGTH_SHOWN = 100;
+
+/** Returns a test for whether an entry can be settled now. The others stay in the queue. */
+export function admissionOf(state: CellState, row: Row): (entry: QueuedBuild) => boolean {
+  if (isTriggerPaused(state, row.id) || leavesSchedules(state)) return () => false;
+  const hasCapacity = liveRunsOf(state, row.id).length < LIVE_RUNS_PER_TRIGGER_MAX;
+  const asking = new Set(approvalRunsOf(state, row.id).map(refOf));
+  return (entry) =>
+    laneOf(entry) === 'fork'
+      ? asking.size < OPEN_APPROVALS_MAX || asking.has(entry.revision.ref)
+      : hasCapacity || laneOf(entry) === 'gone';
+}
+
+export function settleBuild(state: CellState, command: Settle): Applied {
+  const { revision, head, entry: wanted, manual, file } = command;
+  const row = triggerRow(state, command.name, command.row);
+  if (row === undefined) return skipped('removed');
+  const earlier = manual && earlierRun(state, fireOf(command, 'manual', manual.id));
+  if (earlier !== undefined) return { reply: earlier, events: [] };
+  if (row.versions[0].id !== command.version || repositoryOf(row) === undefined)
+    return skipped('changed');
+  const { queue } = repositoryStateOf(state, row);
+  const entry = queue.find(({ id, repeats }) => id === wanted?.id && repeats === wanted.repeats);
+  if (wanted !== undefined && !(entry && admissionOf(state, row)(entry))) return skipped('changed');
+  if (!fits(command) || !isConsistent(command, entry))
+    return rejected('REQUEST_INVALID', 'the build is not valid');
+  const known = knownRef(state, row, revision.ref);
+  // Another commit was handled in the meantime, which may be newer.
+  if (known.commit !== command.previous && known.commit !== revision.commit)
+    return skipped('changed');
+  updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
+  if (entry === undefined)
+    return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
+  if (entry.event === 'schedule') return settleTime(state, row, command, entry);
+  const applied = (entry.occasion === '' ? settleReported : settleApproved)(
+    state,
+    row,
+    command,
+    entry,
+    known,
+  );
+  // The latest commit may never be reported, if its delivery is lost and polling is off.
+  if (
+    head !== undefined &&
+    head.commit !== knownRef(state, row, revision.ref).commit &&
+    head.commit !== revision.commit
+  )
+    enqueue(state, row, queuedBuild(head, entry.since));
+  return applied;
+}
+
+/** Above all, the pipeline of a fork runs only for the very commit that was approved. */
+function isConsistent(
+  { revision, head, outcome, manual }: Settle,
+  entry: QueuedBuild | undefined,
+): boolean {
+  if (head !== undefined && !isRevision(head)) return false;
+  if (entry === undefined)
+    return (
+      manual !== undefined &&
+      isRevision(revision) &&
+      (outcome === 'listed') === (revision.pullRequest?.isFork === true)
+    );
+  if (laneOf(entry) === 'build' ? outcome === 'listed' : outcome === 'run') return false;
+  if (entry.event === 'schedule') return revision.pullRequest === undefined;
+  const { ref, commit, pullRequest } = entry.revision;
+  return (
+    revision.ref === ref &&
+    revision.commit === commit &&
+    revision.pullRequest?.isFork === pullRequest?.isFork
+  );
+}
+
+function dropped(): Applied {
+  return { reply: ok, events: [] };
+}
+
+/** A merge can bring back an entry that this cell has settled. */
+function settleTime(state: CellState, row: Row, command: Settle, entry: QueuedBuild): Applied {
+  const id = entry.occasion;
+  const isSettled = progressOf(state, row.id).history.some(
+    (one) => one.kind === 'schedule' && one.id === id && one.outcome !== 'elsewhere',
+  );
+  if (isSettled || hasRun(state, row, 'schedule', id)) return dropped();
+  return startBuild(state, row, command, { ...entry, kind: 'schedule', id });
+}
+
+function settleApproved(state: CellState, row: Row, command: Settle, entry: QueuedBuild): Applied {
+  const { revision, head = revision } = command;
+  const id = entry.occasion;
+  if (isUsed(state, row, id)) return dropped();
+  const applied =
+    head.commit === revision.commit
+      ? startBuild(state, row, command, { ...entry, kind: 'webhook', id })
+      : supersede(state, command, id);
+  const { reply } = applied;
+  if (reply.type === 'skipped') {
+    const reason = reply.reason === 'ignored' ? reply.detail : reply.reason;
+    oweSkippedStatus(state, row.id, entry, reason);
+  }
+  return applied;
+}
+
+function settleReported(
+  state: CellState,
+  row: Row,
+  command: Settle,
+  entry: QueuedBuild,
+  known: KnownRef,
+): Applied {
+  const { revision, head, outcome, detail } = command;
+  const { ref, commit, pullRequest } = revision;
+  const fail = (id: string): Applied =>
+    skip(state, fireOf(command, 'webhook', id), 'failed', { detail });
+  if (commit === '') {
+    if ((head?.commit ?? '') !== '') return dropped();
+    // The delivery may have left out the commit of a new ref.
+    if (head === undefined && known.commit === '' && !isPullRef(ref))
+      return fail(occasionOf(revision, 0));
+    if (known.commit !== '') moveRef(state, row, known, '', head !== undefined);
+    return { reply: ok, events: cancelApprovals(state, row.id, 'pullRequestClosed', ref) };
+  }
+  const isHead = head?.commit === commit;
+  let round = 0;
+  while (isUsed(state, row, occasionOf(revision, round))) round++;
+  const id = occasionOf(revision, round);
+  const wasSeen = round > 0 || known.earlier.includes(commit);
+  const isHandled = known.commit === commit && known.at > 0;
+  // Without the server, a redelivery looks like a force-push. The commit keeps its status.
+  if ((isHandled || wasSeen) && head === undefined && outcome === 'problem') return fail(id);
+  if (isHandled && isHead && known.unordered.length > 0) moveRef(state, row, known, commit);
+  if (isHandled && !mutant(state.hooks, 'handled-commit-rebuilt')) return dropped();
+  // The ref of a pull request outlasts it, so a late delivery looks like a reopening.
+  const isReopened = known.commit === '' && pullRequest?.isFork === false && wasSeen;
+  if (isReopened || known.unordered.includes(commit)) {
+    if (isHead) moveRef(state, row, known, commit);
+    return dropped();
+  }
+  if (wasSeen && !isHead) return dropped();
+  const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
+  const isLate =
+    head !== undefined && !isHead && !(follows && isInTime(state, row, command, known));
+  if (isLate && !mutant(state.hooks, 'superseded-commit-runs'))
+    return supersede(state, command, id);
+  moveRef(state, row, known, commit, isHead || follows);
+  if (leaveToEqualTrigger(state, row, command.name, entry, id))
+    return skip(state, fireOf(command, 'webhook', id), 'duplicate');
+  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+/**
+ * Of the equal triggers that a merge has left under one name, the oldest that is not paused builds.
+ * @returns Whether another one has built this commit, or has now got it in its queue.
+ */
+function leaveToEqualTrigger(
+  state: CellState,
+  row: Row,
+  name: string,
+  entry: QueuedBuild,
+  id: string,
+): boolean {
+  const equal = state.tables.triggers.rows
+    .get(name)!
+    .filter((one) => followedWork(one) === followedWork(row));
+  const first = equal.find((one) => !isTriggerPaused(state, one.id))!;
+  if (first !== row) enqueue(state, first, entry);
+  return first !== row || equal.some((one) => hasRun(state, one, 'webhook', id));
+}
+
+/** Whether a commit that is no longer the latest of its ref can still run before that one. */
+function isInTime(
+  state: CellState,
+  row: Row,
+  { revision, head, outcome }: Settle,
+  known: KnownRef,
+): boolean {
+  const { ref, commit } = head!;
+  if (outcome === 'listed' || commit === '' || commit === known.commit) return false;
+  // After a force-push back, an old commit also follows the last one. Only a new one leads to the head.
+  const handled = new Set([known.commit, ...known.earlier]);
+  const queued = repositoryStateOf(state, row).queue.filter(
+    (one) => one.revision.ref === ref && !handled.has(one.revision.commit),
+  );
+  const successors = Map.groupBy(queued, ({ before }) => before?.commit);
+  const reached = new Set([revision.commit]);
+  for (const from of reached)
+    for (const next of successors.get(from) ?? []) reached.add(next.revision.commit);
+  if (!reached.has(commit)) return false;
+  // A schedule or a user may have built the latest commit.
+  return ![...state.runs.values()].some(
+    (run) =>
+      refOf(run) === ref &&
+      triggerIdOf(run) === row.id &&
+      run.spec.occasion!.subject.commit === commit,
+  );
+}
+
+/** Both sides of a partition get the same ID. A ref that returns to a commit begins a new round. */
+function occasionOf({ ref, commit }: Revision, round: number): string {
+  const name = ref.length > REF_LENGTH_SHOWN ? new Hasher().text(ref).hex() : ref;
+  return `${name}@${commit}${round === 0 ? '' : `#${round + 1}`}`;
+}
+
+function isUsed(state: CellState, row: Row, id: string): boolean {
+  return [id, problemOccasion(id)].some((one) => hasRun(state, row, 'webhook', one));
+}
+
+function supersede(state: CellState, command: Settle, id: string): Applied {
+  const { commit } = command.head!;
+  const gone = command.revision.pullRequest ? 'the pull request was closed' : 'the ref was deleted';
+  const detail = commit === '' ? gone : `superseded by commit ${commit.slice(0, 12)}`;
+  return skip(state, fireOf(command, 'webhook', id), 'ignored', { detail });
+}

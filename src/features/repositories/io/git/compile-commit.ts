@@ -1,0 +1,157 @@
+/** Compiles the pipeline of a commit that has been checked out. It runs on a submission thread. */
+import {
+  chmodSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+  lstatSync,
+} from 'node:fs';
+import path from 'node:path';
+import { SkeinError, tryOr } from '../../../../errors.ts';
+import { compileRun } from '../../../../pipeline/compile/compile.ts';
+import { withOrigin } from '../../../../pipeline/compile/origin.ts';
+import type { GitDetail } from '../../../../pipeline/expressions/git-values.ts';
+import type { PipelineOn } from '../../../../pipeline/fields/pipeline/on/on.ts';
+import { allowedPath, confinedTo } from '../../../../pipeline/disk.ts';
+import { isWithin } from '../../../../pipeline/files/links.ts';
+import type { BlobPlace } from '../../../../pipeline/files/param-files.ts';
+import { isLfsPointer } from '../../../../pipeline/files/source-warnings.ts';
+import { loadPipeline } from '../../../../pipeline/load.ts';
+import { withGiven } from '../../../../pipeline/params/given.ts';
+import { Problems } from '../../../../pipeline/text/problems.ts';
+import type { BuildRequest, PreparedBuild } from '../../../../ports/repositories.ts';
+import type { GitFacts } from '../../../../records/run.ts';
+import {
+  changedFiles,
+  excludesAll,
+  isFiltered,
+  refuseDirectories,
+  whyExcluded,
+  type Comparison,
+} from './filters.ts';
+import { localGit } from './remote.ts';
+
+export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'schedules'>> {
+  /** The real path of the checkout, which is alone in its parent directory. */
+  readonly root: string;
+  readonly file: string;
+  readonly git: GitFacts;
+  readonly details: Readonly<Record<GitDetail, string>>;
+  readonly comparison: Comparison | undefined;
+  readonly lfsFiles: readonly string[];
+}
+
+export type CompiledCommit = Pick<PreparedBuild, 'outcome' | 'warnings'>;
+
+/** @throws SkeinError as `loadPipeline` and `compileRun` do */
+export function compileCommit(task: CommitTask, store: BlobPlace): Promise<CompiledCommit> {
+  const { root, lfsFiles, git } = task;
+  const tsconfigs = seal(root);
+  const pointers = new Set(
+    lfsFiles.filter((file) => tryOr(() => isLfsPointer(file, lstatSync(file).size), false)),
+  );
+  const refuseShares = (): Promise<never> =>
+    Promise.reject(new SkeinError('PIPELINE_INVALID', 'the pipeline of a fork cannot read shares'));
+  const place: BlobPlace = {
+    ...store,
+    ...(git.pullRequest?.isFork && { shares: { list: refuseShares, read: refuseShares } }),
+    putFiles: async (files) => store.putFiles(files.map((file) => allowedPath(file, 'content'))),
+  };
+  return confinedTo({ root, pointers, tsconfigs }, () => compile(task, place));
+}
+
+async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledCommit> {
+  const { root, file, git, params } = task;
+  const pipeline = await loadPipeline(file);
+  const { on, origin } = pipeline;
+  const warnings = new Set(on && unusedEvents(on, task));
+  if (on !== undefined && isFiltered(git.event)) refuseDirectories(on, file);
+  const reason = await whyExcluded(on, git, () =>
+    changedFiles(localGit(root), git.commit, task.comparison),
+  );
+  if (reason !== undefined)
+    return { outcome: { type: 'ignored', reason }, warnings: [...warnings] };
+  const problems = new Problems(origin.file, origin.text);
+  if (pipeline.remote !== undefined)
+    problems.add(origin.sourceSpan, '`source` cannot have a URL in a followed repository', {
+      hint: "write `git: true` for the commit's own files, and add other repositories as submodules",
+    });
+  problems.throwIfAny();
+  const compiled = await compileRun(pipeline, params, {
+    place,
+    directory: root,
+    git,
+    readGitDetail: async (detail) => task.details[detail],
+    trigger: 'deferred',
+    onDoubt: (doubt) => void warnings.add(doubt),
+  });
+  const spec = await withOrigin(withGiven(compiled, params), pipeline, params, place);
+  return {
+    outcome: { type: 'run', spec, overlap: on?.overlap ?? 'default' },
+    warnings: [...warnings],
+  };
+}
+
+function unusedEvents(on: PipelineOn, { file, schedules }: CommitTask): string[] {
+  const unregistered = on.schedule.filter(
+    ({ cron, timezone }) =>
+      !schedules.some((one) => one.cron === cron && one.timezone === timezone),
+  );
+  const unused = Object.entries({
+    webhook: on.webhook,
+    files: on.files,
+    jobs: on.jobs?.[0],
+    expect: on.expectMs,
+  });
+  return [
+    ...(excludesAll(on)
+      ? [
+          `${file}: no commit starts a run, because \`on\` has neither \`push\` nor \`pull-request\``,
+        ]
+      : []),
+    ...unregistered.map(
+      ({ cron, timezone }) =>
+        `${file}: \`on.schedule\` starts no runs until the trigger is added with --schedule "${cron}" --timezone ${timezone}`,
+    ),
+    ...unused.flatMap(([key, value]) =>
+      value === undefined ? [] : `${file}: \`on.${key}\` has no effect in a followed repository`,
+    ),
+  ];
+}
+
+function targetOf(link: string): string {
+  const written = path.resolve(path.dirname(link), readlinkSync(link));
+  return tryOr(() => realpathSync.native(link), written);
+}
+
+/**
+ * Makes a checkout independent of this node's umask and of the files around it.
+ * @returns The paths of the bundler's configuration files.
+ */
+function seal(root: string): string[] {
+  const tsconfigs: string[] = [];
+  // The bundler looks for these two in every parent directory.
+  const outside = path.join(root, '..', 'package.json');
+  for (const file of [outside, path.join(root, '..', 'tsconfig.json')]) writeFileSync(file, '{}');
+  const directories = [root];
+  for (const directory of directories)
+    for (const entry of readdirSync(directory, { withFileTypes: true })) {
+      const file = path.join(directory, entry.name);
+      // A name that is not UTF-8 cannot be opened, and is reported if the pipeline needs it.
+      if (entry.name.includes('\ufffd') && !tryOr(() => lstatSync(file), undefined)) continue;
+      if (entry.name === '.git') continue;
+      if (/^[jt]sconfig\.json$/i.test(entry.name)) tsconfigs.push(file);
+      if (entry.isDirectory()) directories.push(file);
+      if (!entry.isSymbolicLink()) chmodSync(file, statSync(file).mode & 0o100 ? 0o755 : 0o644);
+      else if (!isWithin(root, targetOf(file))) {
+        // The link stays an error if it is used, whether or not this node has its target.
+        unlinkSync(file);
+        symlinkSync(outside, file);
+      }
+    }
+  return tsconfigs;
+}

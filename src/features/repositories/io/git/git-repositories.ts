@@ -1,0 +1,132 @@
+/** Implements the port `Repositories` with the node's git. */
+import { mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { errorMessage, SkeinError } from '../../../../errors.ts';
+import type {
+  BuildRequest,
+  FollowedRepository,
+  PreparedBuild,
+  Repositories,
+  RepositoryListing,
+} from '../../../../ports/repositories.ts';
+import type { SecretReader } from '../../../../runtime/secrets/trigger-secrets.ts';
+import { listPullRequests } from '../forges/pull-requests.ts';
+import type { SubmissionStore } from '../../../../io/submissions/compile-text.ts';
+import { SubmissionThreads } from '../../../../io/submissions/threads.ts';
+import { COMMIT_COMPILE_MS_MAX } from './limits.ts';
+import { Mirrors } from './mirrors.ts';
+import { prepareBuild, type Preparation } from './prepare.ts';
+import { gitFor, listRefs } from './remote.ts';
+
+const SWEEP_EVERY_MS = 3_600_000;
+
+export interface GitRepositoriesInit {
+  /** Where mirrors and checkouts are kept. No other process may use it. */
+  readonly directory: string;
+  readonly place: SubmissionStore;
+  readonly secretOf: SecretReader;
+}
+
+/** Its methods throw SkeinError SOURCE_FETCH_FAILED, and the errors of reading the token. */
+export class GitRepositories {
+  readonly port: Repositories = {
+    list: (repository, done) => abandonable((signal) => this.list(repository, signal), done),
+    prepare: (request, done) => abandonable((signal) => this.prepare(request, signal), done),
+  };
+  readonly #secretOf: SecretReader;
+  readonly #checkouts: string;
+  readonly #mirrors: Mirrors;
+  /** Commits have their own threads, so that they cannot hold up users' submissions. */
+  readonly #threads: SubmissionThreads;
+  readonly #closed = new AbortController();
+  #cleaned: Promise<unknown> | undefined;
+  #sweeper: NodeJS.Timeout | undefined;
+
+  constructor({ directory, place, secretOf }: GitRepositoriesInit) {
+    this.#secretOf = secretOf;
+    this.#checkouts = path.resolve(directory, 'checkouts');
+    this.#mirrors = new Mirrors(path.resolve(directory, 'mirrors'));
+    this.#threads = new SubmissionThreads({ place, readMsMax: COMMIT_COMPILE_MS_MAX });
+  }
+
+  /** Removes the checkouts that a crash has left, and from now on the unused mirrors. */
+  start(): void {
+    const sweep = (): Promise<void> => this.#mirrors.removeUnused().catch(() => undefined);
+    this.#cleaned = remove(this.#checkouts).then(sweep);
+    this.#sweeper = setInterval(() => void sweep(), SWEEP_EVERY_MS).unref();
+  }
+
+  close(): void {
+    clearInterval(this.#sweeper);
+    this.#closed.abort();
+    this.#threads.close();
+  }
+
+  list(repository: FollowedRepository, abandoned?: AbortSignal): Promise<RepositoryListing> {
+    const { url, forge } = repository.settings;
+    return this.#with(repository, abandoned, async ({ remote, scratch, signal }) => {
+      const { defaultBranch, commits } = await listRefs(await gitFor(remote, scratch, signal), url);
+      const pullRequests =
+        forge === undefined
+          ? []
+          : await listPullRequests(forge, remote.login?.token ?? '', signal).catch(asError);
+      const refs = Array.from(commits, ([ref, commit]) => ({ ref, commit }));
+      return { defaultBranch, refs, pullRequests };
+    });
+  }
+
+  prepare(request: BuildRequest, abandoned?: AbortSignal): Promise<PreparedBuild> {
+    return this.#with(request, abandoned, (preparation) => prepareBuild(request, preparation));
+  }
+
+  async #with<T>(
+    { trigger, settings: { url, tokenSecret: secret } }: FollowedRepository,
+    abandoned: AbortSignal | undefined,
+    use: (preparation: Preparation) => Promise<T>,
+  ): Promise<T> {
+    const token = secret === '' ? undefined : await this.#secretOf(secret, trigger);
+    await this.#cleaned;
+    await mkdir(this.#checkouts, { recursive: true, mode: 0o700 });
+    const scratch = await realpath(await mkdtemp(this.#checkouts + path.sep));
+    try {
+      return await use({
+        remote: { url, login: { secret, token } },
+        mirrors: this.#mirrors,
+        scratch,
+        signal: AbortSignal.any([this.#closed.signal, ...(abandoned ? [abandoned] : [])]),
+        compile: (task) => this.#threads.compileCommit(task),
+      });
+    } catch (error) {
+      const why = errorMessage(error).replaceAll(/git failed in .*?: /g, '');
+      throw new SkeinError(
+        'SOURCE_FETCH_FAILED',
+        `cannot read ${url}: ${why}`,
+        {},
+        { cause: error },
+      );
+    } finally {
+      await remove(scratch);
+    }
+  }
+}
+
+/** What cannot be removed now is tried again when the node next starts. */
+function remove(directory: string): Promise<void> {
+  return rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined);
+}
+
+function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(errorMessage(error));
+}
+
+function abandonable<T>(
+  work: (signal: AbortSignal) => Promise<T>,
+  done: (result: T | Error) => void,
+): () => void {
+  const abandoned = new AbortController();
+  const end = (result: T | Error): void => {
+    if (!abandoned.signal.aborted) done(result);
+  };
+  void work(abandoned.signal).catch(asError).then(end);
+  return () => abandoned.abort();
+}

@@ -1,0 +1,150 @@
+/** Turns a revision of a followed repository into a run, or into the reason why there is none. */
+import { lstat } from 'node:fs/promises';
+import path from 'node:path';
+import { errorMessage, isSkeinError, type ErrorCode } from '../../../../errors.ts';
+import { messageOf, repositoryOf } from '../../../../pipeline/git/details.ts';
+import { isObjectId, isRefName, splitRef } from '../../../../pipeline/text/ref-names.ts';
+import type { BuildOutcome, BuildRequest, PreparedBuild } from '../../../../ports/repositories.ts';
+import type { Revision } from '../../../../records/automation/repository.ts';
+import { CommitCheckout } from './checkout.ts';
+import type { CommitTask, CompiledCommit } from './compile-commit.ts';
+import { isFiltered, skipMarkerIn, type Comparison } from './filters.ts';
+import { problemText, relativeTo } from './messages.ts';
+import type { Mirrors } from './mirrors.ts';
+import { gitFor, listRefs, localGit, type Remote, type RemoteRefs } from './remote.ts';
+
+export interface Preparation {
+  readonly remote: Remote;
+  readonly mirrors: Mirrors;
+  /** The real path of an empty directory, which the caller removes. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+  readonly compile: (task: CommitTask) => Promise<CompiledCommit>;
+}
+
+/** The errors that another attempt would only repeat. */
+const commitFaults: readonly ErrorCode[] = [
+  'PIPELINE_INVALID',
+  'PARAM_INVALID',
+  'BUNDLE_FAILED',
+  'REQUEST_INVALID',
+  'REQUEST_TOO_LARGE',
+];
+
+export async function prepareBuild(
+  request: BuildRequest,
+  preparation: Preparation,
+): Promise<PreparedBuild> {
+  const { remote, scratch, signal } = preparation;
+  const { pullRequest, ref } = request.revision;
+  const git = await gitFor(remote, scratch, signal);
+  const refs = await listRefs(git, remote.url, ...(pullRequest && isRefName(ref) ? [ref] : []));
+  const revision = resolve(request.revision, refs);
+  if (typeof revision === 'string')
+    return {
+      revision: request.revision,
+      head: '',
+      ...only({ type: 'invalid', problem: revision }),
+    };
+  // A forge updates the ref of a pull request some time after the push to its branch.
+  const pushed =
+    pullRequest?.isFork === false ? refs.commits.get(`refs/heads/${pullRequest.head}`) : undefined;
+  const head = pushed ?? refs.commits.get(revision.ref) ?? '';
+  // As in a clone, a `pipeline.yaml` at the top takes its name from this directory.
+  const name = path
+    .basename(repositoryOf(remote.url))
+    .slice(0, 60)
+    .replace(/\.json$/, '');
+  const root = path.join(scratch, /\w/.test(name) ? name : 'pipeline');
+  try {
+    const { outcome, warnings } = await build({ ...request, revision }, refs, root, preparation);
+    return { revision, head, outcome, warnings: warnings.map((each) => relativeTo(root, each)) };
+  } catch (error) {
+    if (!isSkeinError(error) || !commitFaults.includes(error.code))
+      throw new Error(relativeTo(root, errorMessage(error)), { cause: error });
+    return { revision, head, ...only({ type: 'invalid', problem: problemText(root, error) }) };
+  }
+}
+
+function only(outcome: BuildOutcome): CompiledCommit {
+  return { outcome, warnings: [] };
+}
+
+/** Returns the revision with its full ref and its commit, or why there is none. */
+function resolve(revision: Revision, { commits, defaultBranch }: RemoteRefs): Revision | string {
+  const { ref, commit } = revision;
+  if (!isRefName(ref) || (commit !== '' && !isObjectId(commit)))
+    return 'the ref or the commit is not valid';
+  const isFull = ref.startsWith('refs/');
+  if (isFull && commit !== '') return revision;
+  const short =
+    ref === 'HEAD' ? [`refs/heads/${defaultBranch}`] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
+  const [found, other] = (isFull ? [ref] : short).filter((name) => commits.has(name));
+  if (found === undefined)
+    return `the repository has no ${ref === 'HEAD' ? 'default branch' : `branch or tag named ${ref}`}`;
+  if (other !== undefined) return `${ref} is both a branch and a tag; write ${found} or ${other}`;
+  return { ...revision, ref: found, commit: commit || commits.get(found)! };
+}
+
+function comparisonOf(
+  { event, revision: { ref, pullRequest }, previous }: BuildRequest,
+  { commits, defaultBranch }: RemoteRefs,
+): Comparison | undefined {
+  if (event !== 'push' && event !== 'pull-request') return undefined;
+  if (pullRequest === undefined && isObjectId(previous)) return { commit: previous, isBase: false };
+  const base = `refs/heads/${pullRequest?.base ?? defaultBranch}`;
+  const commit = commits.get(base);
+  return commit === undefined || base === ref ? undefined : { commit, isBase: true };
+}
+
+async function build(
+  request: BuildRequest,
+  refs: RemoteRefs,
+  root: string,
+  { remote, mirrors, signal, compile }: Preparation,
+): Promise<CompiledCommit> {
+  const { event, revision, settings, schedules = [] } = request;
+  const { ref, commit, pullRequest } = revision;
+  const { defaultBranch } = refs;
+  const { file } = settings;
+  const { branch, tag } = splitRef(pullRequest ? '' : ref);
+  const comparison = comparisonOf(request, refs);
+  const checkout = new CommitCheckout(mirrors, signal);
+  const wanted = { commit, other: comparison?.commit, hasTags: true };
+  const submodules = await mirrors.clone(remote, wanted, root, signal, async () => {
+    const type = (await localGit(root, signal)('cat-file', '-t', commit)).trim();
+    return type === 'commit' ? checkout.write(root, commit, branch) : type;
+  });
+  if (typeof submodules === 'string')
+    return only({ type: 'invalid', problem: `${ref} names a ${submodules}, not a commit` });
+  const message = await messageOf(root);
+  const marker = isFiltered(event) ? skipMarkerIn(message) : undefined;
+  if (marker !== undefined)
+    return only({ type: 'ignored', reason: `the commit message has ${marker}` });
+  const top = path.posix.normalize(file).split('/')[0]!;
+  // A branch without the pipeline, such as gh-pages, must not fail because of its submodules.
+  if (!(await isMissing(path.join(root, top))))
+    await checkout.fill(root, submodules, pullRequest?.isFork ? { url: remote.url } : remote);
+  if (await isMissing(path.join(root, file))) {
+    const reason = `the commit has no ${file}`;
+    const isOptional = isFiltered(event) && ref !== `refs/heads/${defaultBranch}`;
+    return only(isOptional ? { type: 'ignored', reason } : { type: 'invalid', problem: reason });
+  }
+  return compile({
+    root,
+    file,
+    git: { branch, tag, commit, dirty: false, event, ...(pullRequest && { pullRequest, ref }) },
+    details: { defaultBranch, message, repository: repositoryOf(remote.url) },
+    comparison,
+    lfsFiles: checkout.lfsFiles,
+    params: { ...settings.params, ...request.params },
+    schedules,
+  });
+}
+
+function isMissing(file: string): Promise<boolean> {
+  return lstat(file).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'ENOENT' || code === 'ENOTDIR',
+  );
+}

@@ -1,0 +1,45 @@
+/** Stores the files of a build on a second node before it leaves the queue, in case the leader dies. */
+import { blobsOf, submittedBlobs } from '../../../core/cell/spec/files.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { Repositories } from '../../../ports/repositories.ts';
+import type { CopyRequests } from '../../../runtime/blobs/copy-requests.ts';
+import { temporaryLast } from '../../../runtime/blobs/ranked-nodes.ts';
+import type { NodeContext } from '../../../runtime/context.ts';
+
+/** If these nodes take no copy, the run starts with one. */
+const NODES_TRIED_MAX = 2;
+
+export function withSecondCopy(
+  port: Repositories,
+  context: NodeContext,
+  requests: Pick<CopyRequests, 'ask'>,
+  state: () => CellState,
+): Repositories {
+  const others = (): NodeId[] =>
+    temporaryLast(state(), [...state().sessionOfNode.keys()])
+      .filter((node) => node !== context.self && context.isThere(node))
+      .slice(0, NODES_TRIED_MAX);
+  return {
+    list: (repository, done) => port.list(repository, done),
+    prepare(request, done) {
+      let abandon = port.prepare(request, (result) => {
+        if (result instanceof Error || result.outcome.type !== 'run') return done(result);
+        const refs = [...submittedBlobs(result.outcome.spec)].flatMap((one) => [...blobsOf(one)]);
+        const copyTo = ([node, ...rest]: readonly NodeId[]): void => {
+          if (node === undefined || refs.length === 0) return done(result);
+          abandon = requests.ask({
+            node,
+            refs,
+            holders: [context.self],
+            check: false,
+            urgent: true,
+            done: (end) => copyTo(end === 'whole' ? [] : rest),
+          });
+        };
+        copyTo(others());
+      });
+      return () => abandon();
+    },
+  };
+}

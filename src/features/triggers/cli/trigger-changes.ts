@@ -1,0 +1,115 @@
+/** Describes what `skein trigger add` has changed, where that may not be what the user meant. */
+import { paramText } from '../../../core/cell/spec/param-text.ts';
+import { parseRunId } from '../../../core/cell/spec/run-id.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { pluralize } from '../../../core/text/count.ts';
+import { formatList } from '../../../core/text/list.ts';
+import { repositoryFacts } from '../../../core/text/repository.ts';
+import { usageError, type SkeinError } from '../../../errors.ts';
+import type { TriggerJson } from '../http/trigger-views.ts';
+import type { Client } from '../../../cli/client/client.ts';
+import { oneLine, shortLine } from '../../../cli/output/format.ts';
+
+const VALUE_WIDTH = 60;
+
+/** Returns the trigger that adding this name would replace. */
+export async function triggerBefore(
+  client: Client,
+  name: string,
+  id: string | undefined,
+): Promise<TriggerJson | undefined> {
+  const { triggers } = await client.call('GET /api/v1/triggers');
+  const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
+  return existing && client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id });
+}
+
+/** The error for a default name that would replace a trigger with another source. */
+export function nameTaken({ name, on: { repository: old } }: TriggerJson): SkeinError {
+  return usageError(
+    `The trigger ${name} exists, and ${old ? `runs ${old.file} of ${old.url}` : 'has its own pipeline'}`,
+    `Choose another name with --name, or replace it with --name ${name}.`,
+  );
+}
+
+export function outcomeText(
+  before: TriggerJson | undefined,
+  { name, version }: TriggerJson,
+): string {
+  if (before === undefined) return `Added the trigger ${name}`;
+  return before.version === version
+    ? `The trigger ${name} is unchanged`
+    : `Updated the trigger ${name}`;
+}
+
+/** Returns one sentence for each notable difference between two versions of a trigger. */
+export function changeNotes(before: TriggerJson, after: TriggerJson): string[] {
+  if (before.version === after.version) return [];
+  return [
+    ...repositoryNotes(before, after),
+    ...fileNotes(before, after),
+    ...scheduleNotes(before, after),
+    ...paramNotes(before, after),
+    ...earlierRunNotes(before, after),
+  ].map(oneLine);
+}
+
+function repositoryNotes(before: TriggerJson, after: TriggerJson): string[] {
+  const [old, current] = [before.on.repository, after.on.repository];
+  if (current === undefined) return old ? [`It no longer follows ${old.url}.`] : [];
+  if (old === undefined) return ['The repository has replaced its stored pipeline.'];
+  const earlier = new Map(repositoryFacts(old));
+  return repositoryFacts(current)
+    .filter(([label, text]) => text !== earlier.get(label))
+    .map(
+      ([label, text]) =>
+        `${label} changed from ${earlier.get(label) || 'none'} to ${text || 'none'}.`,
+    );
+}
+
+function fileNotes(before: TriggerJson, after: TriggerJson): string[] {
+  // Older versions recorded only the name of the file.
+  const [old, current] =
+    before.path !== undefined && after.path !== undefined
+      ? [before.path, after.path]
+      : [before.file, after.file];
+  if (old === undefined || current === undefined || old === current) return [];
+  return [`It came from ${old}, which ${current} has replaced. To keep both, add one with --name.`];
+}
+
+function scheduleNotes(before: TriggerJson, after: TriggerJson): string[] {
+  const [old, current] = [before, after].map(
+    ({ on }) =>
+      on.schedule.map(({ cron, timezone }) => `${cron} (${timezone})`).join(', ') || 'none',
+  );
+  return old === current ? [] : [`The schedule changed from ${old} to ${current}.`];
+}
+
+function paramNotes(before: TriggerJson, after: TriggerJson): string[] {
+  return Object.keys(before.params).flatMap((name) => {
+    const [old, current] = [before, after].map(({ params }) =>
+      shortLine(paramText(params, name), VALUE_WIDTH),
+    );
+    const wasGiven = before.given.includes(name);
+    if (!Object.hasOwn(after.params, name))
+      return wasGiven ? [`The parameter ${name} (${old}) is no longer set.`] : [];
+    if (jsonText(before.params[name]!) === jsonText(after.params[name]!)) return [];
+    if (wasGiven && !after.given.includes(name))
+      return [
+        `The parameter ${name} was reset from ${old} to its default, ${current}, because no -p gave it.`,
+      ];
+    return old === current ? [] : [`The parameter ${name} changed from ${old} to ${current}.`];
+  });
+}
+
+function earlierRunNotes(before: TriggerJson, { on, liveRuns }: TriggerJson): string[] {
+  if (on.repository !== undefined) return [];
+  const runs = liveRuns.filter((run) => before.liveRuns.includes(run));
+  const ids = runs.map((run) => parseRunId(run).short);
+  const overlap = on.overlap === 'default' && on.schedule.length > 0 ? 'skip' : on.overlap;
+  if (ids.length === 0 || (overlap !== 'skip' && overlap !== 'queue')) return [];
+  const subject = `${pluralize(ids.length, 'Run')} ${formatList(ids)} of an earlier version`;
+  const effect = overlap === 'skip' ? 'new runs are skipped' : 'new runs wait';
+  return [
+    `${subject} ${pluralize(ids.length, 'has', 'have')} not finished, and until then ${effect}. To stop it: skein runs cancel ${ids[0]}`,
+  ];
+}

@@ -1,0 +1,318 @@
+/** `skein trigger`: manages schedules and other triggers. The compiler is imported on demand. */
+import { resolve } from 'node:path';
+import {
+  PIPELINE_ARGUMENT,
+  loadSource,
+  pipelineSource,
+  printDetached,
+  sendSpec,
+} from '../../../cli/commands/run.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
+import { SkeinError, isSkeinError } from '../../../errors.ts';
+import type { TriggerJson } from '../http/trigger-views.ts';
+import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
+import type { Client } from '../../../cli/client/client.ts';
+import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/follow.ts';
+import { line, type CliIo } from '../../../cli/io.ts';
+import { oneLine } from '../../../cli/output/format.ts';
+import { isHumanReadable } from '../../../cli/output/output.ts';
+import { givenParams } from '../../../cli/params.ts';
+import { backfillCommand, latestBackfillText } from './backfill.ts';
+import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
+import {
+  addRepository,
+  fetchingWriter,
+  refuseRepositoryOptions,
+  repositoryOptions,
+} from '../../repositories/cli/trigger-repository.ts';
+import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
+import { defineCommand } from '../../../cli/command.ts';
+import { followOptions, paramOptions, readOptions, writeOptions } from '../../../cli/options.ts';
+import { olderNodeWarnings } from '../../../cli/client/older-nodes.ts';
+import { uploading } from '../../../cli/client/remote-blobs.ts';
+import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+
+const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
+
+const add = defineCommand({
+  usage: 'add [file]',
+  summary: 'Add a pipeline or a repository as a trigger, or update one',
+  details: [
+    'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again. No time of the past fires.',
+    'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
+  ],
+  arguments: { file: PIPELINE_ARGUMENT },
+  examples: [
+    ['Register a pipeline', 'skein trigger add backup.yaml'],
+    ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
+    ['Follow a repository', 'skein trigger add --repo https://github.com/team/app.git'],
+  ],
+  options: {
+    '--name <name>':
+      "Set the trigger's name; the default is that of the pipeline or the repository",
+    '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
+    ...paramOptions,
+    ...repositoryOptions,
+    ...writeOptions,
+  },
+  async run(session, file) {
+    if (file === undefined) return addRepository(session);
+    const { io, client, write, flags, print } = session;
+    refuseRepositoryOptions(flags);
+    const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
+    const { name = pipeline.name, id } = flags;
+    checkTriggerName(name);
+    const given = await givenParams(flags, io);
+    const [{ compileRegistration }, { runWarnings }] = await Promise.all([
+      import('../../../pipeline/compile/registration.ts'),
+      import('../../../pipeline/check/warnings.ts'),
+    ]);
+    const before = await triggerBefore(client, name, id);
+    if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
+    const doubts: string[] = [];
+    const registration = await uploading(io, client, (place, meter) =>
+      compileRegistration(pipeline, given, {
+        place,
+        directory: io.cwd,
+        onSource: (progress) => meter.source(progress),
+        onDoubt: (doubt) => void doubts.push(doubt),
+      }),
+    );
+    doubts.push(...(await olderNodeWarnings(client, registration.spec)));
+    for (const doubt of runWarnings(registration.spec, doubts))
+      line(io.stderr, `warning: ${doubt}`);
+    const path =
+      file === '-'
+        ? undefined
+        : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
+    const added = await sendSpec(registration.spec, (spec) => {
+      const body = { name, id, ...registration, spec };
+      return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
+        // An older node does not record the path.
+        if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
+        return write('POST /api/v1/triggers', { body });
+      });
+    });
+    print(added, name, `${outcomeText(before, added)}. ${nextSentence(added)}`);
+    for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
+    await warnOfDayRule(io, added);
+  },
+});
+
+const remove = defineCommand({
+  usage: 'rm <trigger>',
+  alias: 'remove',
+  summary: 'Remove a trigger; its runs continue',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Remove a trigger', 'skein trigger rm backup']],
+  options: writeOptions,
+  async run({ io, client, write, flags, print }, trigger) {
+    const removed = await write('DELETE /api/v1/triggers/{trigger}', { trigger });
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${trigger} exists again`,
+      async () => {
+        const { triggers } = await client.call('GET /api/v1/triggers');
+        return triggers.some((one) => one.name === trigger);
+      },
+    );
+    print(removed, trigger, undone ?? `Removed the trigger ${oneLine(trigger)}`);
+  },
+});
+
+const list = defineCommand({
+  usage: 'list',
+  alias: 'ls',
+  summary: 'List the triggers with their last and next times',
+  examples: [['List the triggers', 'skein trigger list']],
+  options: readOptions,
+  async run({ client, printList }) {
+    const whole = await client.call('GET /api/v1/triggers');
+    printList({
+      whole,
+      rows: whole.triggers,
+      columns: triggerColumns(whole.triggers),
+      name: ({ name, id, sameName }) => (sameName.length === 0 ? name : id),
+      empty: 'No triggers. Add one with `skein trigger add FILE`.',
+    });
+  },
+});
+
+const view = defineCommand({
+  usage: 'view <trigger>',
+  summary: "Show a trigger's next times, its recent runs and why times were skipped",
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Show a trigger', 'skein trigger view backup']],
+  options: { '--pipeline': 'Print the registered pipeline file', ...readOptions },
+  async run({ io, client, flags, print }, trigger) {
+    if (flags.pipeline === true) {
+      const stored = await storedPipeline(client, trigger);
+      const text = stored.authored ?? stored.text;
+      if (isHumanReadable(flags.output)) io.stdout.writeData(`${text.trimEnd()}\n`);
+      else print(stored, trigger, text);
+      return;
+    }
+    const found = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    const { runs } = isHumanReadable(flags.output)
+      ? await client.call('GET /api/v1/runs', { query: { name: found.pipeline } })
+      : { runs: [] };
+    print(found, found.name, () => describeTrigger(found, runs));
+    const backfill = isHumanReadable(flags.output)
+      ? await latestBackfillText(client, found.id)
+      : '';
+    if (backfill !== '') line(io.stdout, `\n${backfill}`);
+    await warnOfDayRule(io, found);
+  },
+});
+
+const run = defineCommand({
+  usage: 'run <trigger>',
+  summary: 'Start a run of a trigger now, and follow it',
+  details: [
+    'It also works while the trigger is paused. Exit codes are those of `skein run`.',
+    '`--ref push:NAME` runs a branch or tag as if it had been pushed, and replaces that commit status.',
+  ],
+  arguments: TRIGGER_ARGUMENT,
+  examples: [
+    ['Run it once with another parameter', 'skein trigger run backup -p keep=30'],
+    ['Run a branch of a followed repository', 'skein trigger run app --ref release/2'],
+  ],
+  options: {
+    '--ref <name>': 'Run this branch, tag or pull/NUMBER of a followed repository',
+    ...followOptions,
+    ...paramOptions,
+    ...writeOptions,
+  },
+  async run({ io, client, write, flags }, trigger) {
+    checkLogs(flags);
+    const given = await givenParams(flags, io);
+    const { on } = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    // Only a commit's pipeline knows the types, and its paths are those of the checkout.
+    const params = on.repository ? given : await withUploadedFiles(io, client, trigger, given);
+    const send = on.repository ? fetchingWriter(io, flags) : write;
+    const accepted = await send('POST /api/v1/triggers/{trigger}:run', {
+      trigger,
+      body: { params, ref: flags.ref },
+    });
+    if (flags.detach === true) return printDetached(io, accepted, flags.output);
+    return followRun(client, io, accepted.runId, followOptionsOf(flags));
+  },
+});
+
+const pause = defineCommand({
+  usage: 'pause <trigger>',
+  summary: 'Stop a trigger from starting runs',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Pause a trigger', 'skein trigger pause backup --reason "new disk"']],
+  options: { '--reason <text>': 'Record why the trigger is paused', ...writeOptions },
+  async run({ io, write, flags, print }, trigger) {
+    const paused = await write('POST /api/v1/triggers/{trigger}:pause', {
+      trigger,
+      body: { reason: flags.reason },
+    });
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${paused.name} is not paused`,
+      () => paused.paused === null,
+    );
+    print(paused, paused.name, undone ?? `Paused the trigger ${paused.name}`);
+  },
+});
+
+const resume = defineCommand({
+  usage: 'resume <trigger>',
+  summary: 'Resume a paused trigger, without making up the skipped times',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Resume a trigger', 'skein trigger resume backup']],
+  options: writeOptions,
+  async run({ io, write, flags, print }, trigger) {
+    const resumed = await write('POST /api/v1/triggers/{trigger}:resume', { trigger });
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${resumed.name} is paused`,
+      () => resumed.paused !== null,
+    );
+    const text = `Resumed the trigger ${resumed.name}. ${nextSentence(resumed)}`;
+    print(resumed, resumed.name, undone ?? text);
+  },
+});
+
+const dismiss = defineCommand({
+  usage: 'dismiss <trigger>',
+  summary: 'Dismiss missed times, bad signatures and other past problems of a trigger',
+  details: [
+    'The time allowed by `expect` starts again. A problem whose cause continues, such as an unwatched directory, stays until you fix it or pause the trigger.',
+  ],
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Accept that a time was missed', 'skein trigger dismiss backup']],
+  options: writeOptions,
+  async run({ write, print }, trigger) {
+    const found = await write('POST /api/v1/triggers/{trigger}:dismiss', { trigger });
+    const remaining = (found.problems ?? []).map(({ message }) => `Remaining: ${oneLine(message)}`);
+    print(
+      found,
+      found.name,
+      [`Dismissed the past problems of the trigger ${found.name}.`, ...remaining].join('\n'),
+    );
+  },
+});
+
+export const triggerCommand = defineCommand({
+  usage: 'trigger',
+  alias: 'schedule',
+  summary: 'Start runs for schedules, commits, webhooks or new files',
+  details: [
+    "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
+  ],
+  subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],
+});
+
+/** The warnings are computed here, because an older node sends none. */
+async function warnOfDayRule(io: CliIo, { on }: TriggerJson): Promise<void> {
+  const { dayRuleWarnings } = await import('../../../core/schedule/day-rule.ts');
+  for (const warning of dayRuleWarnings(on.schedule)) line(io.stderr, `warning: ${warning}`);
+}
+
+/** Returns the self-contained text of a trigger's pipeline, and the author's if that differs. */
+async function storedPipeline(
+  client: Client,
+  trigger: string,
+): Promise<{ readonly text: string; readonly authored: string | undefined }> {
+  const { text, authored } = await client.call('GET /api/v1/triggers/{trigger}/pipeline', {
+    trigger,
+  });
+  if (text !== null) return { text, authored: authored?.text };
+  throw new SkeinError('RUN_SPEC_GONE', `The pipeline file of ${trigger} was not stored`, {
+    hint: 'A TypeScript pipeline is stored only in compiled form. To change its parameters, add it again.',
+  });
+}
+
+/** Uploads the files among the given parameters, and replaces their paths with references. */
+async function withUploadedFiles(
+  io: CliIo,
+  client: Client,
+  trigger: string,
+  given: Readonly<Record<string, Json>>,
+): Promise<Readonly<Record<string, Json>>> {
+  if (Object.keys(given).length === 0) return given;
+  const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
+    await Promise.all([
+      import('../../../pipeline/load.ts'),
+      import('../../../pipeline/files/submit-files.ts'),
+      import('../../../pipeline/params/resolve.ts'),
+    ]);
+  const { text } = await storedPipeline(client, trigger);
+  const pipeline = await loadPipeline({ text, directory: null, hasFiles: true });
+  // The parameters that are not given keep their registered values.
+  const specs = Object.entries(pipeline.params).map(
+    ([name, spec]) => [name, { ...spec, required: false, default: null }] as const,
+  );
+  const values = resolveParams({ name: trigger, params: Object.fromEntries(specs) }, given);
+  return uploading(io, client, async (place) => {
+    const warn = (notice: string): void => line(io.stderr, `warning: ${notice}`);
+    const found = await findParamFiles(pipeline, values, given, { place, directory: io.cwd, warn });
+    for (const notice of paramNotices(found)) warn(notice);
+    return { ...given, ...(await putFiles(found, place)) };
+  });
+}

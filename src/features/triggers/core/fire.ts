@@ -1,0 +1,439 @@
+/**
+ * The log command `fire`, which starts the run for one occasion of a trigger or records why there is
+ * none. See docs/internals/triggers.md.
+ */
+import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
+import type { Build } from '../../../records/automation/repository.ts';
+import {
+  CATCH_UP_DEFAULT_MS,
+  FETCHING_PER_TRIGGER_MAX,
+  HELD_RUNS_PER_TRIGGER_MAX,
+  LIVE_RUNS_PER_TRIGGER_MAX,
+  OCCASION_LENGTH_MAX,
+  TRIGGER_TIME_MAX,
+} from '../../../records/automation/trigger-limits.ts';
+import type { Occasion, SkipReason, Subject } from '../../../records/automation/trigger.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { runOfEntry, type CellId, type RunId } from '../../../core/lib/ids.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { oweFinalStatus, owePendingStatus } from '../../notifications/core/statuses.ts';
+import { fitWords } from '../../../core/text/phrase.ts';
+import { dropsApprovers } from '../../../core/cell/answers/approvers.ts';
+import { notifySkipped } from '../../notifications/core/unstarted.ts';
+import { cancelRun } from '../../../core/cell/rules/finish.ts';
+import { runPause } from '../../../core/cell/rules/pause.ts';
+import { submit } from '../../../core/cell/rules/submit.ts';
+import { withTrust } from '../../../core/cell/secrets/trust.ts';
+import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { fitOf } from '../../../core/cell/spec/record-check.ts';
+import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
+import { specProblem } from '../../../core/cell/spec/run-spec.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
+import { cancelledFor } from '../../../core/cell/state/accessors.ts';
+import type { Origin } from '../../../core/cell/state/lineage-state.ts';
+import {
+  isInTransit,
+  numberOf,
+  setOrigins,
+  TRIGGER_ORIGIN_MIN,
+} from '../../../core/cell/state/lineage.ts';
+import { clip } from '../../../core/cell/state/mutate.ts';
+import { answerForKey } from '../../../core/cell/state/requests.ts';
+import { earlierRunsOf } from '../../../core/cell/state/requests/facts.ts';
+import { findTombstone } from '../../../core/cell/state/tombstones.ts';
+import { newRun } from '../../../core/cell/state/run-record.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import {
+  holdCapacity,
+  liveRunsOf,
+  occasionKey,
+  refOf,
+} from '../../../core/cell/state/trigger-runs.ts';
+import type { Row } from '../../../core/cell/tables/table.ts';
+import { holdReason, heldUntil } from './holds.ts';
+import { closeFetch, isTrusted, progressOf } from './occasions/progress.ts';
+import { dropsFields, keepsStandIn } from './occasions/older-node.ts';
+import {
+  enqueue,
+  queuedBuild,
+  repositoryStateOf,
+  spaceIn,
+} from '../../repositories/core/build-queue.ts';
+import { followedWork } from '../../repositories/core/known-refs.ts';
+import { outlineOf } from './outline.ts';
+import { advance, record } from './progress.ts';
+import {
+  isTriggerPaused,
+  leavesSchedules,
+  overlapOf,
+  triggerRow,
+  triggerValueOf,
+} from '../../../core/cell/occasions/rows.ts';
+import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
+import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { workOfOccasion } from './occasions/subject.ts';
+import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
+import { endPauses, withdrawTime } from './withdrawals.ts';
+
+const isSeenFile = fitOf(seenFile);
+
+const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrigger\./;
+
+export interface Fire extends CommandOf<'fire'> {
+  /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
+  readonly isBackfill?: true;
+  /** Set for a revision of a followed repository. `since` is that of its entry in the queue. */
+  readonly repository?: {
+    readonly build: Build;
+    readonly overlap: ReturnType<typeof overlapOf>;
+    readonly since: number;
+  };
+}
+
+export function fire(state: CellState, command: Fire): Applied {
+  const { name, row: id, file } = command;
+  if (file === undefined || triggerRow(state, name, id) === undefined)
+    return fireOccasion(state, command);
+  if (!isSeenFile(file)) return only(refuse('REQUEST_INVALID', 'the file is not valid'));
+  // The trigger remembers a file for longer than it remembers the ID of the file's run.
+  if (hasSeen(state, id, file.digest))
+    return only(
+      earlierRun(state, command) ?? { type: 'run', run: 0, runId: '' as RunId, duplicate: true },
+    );
+  if (seenCount(state, id) >= SEEN_FILES_MAX)
+    return skip(state, command, 'refused', { detail: `${SEEN_FILES_MAX} files have been seen` });
+  const applied = fireOccasion(state, command);
+  if (applied.reply.type === 'run' && !mutant(state.hooks, 'seen-file-not-recorded'))
+    rememberFile(state, id, file);
+  return applied;
+}
+
+function fireOccasion(state: CellState, command: Fire): Applied {
+  const { name, row: id, version, kind, occasion } = command;
+  const row = triggerRow(state, name, id);
+  if (row === undefined) return only({ type: 'skipped', reason: 'removed', detail: '' });
+  if (kind === 'schedule' && !(/^[1-9]\d*$/.test(occasion) && Number(occasion) <= TRIGGER_TIME_MAX))
+    return only(refuse('REQUEST_INVALID', 'the occasion of a schedule must be a time'));
+  if (!occasion.isWellFormed()) return only(refuse('REQUEST_INVALID', 'the occasion is not valid'));
+  const earlier = kind === 'schedule' ? undefined : earlierRun(state, command);
+  if (earlier !== undefined) {
+    closeFetch(state, id, { kind, id: occasion });
+    return only(earlier);
+  }
+  if (row.versions[0].id !== version)
+    return only({ type: 'skipped', reason: 'changed', detail: '' });
+  if (kind === 'schedule') return fireScheduled(state, row, command);
+  const isPaused = kind !== 'manual' && isTriggerPaused(state, id);
+  return isPaused ? skip(state, command, 'paused') : start(state, row, command);
+}
+
+function only(reply: Reply): Applied {
+  return { reply, events: [] };
+}
+
+/** The occasion of a failed time that a backfill repeats has a suffix. */
+function timeOf({ kind, occasion, wall }: Fire): number {
+  return kind === 'schedule' ? Number.parseInt(occasion, 10) : wall;
+}
+
+/** Returns the reply for an occasion that already has a run. The history outlasts request keys. */
+export function earlierRun(state: CellState, { row, kind, occasion }: Fire): Reply | undefined {
+  const known = answerForKey(state, occasionKey(row, kind, occasion));
+  if (known !== undefined) return known;
+  const fired = firedEntry(state, row, { kind, occasion });
+  return fired && { type: 'run', run: 0, runId: fired.run as RunId, duplicate: true };
+}
+
+function firedEntry(
+  state: CellState,
+  id: string,
+  { kind, occasion }: Pick<Fire, 'kind' | 'occasion'>,
+): Occasion | undefined {
+  return progressOf(state, id).history.find(
+    (entry) => entry.outcome === 'fired' && entry.kind === kind && entry.id === occasion,
+  );
+}
+
+function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
+  const { wall, missed } = command;
+  const time = timeOf(command);
+  if (command.withdraws === true) return withdrawTime(state, row.id, time);
+  const { firedUpTo } = progressOf(state, row.id);
+  const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
+  if (time <= doneUpTo)
+    return command.withheld?.reason === 'failed' && isPassedOver(state, row.id, time)
+      ? skip(state, command, 'failed', command.withheld)
+      : only(ok);
+  // The leader expected a skip. The time stays due, and the leader now compiles its run.
+  if (command.spec === '' && command.withheld === undefined && needsCompiling(state, row, command))
+    return only(ok);
+  const reason = scheduleSkip(state, row, command);
+  const earlier = earlierRun(state, command);
+  if (missed !== undefined && missed.last > doneUpTo && missed.first <= missed.last) {
+    const outcome = reason === 'paused' || reason === 'elsewhere' ? reason : 'late';
+    const range = { id: String(missed.last), time: missed.last, since: missed.first };
+    // If this time is late too, one notification covers all of them.
+    const isCovered = reason === 'late' && earlier === undefined;
+    recordSkip(state, command, { ...entryOf(state, command), ...range, outcome }, !isCovered);
+  }
+  // A time that is left to another cell stays due, because that cell may not fire it either.
+  if (reason !== 'elsewhere') advance(state, row.id, time, wall);
+  if (earlier !== undefined && reason !== 'elsewhere') return only(earlier);
+  return reason === undefined ? start(state, row, command) : skip(state, command, reason);
+}
+
+/** Whether a time is no longer due and has no entry, as when a new schedule overtakes its listing. */
+export function isPassedOver(state: CellState, id: string, time: number): boolean {
+  const { firedUpTo, history } = progressOf(state, id);
+  return (
+    supports(state.level, 'compiledTriggers') &&
+    time <= firedUpTo &&
+    !history.some((entry) => entry.kind === 'schedule' && entry.since <= time && time <= entry.time)
+  );
+}
+
+export function isCompiledEachRun(state: CellState, row: Row): boolean {
+  return supports(state.level, 'compiledTriggers') && outlineOf(row).isCompiledEachRun;
+}
+
+/** Whether a scheduled time has to bring its own run. One that is skipped anyway does not. */
+export function needsCompiling(state: CellState, row: Row, command: Fire): boolean {
+  if (!isCompiledEachRun(state, row)) return false;
+  if ((scheduleSkip(state, row, command) ?? earlierRun(state, command)) !== undefined) return false;
+  return (
+    overlapOf(triggerValueOf(row.versions[0]).on, 'schedule') !== 'skip' ||
+    timeOf(command) <= heldUntil(state, row.id) ||
+    liveRunsOf(state, row.id).every((run) => isInTransit(state, run.number))
+  );
+}
+
+function scheduleSkip(state: CellState, row: Row, command: Fire): SkipReason | undefined {
+  const { catchUpMs } = triggerValueOf(row.versions[0]).on;
+  if (leavesSchedules(state)) return 'elsewhere';
+  if (isTriggerPaused(state, row.id) && !mutant(state.hooks, 'trigger-pause-ignored'))
+    return 'paused';
+  if (command.wall - timeOf(command) > (catchUpMs || CATCH_UP_DEFAULT_MS)) return 'late';
+  return hasEqualTrigger(state, row, command) ? 'duplicate' : undefined;
+}
+
+/**
+ * Whether another trigger with the same name, schedule and run fires this time. That is the oldest
+ * one that is not paused, unless a newer one has already fired in its own cell.
+ */
+function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
+  const rows = state.tables.triggers.rows.get(command.name)!;
+  if (rows.length === 1 || mutant(state.hooks, 'equal-triggers-both-fire')) return false;
+  const work = (one: Row): string => {
+    const { on, spec } = triggerValueOf(one.versions[0]);
+    return JSON.stringify(on.schedule) + followedWork(one) + spec;
+  };
+  return rows.some((other, position) => {
+    if (other === row || work(other) !== work(row)) return false;
+    const isFirst = position < rows.indexOf(row) && !isTriggerPaused(state, other.id);
+    return isFirst || firedEntry(state, other.id, command) !== undefined;
+  });
+}
+
+function entryOf(state: CellState, command: Fire, known?: Subject): Occasion {
+  const { kind, occasion: id, push } = command;
+  const time = timeOf(command);
+  const hasSubject =
+    (kind === 'webhook' || command.repository !== undefined) &&
+    supports(state.level, 'triggerResults');
+  const subject = hasSubject ? (known ?? (push && { file: '', ...push })) : undefined;
+  const entry = { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' } as const;
+  return { ...entry, ...(subject && { subject }), ...(command.isBackfill && { backfill: true }) };
+}
+
+export function skip(
+  state: CellState,
+  command: Fire,
+  reason: SkipReason,
+  { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
+): Applied {
+  // The refusal of a commit's pipeline gets a run of its own.
+  if (reason !== 'refused' || command.repository?.build.role !== 'pipeline')
+    recordSkip(state, command, { ...entryOf(state, command), outcome: reason, run, detail });
+  return only({ type: 'skipped', reason, detail: run || detail });
+}
+
+function recordSkip(state: CellState, command: Fire, entry: Occasion, notifies = true): void {
+  const { history } = progressOf(state, command.row);
+  const shorten = supports(state.level, 'triggerResults') ? fitWords : clip;
+  record(state, command.row, { ...entry, detail: shorten(entry.detail, OCCASION_LENGTH_MAX) });
+  if (notifies) notifySkipped(state, command, entry, history);
+}
+
+/** Whether the history has room for another open delivery, which it must not forget. */
+function canFetch(state: CellState, { row, occasion }: Fire): boolean {
+  const { history } = progressOf(state, row);
+  const others = history.filter(({ outcome, id }) => outcome === 'fetching' && id !== occasion);
+  return others.length < FETCHING_PER_TRIGGER_MAX;
+}
+
+/** Queues a scheduled time of a followed repository. Its stored run never starts. */
+function queueTime(state: CellState, row: Row, command: Fire): Applied {
+  if (command.kind !== 'schedule' || command.isBackfill === true)
+    return skip(state, command, 'refused', {
+      detail: 'the trigger follows a repository; use `skein trigger run` on an up-to-date node',
+    });
+  if (spaceIn(repositoryStateOf(state, row).queue).build <= 0)
+    return skip(state, command, 'refused', { detail: 'too many commits wait to be built' });
+  enqueue(state, row, queuedBuild({ ref: 'HEAD', commit: '' }, timeOf(command), command.occasion));
+  return only(ok);
+}
+
+/** Whether `overlap` applies to a run. A schedule and a push neither skip nor replace each other. */
+function overlaps({ repository, kind }: Fire, run: RunRecord): boolean {
+  if (repository === undefined) return true;
+  const isAlike = (kind === 'schedule') === (run.spec.trigger!.kind === 'schedule');
+  return isAlike && refOf(run) === repository.build.revision.ref;
+}
+
+export function start(state: CellState, row: Row, command: Fire): Applied {
+  const { name, kind, occasion, legacyKeys, by, isBackfill = false } = command;
+  const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
+  if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
+  const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
+  const build = command.repository?.build;
+  if (on.repository !== undefined && (build === undefined || command.spec === ''))
+    return queueTime(state, row, command);
+  const overlap = isBackfill ? 'allow' : (command.repository?.overlap ?? overlapOf(on, kind));
+  const given = decodeStoredRun(command.spec || stored);
+  const held = isBackfill ? undefined : holdReason(state, command, given);
+  if (held !== undefined && holdCapacity(state, row.id) <= 0)
+    return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
+  // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
+  const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
+  const live = isAlone ? [] : liveRunsOf(state, row.id);
+  const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
+  if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
+    return skip(state, command, 'overlap', { run: earlier.runId });
+  const current = live.filter((run) => overlaps(command, run) && cancelledFor(run) === undefined);
+  const staying = overlap === 'replace' ? live.length - current.length : live.length;
+  const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
+  if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
+  if (withheld !== undefined)
+    return canFetch(state, command)
+      ? skip(state, command, withheld.reason, withheld)
+      : skip(state, command, 'full', { detail: String(FETCHING_PER_TRIGGER_MAX) });
+
+  if (command.spec === '' && isCompiledEachRun(state, row))
+    return skip(state, command, 'refused', {
+      detail: 'it was not compiled with its current files',
+    });
+  // An older node would run the module without the trigger's name and time.
+  if (legacyKeys === true && USES_TRIGGER.test(command.spec || stored))
+    return skip(state, command, 'refused', {
+      detail: 'it uses its trigger, and a node runs an older version',
+    });
+  if (given === undefined)
+    return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
+  const registered = command.spec ? decodeStoredRun(stored) : given;
+  if (command.spec && registered !== undefined && dropsApprovers(registered, given))
+    return skip(state, command, 'refused', {
+      detail: 'it names approvers, and the node that prepared the run is too old for them',
+    });
+  if (
+    command.spec &&
+    registered &&
+    (keepsStandIn(registered, given) || dropsFields(registered, given))
+  )
+    return skip(state, command, 'refused', {
+      detail: 'the node that prepared the run is too old for its shares, tables or packages',
+    });
+  // A replacing run waits too, because the run that it cancels may still be cleaning up.
+  const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
+  const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
+  const { occasion: _ignored, ...own } = given;
+  const work = workOfOccasion(command, given, registered);
+  const made = {
+    ...own,
+    ...(supports(state.level, 'triggerResults') && {
+      occasion: {
+        trigger: row.id,
+        id: occasion,
+        ...work,
+        queued,
+        rerunOf: '',
+        ...(build && { build }),
+      },
+    }),
+    ...(hasNames && { given: names }),
+    trigger: { name, kind, time: timeOf(command), queued, ...(isBackfill && { backfill: true }) },
+  };
+  const spec = withTrust(state, made, row);
+  const problem = specProblem(spec);
+  if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
+
+  const number = runOfEntry(state.appliedIndex);
+  const origin = sharedOrigin(state, command);
+  const home = origin ?? { cell: state.cellId as CellId, number };
+  const requestKey = occasionKey(row.id, kind, occasion);
+  const aligned = withAlignedValues(spec, state.level);
+  const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
+  const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
+  if (origin !== undefined) setOrigins(state, number, [origin]);
+  const request = { requestKey, spec, ...(legacyKeys && { legacyKeys }), ...(by && { by }) };
+  const { reply, events } = submit(
+    state,
+    { type: 'submit', now: state.now, ...request },
+    Object.assign(run, { shared }),
+    { replaces: !isAlone, isHeld: held !== undefined },
+  );
+  if (reply.type === 'error') {
+    setOrigins(state, number, []);
+    return skip(state, command, 'refused', { detail: reply.message });
+  }
+  if (build?.role !== 'approval')
+    record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
+  // A pause that was ended by a clock far ahead must not cover the times that fire after it.
+  if (kind === 'schedule' && !isBackfill && !build) endPauses(state, row.id, timeOf(command) - 1);
+  if (held !== undefined) {
+    const pause = { now: state.now, run: number, on: true, reason: held };
+    events.push(...runPause(state, { type: 'runPause', ...pause }).events);
+    // A run that has ended at once, with all modules skipped, is not held after all.
+    if (isRunFinal(run.phase)) {
+      owePendingStatus(state, run);
+      oweFinalStatus(state, run);
+    }
+  }
+  if (overlap === 'replace')
+    for (const other of current.toReversed())
+      if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)
+        cancelRun(
+          state,
+          other,
+          sentence('replacedByTrigger', { run: run.shortId }),
+          events,
+          true,
+          'replaced',
+        );
+  return { reply, events };
+}
+
+/**
+ * Derives the origin that every cell gives to the run of this occasion, so that a merge finds one
+ * run. It covers everything that the spec is made from, because a merge pairs the modules of two
+ * records by position. The cell is the same for all runs of a trigger.
+ * @returns undefined if the run needs an origin of this cell.
+ */
+function sharedOrigin(state: CellState, command: Fire): Origin | undefined {
+  const { row, version, kind, occasion, spec, name } = command;
+  if (kind === 'manual' || mutant(state.hooks, 'trigger-origin-local')) return undefined;
+  // A problem is not part of the run's text, and two cells may have found different ones.
+  if (command.repository?.build.role === 'problem') return undefined;
+  // A removed run of this occasion had that origin, and its tombstone and cancel still name it.
+  const key = occasionKey(row, kind, occasion);
+  if (findTombstone(state, key) !== undefined || earlierRunsOf(state, key).length > 0)
+    return undefined;
+  const { value } = triggerRow(state, name, row)!.versions[0];
+  const hasher = new Hasher().text(version).text(value).text(kind).text(occasion).text(spec);
+  const origin = {
+    cell: new Hasher().text('trigger').text(row).hex() as CellId,
+    number:
+      TRIGGER_ORIGIN_MIN + Number.parseInt(hasher.number(timeOf(command)).hex().slice(0, 9), 16),
+  };
+  return numberOf(state, origin) === undefined ? origin : undefined;
+}

@@ -1,0 +1,60 @@
+/** Keeps the few facts about a trigger's run that the leader checks often, without the whole run. */
+import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { specProblem } from '../../../core/cell/spec/run-spec.ts';
+import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
+import { isSourceParam } from '../../../core/cell/spec/source.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import type { Row, Version } from '../../../core/cell/tables/table.ts';
+import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+
+export interface Outline {
+  readonly spec: Pick<RunSpec, 'name' | 'notify'>;
+  /** The secrets that the trigger uses, each with whether it must exist. */
+  readonly secrets: ReadonlyMap<string, boolean>;
+  /** Whether the stored run must never start, because it has stand-ins for a share or a remote `source`. */
+  readonly isCompiledEachRun: boolean;
+}
+
+const outlines = new WeakMap<Version, Outline>();
+
+export function outlineOf({ versions: [version] }: Row): Outline {
+  return getOrCreate(outlines, version, () => {
+    const { on, spec: text, sourceSecret, placeholders = [] } = triggerValueOf(version);
+    const stored = decodeStoredRun(text);
+    const spec = stored !== undefined && specProblem(stored) === undefined ? stored : undefined;
+    const secrets = new Map<string, boolean>();
+    for (const { secrets: names = [], variableSecrets = [], condition } of spec?.modules ?? [])
+      for (const name of condition?.under === 0 ? [] : names)
+        secrets.set(name, secrets.get(name) === true || !variableSecrets.includes(name));
+    const ofReceivers = (spec?.notify ?? []).flatMap(({ url }) =>
+      Array.from(url.matchAll(SECRET_REFERENCE), ([, name]) => name),
+    );
+    for (const name of [...secretsOfSettings(on), sourceSecret, ...ofReceivers])
+      if (name !== undefined && name !== '') secrets.set(name, true);
+    return {
+      spec: { name: spec?.name ?? '', ...(spec?.notify && { notify: spec.notify }) },
+      secrets,
+      isCompiledEachRun:
+        spec !== undefined && (placeholders.some(isSourceParam) || usesShares(spec)),
+    };
+  });
+}
+
+export function secretsOfSettings({ webhook, repository }: TriggerValue['on']): string[] {
+  return [webhook?.secret, repository?.tokenSecret, repository?.webhookSecret].flatMap(
+    (name) => name || [],
+  );
+}
+
+/** Whether a trigger's settings need the feature `compiledTriggers`, whatever its run contains. */
+export function needsCompiledTriggers({
+  on,
+  placeholders = [],
+}: Pick<TriggerValue, 'on' | 'placeholders'>): boolean {
+  const fetches = on.schedule.length > 0 && placeholders.some(isSourceParam);
+  return fetches || isSharePath(on.files?.path ?? '');
+}

@@ -1,0 +1,288 @@
+/**
+ * Finds what keeps triggers from doing their work. The leader records the result in the log, from
+ * where it reaches the receivers, the status, the API and the metrics. A message contains no age or
+ * count, because each change of it is a log entry.
+ */
+import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
+import { REJECTIONS_MAX, type ProblemCode } from '../../../records/automation/trigger-problems.ts';
+import type { Occasion } from '../../../records/automation/trigger.ts';
+import { describeLimit, isWithheld } from '../../../core/cell/secrets/limits.ts';
+import { describeUnusable } from '../../../core/cell/secrets/lookup.ts';
+import { trustedName } from '../../../core/cell/secrets/trust.ts';
+import { absentNodes } from '../../../core/cell/rules/diverged-cells.ts';
+import { isUnlisted, joinedNode } from '../../../core/cell/rules/joined-nodes.ts';
+import { clip } from '../../../core/cell/state/mutate.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import {
+  isApprovalRun,
+  isBackfilled,
+  isHeldByRestore,
+  triggerIdOf,
+} from '../../../core/cell/state/trigger-runs.ts';
+import type { Row } from '../../../core/cell/tables/table.ts';
+import { openAlertsOf } from './alerts.ts';
+import { blockedOccasions } from './occasions/blocked.ts';
+import { repositoryStateOf } from '../../repositories/core/build-queue.ts';
+import { dismissedAt, rejectionsOf } from './marks.ts';
+import { outlineOf } from './outline.ts';
+import { isTrusted, progressOf } from './occasions/progress.ts';
+import {
+  isTriggerPaused,
+  leavesSchedules,
+  triggerValueOf,
+} from '../../../core/cell/occasions/rows.ts';
+import { watchersOf, hasOneWatcher } from './watchers.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { wallText } from '../../../core/lib/wall-text.ts';
+import { formatDuration } from '../../../core/text/duration.ts';
+import { keyAdvice } from '../../../core/text/health.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
+import { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import { whyStuck, type RunsOfTrigger } from './stuck-runs.ts';
+
+export interface Problem {
+  readonly code: ProblemCode;
+  /** Says what is wrong and what to do, without a full stop. */
+  readonly message: string;
+  /** How long the cause must last, in multiples of the profile's quorum timeout (15 s by default). */
+  readonly delay: number;
+}
+
+export interface ProblemFacts {
+  /** The time on the log's clock. */
+  readonly now: number;
+  /** The time of day that most nodes agree on. */
+  readonly wall: number;
+  /** The names of the secrets that cannot be decrypted. */
+  readonly unreadableSecrets: ReadonlySet<string>;
+  /** Whether a node's address responds but rejects the handshake, as it does with another key. */
+  readonly isRejectedBy?: ((node: NodeId) => boolean) | undefined;
+}
+
+export interface ProblemsOfTrigger {
+  readonly name: string;
+  readonly row: Row;
+  readonly problems: readonly Problem[];
+}
+
+/** A trigger, with what its checks need. */
+interface Subject extends RunsOfTrigger, ProblemFacts {
+  readonly state: CellState;
+  readonly placement: PlacementCheck;
+  readonly row: Row;
+  readonly name: string;
+  /** The trigger's name, quoted for a shell. */
+  readonly quoted: string;
+  /** When a user last dismissed the trigger's problems, or 0. */
+  readonly dismissedAt: number;
+}
+
+type Check = (subject: Subject) => Problem | undefined;
+
+const checks: readonly Check[] = [
+  missed,
+  blocked,
+  replaced,
+  waitingRuns,
+  watchFailed,
+  unwatched,
+  badSignatures,
+  secretUnavailable,
+  overdue,
+  pollFailed,
+];
+
+/** Returns every trigger with its current problems. A paused trigger has none. */
+export function triggerProblems(state: CellState, facts: ProblemFacts): ProblemsOfTrigger[] {
+  const placement = new PlacementCheck(state);
+  const unfinished: RunRecord[] = [];
+  for (const run of state.runs.values())
+    if (!isRunFinal(run.phase) && !isBackfilled(run) && !isApprovalRun(run)) unfinished.push(run);
+  unfinished.sort((a, b) => a.number - b.number);
+  const runs = Map.groupBy(unfinished, triggerIdOf);
+  const problemsOf = (name: string, row: Row): Problem[] => {
+    if (isTriggerPaused(state, row.id)) return [];
+    const dismissed = dismissedAt(state, row.id);
+    const subject: Subject = {
+      ...facts,
+      state,
+      placement,
+      row,
+      name,
+      quoted: shellQuote(name),
+      on: triggerValueOf(row.versions[0]).on,
+      history: progressOf(state, row.id).history,
+      runs: runs.get(row.id) ?? [],
+      dismissedAt: isTrusted(dismissed, facts.wall) ? dismissed : 0,
+    };
+    return leavesSchedules(state)
+      ? whileYielding(subject)
+      : checks.flatMap((check) => check(subject) ?? []);
+  };
+  return [...state.tables.triggers.rows].flatMap(([name, rows]) =>
+    rows.map((row) => ({ name, row, problems: problemsOf(name, row) })),
+  );
+}
+
+function problem(code: ProblemCode, message: string, delay = 0): Problem {
+  return { code, message: clip(message.toWellFormed(), NOTIFICATION_TEXT_LENGTH_MAX), delay };
+}
+
+/** The side of a partition that yields cannot judge the other's work, so it keeps what is recorded. */
+function whileYielding({ state, row, history, isRejectedBy }: Subject): Problem[] {
+  const recorded = openAlertsOf(state, row.id).flatMap(({ code, message }) =>
+    code === 'elsewhere' ? [] : problem(code, message),
+  );
+  if (history.find(isScheduled)?.outcome !== 'elsewhere') return recorded;
+  const rejecting = absentNodes(state).filter((node) => isRejectedBy?.(node) === true);
+  const advice =
+    rejecting.length > 0
+      ? keyAdvice(rejecting.map((node) => state.nodeNames.get(node) ?? node))
+      : 'start them, or if they are off, run `skein cluster recover --vouch`';
+  const message = `its scheduled times are left to nodes that this one cannot reach; ${advice}`;
+  return [...recorded, problem('elsewhere', message)];
+}
+
+function isScheduled({ kind }: Occasion): boolean {
+  return kind === 'schedule';
+}
+
+function hasSucceeded({ ending }: Occasion): boolean {
+  return ending?.result === 'succeeded';
+}
+
+/** A missed time counts until a run for that time or a later one has succeeded. */
+function missed({ state, row, history, quoted, dismissedAt: after }: Subject): Problem | undefined {
+  const late = history.find(({ outcome }) => outcome === 'late');
+  if (late === undefined || late.time <= after) return undefined;
+  const { since, time } = late;
+  if (history.some((entry) => hasSucceeded(entry) && entry.time >= time)) return undefined;
+  // If the history has only later runs, the success that ended the problem may have left it.
+  const hasEarlierRun = history.some((entry) => entry.outcome === 'fired' && entry.time < time);
+  if (!hasEarlierRun && (progressOf(state, row.id).succeededAt ?? 0) > time) return undefined;
+  const times = since < time ? `times from ${wallText(since)} to` : 'time';
+  return problem(
+    'missed',
+    `it missed the ${times} ${wallText(time)}; run \`skein trigger run ${quoted}\`, or \`skein trigger dismiss ${quoted}\``,
+  );
+}
+
+function blocked({ state, row, on, history, runs }: Subject): Problem | undefined {
+  const live = runs.filter((run) => !isHeldByRestore(state, run) && !isBackfilled(run));
+  const [skipped] = blockedOccasions(history, 'schedule');
+  const blocker = live.find(({ runId }) => skipped?.outcome === 'overlap' && runId === skipped.run);
+  if (blocker !== undefined)
+    return problem(
+      'blocked',
+      `scheduled times are skipped until run ${blocker.shortId} has finished; see \`skein runs view ${blocker.shortId}\``,
+    );
+  // Files are meant to wait while the trigger is full.
+  const last = history.find(
+    ({ kind, outcome }) => outcome === 'fired' || (outcome === 'full' && kind !== 'files'),
+  );
+  const runsMax = (last?.kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
+  const hasQueue = on.repository !== undefined && repositoryStateOf(state, row).queue.length > 0;
+  if ((last?.outcome !== 'full' && !hasQueue) || live.length < runsMax) return undefined;
+  return problem(
+    'blocked',
+    `it starts no runs, because it has reached its limit of ${runsMax} unfinished ones`,
+    // Queued commits are not lost, so a burst of them may take an hour.
+    hasQueue ? 240 : 0,
+  );
+}
+
+function replaced({ history, quoted, dismissedAt: after }: Subject): Problem | undefined {
+  const recent = history.filter(({ time }) => time > after);
+  // A run of any kind that ends by itself shows that the trigger works again.
+  if (recent.find(({ ending }) => ending !== undefined)?.ending?.result !== 'replaced')
+    return undefined;
+  const isRepeated = (['schedule', 'webhook', 'files'] as const).some(
+    (kind) => blockedOccasions(recent, kind)[0]?.outcome === 'fired',
+  );
+  if (!isRepeated) return undefined;
+  return problem(
+    'replaced',
+    `each run is replaced by the next before it finishes; see \`skein trigger view ${quoted}\``,
+  );
+}
+
+function waitingRuns(subject: Subject): Problem | undefined {
+  const { state, placement, runs, now } = subject;
+  for (const run of runs) {
+    const module = run.paused === null ? placement.unplaceableOf(run) : undefined;
+    if (module === undefined) continue;
+    const message = `no node can take run ${run.shortId}: ${placement.reasonFor(module)}`;
+    return problem('unplaceable', message, 8);
+  }
+  const reason = whyStuck(state, subject, now);
+  // Every run is idle for a moment between two modules.
+  return reason === undefined ? undefined : problem('stuck', reason, 4);
+}
+
+function watchFailed({ state, row, on: { files } }: Subject): Problem | undefined {
+  const [first] = files === undefined ? [] : watchersOf(state, row.id, files).failures;
+  return first === undefined ? undefined : problem('watch-failed', first, 1);
+}
+
+function pollFailed({ state, row, on: { repository } }: Subject): Problem | undefined {
+  const reason = repository?.pollMs ? repositoryStateOf(state, row).pollProblem : '';
+  return reason === ''
+    ? undefined
+    : problem('poll-failed', `its repository cannot be polled: ${reason}`, 8);
+}
+
+function unwatched({ state, row, on: { files } }: Subject): Problem | undefined {
+  if (files === undefined) return undefined;
+  const { watching, absences } = watchersOf(state, row.id, files);
+  if (watching.length > 0) return undefined;
+  const node = hasOneWatcher(files) ? (files.node as NodeId) : undefined;
+  // A node that sleeps or roams is absent on purpose, and finds the files when it returns.
+  const absent = node && !state.sessionOfNode.has(node) ? joinedNode(state, node) : undefined;
+  if (absent?.asleep === true || absent?.roaming === true) return undefined;
+  const hasLeft = node !== undefined && isUnlisted(state, node);
+  return problem('unwatched', `${files.path} is not watched: ${absences[0]}`, hasLeft ? 0 : 4);
+}
+
+function badSignatures({ state, row, on, quoted }: Subject): Problem | undefined {
+  const secret = on.repository?.webhookSecret || on.webhook?.secret;
+  if (secret === undefined || (rejectionsOf(state, row.id)?.count ?? 0) < REJECTIONS_MAX)
+    return undefined;
+  return problem(
+    'bad-signatures',
+    `the last ${REJECTIONS_MAX} deliveries had a bad signature; give the sender the value of the secret ${secret} and deliver again, or run \`skein trigger dismiss ${quoted}\``,
+  );
+}
+
+/** The delay leaves another node time to encrypt a secret again after a key rotation. */
+function secretUnavailable({
+  state,
+  name: trigger,
+  row,
+  unreadableSecrets,
+}: Subject): Problem | undefined {
+  for (const [name, isRequired] of outlineOf(row).secrets) {
+    const count = state.tables.secrets.rows.get(name)?.length ?? 0;
+    if (count > 1 || (count === 0 && isRequired))
+      return problem('secret-unavailable', describeUnusable({ name, count }), 1);
+    if (isWithheld(state, name, trustedName(state, trigger, row)))
+      return problem('secret-unavailable', describeLimit(state, name), 1);
+    if (!unreadableSecrets.has(name)) continue;
+    const message = `the secret ${name} is encrypted with another cluster key; start a node that had that key, or run \`skein secret set ${name}\``;
+    return problem('secret-unavailable', message, 1);
+  }
+  return undefined;
+}
+
+function overdue(subject: Subject): Problem | undefined {
+  const { state, row, on, wall } = subject;
+  if (on.expectMs === undefined) return undefined;
+  const { succeededAt = 0 } = progressOf(state, row.id);
+  const last = isTrusted(succeededAt, wall) ? succeededAt : 0;
+  if (wall - Math.max(last, subject.dismissedAt) <= on.expectMs) return undefined;
+  const found = last === 0 ? 'none is recorded' : `the last was at ${wallText(last)}`;
+  return problem(
+    'overdue',
+    `a success is expected every ${formatDuration(on.expectMs)}, but ${found}`,
+  );
+}

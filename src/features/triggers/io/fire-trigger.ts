@@ -1,0 +1,98 @@
+/** Fires a trigger for an occasion that a node received: a delivery, a file or a user's request. */
+import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import type {
+  FireAnswer,
+  FireRequest,
+  NodeApi,
+  TriggerApi,
+  TriggerView,
+} from '../../../runtime/api.ts';
+import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
+import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
+import { recompile, type Changes } from './recompile.ts';
+
+/** How often an occasion is compiled again because the trigger was updated meanwhile. */
+const RETRIES_MAX = 2;
+
+interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'> {
+  /** The version of the trigger that the user has seen. By default, the current one runs. */
+  readonly expectedVersion?: string | undefined;
+}
+
+interface Occasional extends Omit<Changes, 'fetch'>, Pick<RunSpec, 'job'> {
+  /** Reads the credentials for a remote `source`. */
+  readonly secretOf?: SecretReader | undefined;
+}
+
+export function triggersOf({ triggers }: NodeApi): TriggerApi {
+  if (triggers !== undefined) return triggers;
+  throw new SkeinError('REQUEST_INVALID', 'This node does not provide triggers', { status: 501 });
+}
+
+/**
+ * Returns a trigger whose `spec` is a real pipeline.
+ * @throws SkeinError REQUEST_INVALID if it follows a repository, and so has only a stand-in.
+ */
+export function withStoredPipeline(trigger: TriggerView): TriggerView {
+  const { repository } = trigger.on;
+  if (repository === undefined) return trigger;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `The trigger ${trigger.name} stores no pipeline: it runs ${repository.file} of each commit in ${repository.url}`,
+    { status: 409, hint: 'To change its settings, run `skein trigger add --repo` again.' },
+  );
+}
+
+/**
+ * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
+ * something or the registered run has placeholders or files on a share.
+ * @throws SkeinError TRIGGER_CHANGED if the trigger does not have `expectedVersion`, and as
+ * `recompile` does
+ */
+export async function fireTrigger(
+  triggers: TriggerApi,
+  blobs: NodeBlobs,
+  first: TriggerView,
+  { expectedVersion, ...request }: Request,
+  { secretOf, ...changes }: Occasional = {},
+): Promise<FireAnswer> {
+  for (let trigger = first, retries = 0; ; retries++) {
+    const { name, id, version, spec, placeholders = [] } = withStoredPipeline(trigger);
+    if (version !== (expectedVersion ?? version))
+      return earlierAnswer(triggers, {
+        ...request,
+        trigger: { name, id },
+        version: expectedVersion!,
+      });
+    const isChanged =
+      placeholders.length > 0 || usesShares(spec) || Object.keys(changes.params ?? {}).length > 0;
+    const { job } = changes;
+    const fetch: Changes['fetch'] = async ({ secret }) => ({
+      credentials:
+        secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
+    });
+    const run = isChanged ? await recompile(trigger, { ...changes, fetch }, blobs) : spec;
+    const answer = await triggers.fire({
+      ...request,
+      trigger: { name, id },
+      version,
+      ...(job === undefined ? isChanged && { spec: run } : { spec: { ...run, job } }),
+    });
+    if (answer.outcome !== 'skipped' || answer.reason !== 'changed' || retries === RETRIES_MAX)
+      return answer;
+    trigger = await triggers.get(id);
+  }
+}
+
+/**
+ * Handles a request for an earlier version. It starts nothing, but if it was sent before the update
+ * too, the cluster answers with the run that it started then.
+ */
+async function earlierAnswer(triggers: TriggerApi, request: FireRequest): Promise<FireAnswer> {
+  const detail = `trigger ${request.trigger.name} was changed in the meantime`;
+  const answer = await triggers.fire({ ...request, withheld: { reason: 'failed', detail } });
+  if (answer.outcome === 'skipped') throw new SkeinError('TRIGGER_CHANGED', detail);
+  return answer;
+}

@@ -1,0 +1,127 @@
+/** Answers the queries `triggers` and `trigger`. */
+import { parseRunId } from '../../../core/cell/spec/run-id.ts';
+import { findRun } from '../../../core/cell/state/accessors.ts';
+import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import { isBackfilled, occasionKey, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
+import type { Row } from '../../../core/cell/tables/table.ts';
+import { decodeValue } from '../../../core/cell/tables/values.ts';
+import { progressOf } from '../core/occasions/progress.ts';
+import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import type { RunId } from '../../../core/lib/ids.ts';
+import type { Occasion, SkipReason } from '../../../records/automation/trigger.ts';
+import type {
+  TriggerOccasion,
+  TriggerSummary,
+  TriggerView,
+} from '../../../runtime/api/triggers.ts';
+import { repositoryView } from '../../repositories/runtime/views.ts';
+import { problemView } from './problem-views.ts';
+import { watchView } from './watch-queries.ts';
+
+/**
+ * Says why an occasion started no run.
+ * @param detail The ID of the unfinished run for `overlap`, the limit for `full`, or a message.
+ */
+export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: string): string {
+  switch (reason) {
+    case 'overlap':
+      return `run ${parseRunId(detail).short} had not finished`;
+    case 'late':
+      return 'too late: only the last missed time fires, and only within the catch-up window';
+    case 'paused':
+      return 'the trigger was paused';
+    case 'elsewhere':
+      return 'left to the other side of a partition';
+    case 'duplicate':
+      return 'left to an equal trigger with the same name';
+    case 'full':
+      return `the trigger had reached its limit of ${detail} unfinished runs`;
+    case 'refused':
+      return `the run was refused: ${detail}`;
+    case 'fetching':
+      return `no run yet: ${detail}; if that node has stopped since, deliver it again`;
+    case 'failed':
+    case 'ignored':
+      return detail;
+    case 'changed':
+      return 'the trigger was edited in the meantime';
+    case 'removed':
+      return 'the trigger was removed';
+  }
+}
+
+export function listTriggers(state: CellState): TriggerSummary[] {
+  const { rows } = state.tables.triggers;
+  const live = liveRuns(state);
+  return [...rows.keys()]
+    .sort()
+    .flatMap((name) => rows.get(name)!.map((row) => summaryOf(state, name, row, live)));
+}
+
+/** Returns the triggers with a name, or else the one with this ID. */
+export function findTriggers(state: CellState, wanted: string): TriggerView[] {
+  const { rows } = state.tables.triggers;
+  const found =
+    rows.get(wanted)?.map((row) => ({ name: wanted, row })) ??
+    [...rows].flatMap(([name, all]) =>
+      all.filter(({ id }) => id === wanted).map((row) => ({ name, row })),
+    );
+  const live = liveRuns(state);
+  return found.map(({ name, row }) => ({
+    ...summaryOf(state, name, row, live),
+    spec: decodeStoredRun(triggerValueOf(row.versions[0]).spec)!,
+    history: progressOf(state, row.id).history.map((entry) => occasionView(state, row, entry)),
+  }));
+}
+
+type LiveRuns = ReadonlyMap<string, readonly { readonly runId: RunId }[]>;
+
+function liveRuns({ runs }: CellState): LiveRuns {
+  return Map.groupBy(
+    [...runs.values()].filter((run) => !isRunFinal(run.phase) && !isBackfilled(run)),
+    triggerIdOf,
+  );
+}
+
+function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): TriggerSummary {
+  const [version, ...conflicts] = row.versions;
+  const { spec: _spec, ...value } = triggerValueOf(version);
+  const { firedUpTo, history, succeededAt } = progressOf(state, row.id);
+  const pause = state.tables.triggerPauses.rows.get(row.id)?.[0];
+  const view = (entry: Occasion | undefined): TriggerOccasion | null =>
+    entry === undefined ? null : occasionView(state, row, entry);
+  return {
+    ...value,
+    name,
+    id: row.id,
+    version: version.id,
+    createdAt: row.at,
+    paused: pause
+      ? { ...decodeValue('triggerPauses', pause.versions[0].value)!, at: pause.at }
+      : null,
+    conflicts: conflicts.map((one) => ({ version: one.id, by: triggerValueOf(one).by })),
+    sameName: state.tables.triggers.rows.get(name)!.flatMap(({ id }) => (id === row.id ? [] : id)),
+    firedUpTo,
+    lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
+    last: view(history[0]),
+    ...(succeededAt !== undefined && { succeededAt }),
+    liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
+    ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
+    ...(value.on.repository && { repository: repositoryView(state, row) }),
+    ...problemView(state, row.id),
+  };
+}
+
+function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccasion {
+  const { kind, id, outcome, run, detail, ending } = entry;
+  if (outcome !== 'fired') return { ...entry, message: skipMessage(outcome, run || detail) };
+  // If two cells made duplicate runs, the request key points to the one that continued.
+  const kept = state.requests.get(occasionKey(row.id, kind, id));
+  const runId = kept?.runId ?? run;
+  const found = findRun(state, runId);
+  // A recorded result also says that a run was replaced, and covers its duplicates.
+  const result =
+    found === undefined || isRunFinal(found.phase) ? (ending?.result ?? found?.phase) : found.phase;
+  return { ...entry, run: runId, message: '', ...(result && { result }) };
+}
