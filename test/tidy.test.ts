@@ -170,7 +170,7 @@ test('only src/terminal writes to the standard streams', () => {
     'src/executor/drivers/function/host.ts',
     'src/executor/supervisor/supervisor.ts',
     'src/executor/workdir/isolation/helper-main.ts',
-    'src/io/shares/publisher/main.ts',
+    'src/features/shares/io/publisher/main.ts',
   ]);
   const files = sources.filter(
     ({ file }) => /^(?:src|sim)\/(?!terminal\/|web\/)/.test(file) && !exempt.has(file),

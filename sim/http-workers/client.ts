@@ -12,7 +12,7 @@ import type {
   ProgressReply,
   ResultReply,
   WorkerRegistration,
-} from '../../src/runtime/http-workers/api.ts';
+} from '../../src/features/http-workers/runtime/api.ts';
 import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';

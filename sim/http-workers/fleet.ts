@@ -4,7 +4,7 @@
  */
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { WORKER_SILENCE_MS_MIN } from '../../src/records/http-workers.ts';
-import type { WorkerRegistration } from '../../src/runtime/http-workers/api.ts';
+import type { WorkerRegistration } from '../../src/features/http-workers/runtime/api.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { MEMORY_VARIABLE } from '../workload/behaviour.ts';

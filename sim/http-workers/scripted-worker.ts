@@ -2,7 +2,11 @@
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { SkeinError } from '../../src/errors.ts';
 import { WORKER_SILENCE_MS_MIN } from '../../src/records/http-workers.ts';
-import type { Claim, Done, WorkerRegistration } from '../../src/runtime/http-workers/api.ts';
+import type {
+  Claim,
+  Done,
+  WorkerRegistration,
+} from '../../src/features/http-workers/runtime/api.ts';
 import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scene } from '../scenarios/scene.ts';

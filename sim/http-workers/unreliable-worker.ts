@@ -3,7 +3,7 @@
  * forgets claims, and goes silent only to return with late results.
  */
 import type { SkeinError } from '../../src/errors.ts';
-import type { Claim, Done } from '../../src/runtime/http-workers/api.ts';
+import type { Claim, Done } from '../../src/features/http-workers/runtime/api.ts';
 import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';

@@ -20,7 +20,7 @@ import { cacheOperations } from './routes/caches.ts';
 import { clusterOperations } from './routes/cluster.ts';
 import { fileOperations } from './routes/files.ts';
 import { healthOperations } from './routes/health.ts';
-import { historyOperations } from './routes/history.ts';
+import { historyOperations } from '../features/history/http/routes.ts';
 import { keyOperations } from './routes/key.ts';
 import { linkOperations } from './routes/links.ts';
 import { logOperations } from './routes/logs.ts';
@@ -35,11 +35,11 @@ import { specOperations } from './routes/spec.ts';
 import { submitOperations } from './routes/submit.ts';
 import { tableOperations } from './routes/tables.ts';
 import { uploadOperations } from './routes/uploads.ts';
-import { claimFileOperations } from './workers/files.ts';
-import { workerOperations } from './workers/routes.ts';
+import { claimFileOperations } from '../features/http-workers/http/files.ts';
+import { workerOperations } from '../features/http-workers/http/routes.ts';
 import { acceptUnread, acceptUntypedJson } from './server/json-body.ts';
 import { inScope } from './server/operation.ts';
-import { shareOperations } from './routes/shares.ts';
+import { shareOperations } from '../features/shares/http/routes.ts';
 
 /** The OpenAPI document keeps this order, except that operations with a `scope` come last. */
 export const operations = [

@@ -1,5 +1,5 @@
 /** The ports and settings with which a node keeps working hours, sleeps and wakes other nodes. */
-import type { BacklogFacts, Hours, WakeAddress } from '../core/elastic/types.ts';
+import type { BacklogFacts, Hours, WakeAddress } from '../features/elastic/core/types.ts';
 
 /** Runs a user's command. `done` receives why it failed or timed out, or '' on success. */
 export type ScalingHook<Facts> = (facts: Facts, done: (problem: string) => void) => void;

@@ -24,7 +24,7 @@ import type { PinClient } from './pins/pin-client.ts';
 import type { ProgressBoard } from './progress/board.ts';
 import type { ToolSearches } from './worker/tool-searches.ts';
 import type { Worker } from './worker/worker.ts';
-import type { Elastic } from './elastic/elastic.ts';
+import type { Elastic } from '../features/elastic/runtime/elastic.ts';
 
 export interface InboxParts {
   readonly blobs: Blobs;

@@ -4,7 +4,7 @@ import { ClusterClient } from './client/cluster-client.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { ReceiversApi } from '../features/notifications/runtime/receivers-api.ts';
 import { clusterApi } from './resources/cluster.ts';
-import { historyApi } from './resources/history.ts';
+import { historyApi } from '../features/history/runtime/history-api.ts';
 import { nodesApi } from './resources/nodes.ts';
 import { queueApi } from './resources/queue.ts';
 import { retentionApi } from './resources/retention.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { DirectoryBlobStore } from '../../src/io/blobs/directory-store.ts';
 import { findEngine } from '../../src/io/containers/engine.ts';
-import { EngineImages } from '../../src/io/images/engine-images.ts';
+import { EngineImages } from '../../src/features/images/io/engine-images.ts';
 import { boxEngine, skipUnlessBox, testInBox } from './support/engine-box.ts';
 
 const APP = 'localhost/app:1';

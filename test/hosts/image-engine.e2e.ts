@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { DirectoryBlobStore } from '../../src/io/blobs/directory-store.ts';
 import { NEW } from '../../src/io/blobs/layout.ts';
-import { realImageEngine } from '../../src/io/images/image-engine.ts';
+import { realImageEngine } from '../../src/features/images/io/image-engine.ts';
 import {
   ImageError,
   type EngineDone,

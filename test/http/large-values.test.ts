@@ -5,7 +5,7 @@ import { outputOf } from '../../sim/workload/behaviour.ts';
 import { VALUE_BYTES_MAX } from '../../src/core/cell/spec/limits.ts';
 import { packsOfRun } from '../../src/core/cell/state/packs/refs.ts';
 import type { ModuleJson } from '../../src/http/views/runs.ts';
-import type { ClaimJson } from '../../src/http/workers/schemas.ts';
+import type { ClaimJson } from '../../src/features/http-workers/http/schemas.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { accessCluster, OWNER } from './access-cluster.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { HistoryRunJson } from '../../src/http/views/history.ts';
+import type { HistoryRunJson } from '../../src/features/history/http/views.ts';
 import { changedParams } from '../../src/web/history/changed-params.ts';
 import { figuresOf, GRID_ROWS_MAX, gridOf, trendOf } from '../../src/web/history/history-model.ts';
 

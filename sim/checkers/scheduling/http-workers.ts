@@ -24,7 +24,7 @@ import {
 import { Hasher } from '../../../src/core/lib/hash.ts';
 import type { CellId, Fence } from '../../../src/core/lib/ids.ts';
 import { holderOf, isWorkerHolder } from '../../../src/core/lib/worker-ids.ts';
-import type { Claim, WorkerRegistration } from '../../../src/runtime/http-workers/api.ts';
+import type { Claim, WorkerRegistration } from '../../../src/features/http-workers/runtime/api.ts';
 import type { Ledger } from '../../ledger.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 

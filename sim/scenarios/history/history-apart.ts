@@ -1,5 +1,5 @@
 /** Both sides of a partition store summaries, delete runs, and end one run differently. */
-import { segmentsOf } from '../../../src/core/cell/history/segments.ts';
+import { segmentsOf } from '../../../src/features/history/core/segments.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import { expire, briefRun, complete, demandHistory, demandPurged, readPage } from './script.ts';

@@ -2,7 +2,7 @@
  * Five nodes become idle together, and all but one go to sleep. Waiting work wakes as many as it
  * needs. When the packets are lost, the attempts are bounded and `--on-backlog` takes over.
  */
-import { WAKES_MAX } from '../../../src/core/elastic/wake.ts';
+import { WAKES_MAX } from '../../../src/features/elastic/core/wake.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import { addReceiver } from '../../workload/notifying.ts';

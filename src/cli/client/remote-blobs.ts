@@ -13,7 +13,7 @@ import type { Client } from './client.ts';
 import type { CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { cacheRoot } from '../../io/paths.ts';
-import { remoteShares } from './remote-shares.ts';
+import { remoteShares } from '../../features/shares/cli/remote-shares.ts';
 
 /** Polls until the node has fetched the whole blob, and reports the progress through `say`. */
 export async function waitForBlob(

@@ -3,7 +3,7 @@ import { formatCount } from '../../core/text/count.ts';
 import { shortSpan } from '../../core/text/duration.ts';
 import { shortSize, sizeText } from '../../core/text/size.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
-import type { WorkerJson } from '../../http/workers/schemas.ts';
+import type { WorkerJson } from '../../features/http-workers/http/schemas.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { nodeLabel, oneLine, painter, pausedText, nodeConditionText } from '../output/format.ts';

@@ -29,7 +29,7 @@ import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
 import { peerChecks } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
-import { shareChecks } from './share-checks.ts';
+import { shareChecks } from '../../features/shares/cli/share-checks.ts';
 
 export interface ExamineInit {
   /** The multiaddrs of the peers to check. If it is empty, the known peers are checked. */

@@ -6,7 +6,7 @@
 import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
-import { historyRules } from './history/rules.ts';
+import { historyRules } from '../../features/history/core/rules.ts';
 import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
 import { alert } from '../../features/notifications/core/causes.ts';
@@ -51,7 +51,11 @@ import { reportWatcher } from '../../features/triggers/core/watchers.ts';
 import { writeTrigger } from '../../features/triggers/core/write.ts';
 import { advanceWaits } from './answers/advance.ts';
 import { answer } from './answers/answers.ts';
-import { workerClaim, workerLog, workerReturn } from './worker-claims.ts';
+import {
+  workerClaim,
+  workerLog,
+  workerReturn,
+} from '../../features/http-workers/core/worker-claims.ts';
 import { pack, unpack, packLost } from './packs/commands.ts';
 import { commandPart } from './packs/parts.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';

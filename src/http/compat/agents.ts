@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { CPU_PER_MODULE_MAX, MEMORY_BYTES_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
-import type { WorkerView } from '../../runtime/http-workers/api.ts';
+import type { WorkerView } from '../../features/http-workers/runtime/api.ts';
 import { count, timeText } from '../views/common.ts';
 import { JOB_TYPE, jobIdOf, objectOf } from './job-views.ts';
 import { operation } from '../server/operation.ts';

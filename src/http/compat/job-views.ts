@@ -5,9 +5,9 @@ import { JOB_PARAMETERS_LENGTH_MAX } from '../../records/automation/trigger-limi
 import { isRecord } from '../../records/json.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { RunSummary } from '../../runtime/api.ts';
-import type { Claim, ClaimSummary } from '../../runtime/http-workers/api.ts';
+import type { Claim, ClaimSummary } from '../../features/http-workers/runtime/api.ts';
 import { count, timeText, values } from '../views/common.ts';
-import { parsedOrNull } from '../../runtime/http-workers/views.ts';
+import { parsedOrNull } from '../../features/http-workers/runtime/views.ts';
 
 /**
  * The type of work and the module name of every job. Agents take only this type, because they would

@@ -11,8 +11,8 @@ import type { SubmitOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../features/triggers/io/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
 import { count } from '../views/common.ts';
-import { describeClaim } from '../workers/claim.ts';
-import { storeOutputs } from '../workers/outputs.ts';
+import { describeClaim } from '../../features/http-workers/http/claim.ts';
+import { storeOutputs } from '../../features/http-workers/http/outputs.ts';
 import { STRONG } from './context.ts';
 import {
   JOB_TYPE,

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { WORKER_ENTRIES_MAX, WORKER_NAME, WORKER_SLOTS_MAX } from '../../records/http-workers.ts';
 import { CPU_PER_MODULE_MAX, MEMORY_BYTES_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeView } from '../../runtime/api.ts';
-import type { WorkerRegistration, WorkerView } from '../../runtime/http-workers/api.ts';
+import type { WorkerRegistration, WorkerView } from '../../features/http-workers/runtime/api.ts';
 import { count } from '../views/common.ts';
 import { objectOf } from './job-views.ts';
 

@@ -41,7 +41,7 @@ import { runPhase, status } from '../views/runs.ts';
 import { bundleHashOf } from '../../records/actions.ts';
 import { stepsAction } from '../../records/steps.ts';
 import { workerAction } from '../../records/http-workers.ts';
-import { gitFilterShape } from '../views/history.ts';
+import { gitFilterShape } from '../../features/history/http/views.ts';
 
 // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
 const printable = /^[^\u0000-\u001f\u007f]*$/;

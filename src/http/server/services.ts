@@ -14,7 +14,7 @@ import type { Sessions } from '../auth/sessions.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { CompileText } from '../../io/submissions/compile-text.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
-import type { HttpWorkersApi } from '../../runtime/http-workers/api.ts';
+import type { HttpWorkersApi } from '../../features/http-workers/runtime/api.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { RotateOptions } from '../../io/key/rotation.ts';
 import type { LinkRequest, LinkResult } from '../../io/libp2p/bench/messages.ts';
@@ -24,11 +24,11 @@ import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { RunStreams } from '../streams/run-streams.ts';
 import type { KeyJson, RotationJson } from '../views/key.ts';
 import type { PipelineCheckJson } from '../views/pipelines.ts';
-import type { CallerApi } from '../workers/caller-api.ts';
-import type { KnownClaims } from '../workers/known-claims.ts';
-import type { OpenPolls } from '../workers/polls.ts';
+import type { CallerApi } from '../../features/http-workers/http/caller-api.ts';
+import type { KnownClaims } from '../../features/http-workers/http/known-claims.ts';
+import type { OpenPolls } from '../../features/http-workers/http/polls.ts';
 import type { SubmissionBodies } from './submission-bodies.ts';
-import type { ClusterShares } from '../../io/shares/cluster-shares.ts';
+import type { ClusterShares } from '../../features/shares/io/cluster-shares.ts';
 
 /** @param body May be transferred to another thread, so the caller must not use it afterwards. */
 type CheckPipeline = (

@@ -1,6 +1,6 @@
 /** Streams a backup from a running node: its copy of the state, then the files that it refers to. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { segmentsOf, type HistorySegment } from '../../core/cell/history/segments.ts';
+import { segmentsOf, type HistorySegment } from '../../features/history/core/segments.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';

@@ -14,7 +14,7 @@ import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
-import { isSegment, wasSegment } from '../../core/cell/history/segments.ts';
+import { isSegment, wasSegment } from '../../features/history/core/segments.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
 import { retainsLogs } from '../../core/cell/retention/series.ts';
 

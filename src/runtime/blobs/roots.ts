@@ -16,7 +16,7 @@ import {
   submittedWith,
   type BlobRoot,
 } from '../../core/cell/state/blob-refs.ts';
-import { segmentsOf } from '../../core/cell/history/segments.ts';
+import { segmentsOf } from '../../features/history/core/segments.ts';
 import { lastsWithRun } from './retained.ts';
 
 /** The pseudo run number that owns the blobs of all triggers. */

@@ -10,7 +10,7 @@ import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Config } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
-import { WorkerDesk } from '../http-workers/desk.ts';
+import { WorkerDesk } from '../../features/http-workers/runtime/desk.ts';
 import type { Discovery } from './discovery.ts';
 
 /** What a cut-off member knows. A cell that it founds starts from the same state. */

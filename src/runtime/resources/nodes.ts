@@ -9,7 +9,7 @@ import { clusterStatus } from '../client/views/cluster-status.ts';
 import { isOffline } from '../client/views/health-view.ts';
 import { nodeViews } from '../client/views/node-views.ts';
 import { writeId } from '../client/write-ids.ts';
-import { requestWake } from '../elastic/wake-request.ts';
+import { requestWake } from '../../features/elastic/runtime/wake-request.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
 export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {

@@ -14,7 +14,7 @@ import {
 import { writeId } from '../client/write-ids.ts';
 import { checkedAnswer } from '../waits/answer-request.ts';
 import type { RecordedAnswer } from '../waits/api.ts';
-import { findExpiredRun } from './history.ts';
+import { findExpiredRun } from '../../features/history/runtime/history-api.ts';
 
 type RemoveOptions = Parameters<NodeApi['remove']>[1];
 

@@ -1,6 +1,6 @@
 /** Plots the duration of each run against its start. A line joins the runs that succeeded. */
 import { shortDuration } from '../../core/text/duration.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { nodeNow } from '../api/api.ts';
 import { elapsedMs } from '../overview/run-facts.ts';
 import { go } from '../route.ts';

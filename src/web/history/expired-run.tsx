@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { elapsedMs, failureText } from '../overview/run-facts.ts';

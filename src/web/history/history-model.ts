@@ -1,5 +1,5 @@
 /** Derives the grid, the figures and the duration chart of a pipeline from its runs' summaries. */
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { elapsedMs } from '../overview/run-facts.ts';
 
 export type ModuleResult = HistoryRunJson['moduleList'][number];

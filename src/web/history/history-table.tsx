@@ -1,6 +1,6 @@
 /** The filters and the table for summaries of runs, which include expired runs. */
 import { groupedCount } from '../../core/text/count.ts';
-import type { HistoryJson, HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryJson, HistoryRunJson } from '../../features/history/http/views.ts';
 import type { ComponentChildren } from 'preact';
 import { now } from '../api/cluster.ts';
 import type { Loaded } from '../api/use-query.ts';

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { grouped } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { nodeNow } from '../api/api.ts';
 import { elapsedMs } from '../overview/run-facts.ts';
 import { follow } from '../route.ts';

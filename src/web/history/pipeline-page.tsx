@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
 import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { now } from '../api/cluster.ts';
 import { query } from '../route.ts';
 import { TriggerProblems } from '../schedules/trigger-problems.tsx';

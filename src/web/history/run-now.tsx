@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { ApiError, errorText, get } from '../api/api.ts';
 import type { Submission } from '../api/submit.ts';
 import { useLoaded, useQuery } from '../api/use-query.ts';

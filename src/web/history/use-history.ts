@@ -1,6 +1,6 @@
 /** Hooks that load the summaries of runs, and the triggers of a pipeline. */
 import type { TriggerJson } from '../../features/triggers/http/trigger-views.ts';
-import type { HistoryJson } from '../../http/views/history.ts';
+import type { HistoryJson } from '../../features/history/http/views.ts';
 import { get, nodeNow, nonEmpty, type Fields } from '../api/api.ts';
 import { useLoaded, type Loaded } from '../api/use-query.ts';
 import { PAGE_SIZE } from '../overview/run-table-parts.tsx';

@@ -1,6 +1,6 @@
 /** The programs that claim modules over HTTP. Nothing is shown if none is registered. */
 import { groupedCount } from '../../core/text/count.ts';
-import type { WorkerJson } from '../../http/workers/schemas.ts';
+import type { WorkerJson } from '../../features/http-workers/http/schemas.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { change } from '../api/writes.tsx';

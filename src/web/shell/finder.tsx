@@ -6,7 +6,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
-import type { HistoryRunJson } from '../../http/views/history.ts';
+import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { get } from '../api/api.ts';
 import { nodes, now, runs } from '../api/cluster.ts';

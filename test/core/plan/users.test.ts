@@ -7,7 +7,7 @@ import type { Command } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { userOf } from '../../../src/core/cell/state/users/user.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
-import { demandsOf } from '../../../src/core/elastic/demands.ts';
+import { demandsOf } from '../../../src/features/elastic/core/demands.ts';
 import { explain } from '../../../src/core/plan/explain/explain.ts';
 import type { Actor } from '../../../src/records/access.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';

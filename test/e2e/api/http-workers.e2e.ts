@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
-import type { ClaimJson, WorkerJson } from '../../../src/http/workers/schemas.ts';
+import type { ClaimJson, WorkerJson } from '../../../src/features/http-workers/http/schemas.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';

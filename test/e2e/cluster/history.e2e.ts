@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RUN_AGE_MIN_MS } from '../../../src/records/limits.ts';
-import type { HistoryJson } from '../../../src/http/views/history.ts';
+import type { HistoryJson } from '../../../src/features/history/http/views.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
 import { runCli } from '../support/cli.ts';
 import { clockScript } from '../support/clock-script.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { spawnSync } from 'node:child_process';
 import { Client } from '../../../src/cli/client/client.ts';
-import { remoteShares } from '../../../src/cli/client/remote-shares.ts';
+import { remoteShares } from '../../../src/features/shares/cli/remote-shares.ts';
 import { SUBMISSION_INLINE_BYTES_MAX } from '../../../src/io/submissions/limits.ts';
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';

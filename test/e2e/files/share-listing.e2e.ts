@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '../../../src/cli/client/client.ts';
-import { remoteShares } from '../../../src/cli/client/remote-shares.ts';
+import { remoteShares } from '../../../src/features/shares/cli/remote-shares.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 

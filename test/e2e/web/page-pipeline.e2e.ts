@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Page } from 'playwright-core';
 import type { TriggerJson } from '../../../src/features/triggers/http/trigger-views.ts';
-import type { HistoryJson } from '../../../src/http/views/history.ts';
+import type { HistoryJson } from '../../../src/features/history/http/views.ts';
 import type { AcceptedJson, RunJson } from '../../../src/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';
 import { runCli } from '../support/cli.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
-import { cidOfText } from '../../../src/io/shares/reader/text-cid.ts';
+import { cidOfText } from '../../../src/features/shares/io/reader/text-cid.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { findParamFiles, paramNotices } from '../../../src/pipeline/files/submit-files.ts';
 import type { BlobPlace, ShareAccess } from '../../../src/pipeline/files/param-files.ts';

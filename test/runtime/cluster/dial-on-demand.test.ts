@@ -5,7 +5,7 @@ import { nodeId } from '../../../src/core/lib/ids.ts';
 import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
 import type { NodeView } from '../../../src/runtime/api.ts';
 import { FULL_MESH } from '../../../src/runtime/cluster/connections.ts';
-import { requestWake } from '../../../src/runtime/elastic/wake-request.ts';
+import { requestWake } from '../../../src/features/elastic/runtime/wake-request.ts';
 import { LogRequests } from '../../../src/runtime/logs/requests.ts';
 import { FakeContext } from '../fake-context.ts';
 

@@ -6,7 +6,7 @@ import { chain } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';
-import type { Done, HttpWorkersApi } from '../../../src/runtime/http-workers/api.ts';
+import type { Done, HttpWorkersApi } from '../../../src/features/http-workers/runtime/api.ts';
 import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 

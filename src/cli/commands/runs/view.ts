@@ -17,8 +17,8 @@ import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { defineCommand, type Session } from '../../command.ts';
 import { readOptions } from '../../options.ts';
-import { findExpiredRun, gapLines } from '../../client/history.ts';
-import { describeExpired } from './history.ts';
+import { findExpiredRun, gapLines } from '../../../features/history/cli/client.ts';
+import { describeExpired } from '../../../features/history/cli/history.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;

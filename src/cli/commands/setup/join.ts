@@ -1,6 +1,6 @@
 /** `skein join`: checks an invitation against the cluster and saves it for later starts. */
 import { SkeinError, isSkeinError } from '../../../errors.ts';
-import { hasBattery } from '../../../io/elastic/power-source.ts';
+import { hasBattery } from '../../../features/elastic/io/power-source.ts';
 import { loadClusterKey } from '../../../io/key/cluster-key.ts';
 import { saveClusterKey, type SavedKey } from '../../../io/key/save-key.ts';
 import { programName } from '../../../io/program-name.ts';

@@ -7,7 +7,11 @@ import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { mergeHistory, noteMovedRun, noteReturnedRun } from '../history/rules.ts';
+import {
+  mergeHistory,
+  noteMovedRun,
+  noteReturnedRun,
+} from '../../../features/history/core/rules.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';

@@ -4,7 +4,7 @@
  * copy has its own retention.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { historyKeysOf, isDeleted } from '../history/deletions.ts';
+import { historyKeysOf, isDeleted } from '../../../features/history/core/deletions.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { pauseOnce } from '../rules/pause.ts';
 import { FAILURE_STAGE } from '../state/requests/facts.ts';

@@ -14,7 +14,7 @@ import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../s
 import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
-import { workerOf } from '../workers/registrations.ts';
+import { workerOf } from '../../../features/http-workers/core/registrations.ts';
 
 /**
  * How long a module that was running during a merge stays reserved, so that its node can open a

@@ -15,7 +15,7 @@ import { addTombstones, type Tombstone } from '../state/tombstones.ts';
 import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
-import { deleteSummaryOf } from '../history/deletions.ts';
+import { deleteSummaryOf } from '../../../features/history/core/deletions.ts';
 import { weightOf } from '../retention/load.ts';
 
 /** Removes finished runs. Live and unknown runs are ignored, and so are those kept in the meantime. */

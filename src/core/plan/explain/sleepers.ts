@@ -3,7 +3,7 @@ import type { Sleeper } from '../../../records/automation/elastic.ts';
 import { lacking, type Requirement } from '../../cell/spec/matching.ts';
 import type { CellState } from '../../cell/state/state.ts';
 import { allSleepers } from '../../cell/tables/sleepers.ts';
-import { wakeObstacle, WAKES_MAX } from '../../elastic/wake.ts';
+import { wakeObstacle, WAKES_MAX } from '../../../features/elastic/core/wake.ts';
 import { formatList } from '../../text/list.ts';
 import type { NodeAssessment } from './nodes.ts';
 

@@ -9,7 +9,7 @@ import {
   takesType,
   workerHasRoom,
   workerLacks,
-} from '../../cell/workers/registrations.ts';
+} from '../../../features/http-workers/core/registrations.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { formatList } from '../../text/list.ts';
 import type { Reason } from './reason-code.ts';

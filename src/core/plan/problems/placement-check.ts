@@ -10,7 +10,7 @@ import {
   type RunRecord,
 } from '../../cell/state/state.ts';
 import { allSleepers } from '../../cell/tables/sleepers.ts';
-import { WAKES_MAX } from '../../elastic/wake.ts';
+import { WAKES_MAX } from '../../../features/elastic/core/wake.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';

@@ -17,7 +17,7 @@ import type { NodeRuntime } from '../../../../runtime/node-runtime.ts';
 import type { WatchedTrigger } from '../../runtime/watch-queries.ts';
 import { recompile } from '../recompile.ts';
 import type { NodeBlobs } from '../../../../io/blobs/node-blobs.ts';
-import type { LocalShares } from '../../../../io/shares/local-shares.ts';
+import type { LocalShares } from '../../../shares/io/local-shares.ts';
 import { DirectoryWatch } from './directory-watch.ts';
 import { KnownVersions, pruneVersions, type ShareVersion } from './known-versions.ts';
 import { ScannerLink, type OpenDirectory } from './scanner-link.ts';

@@ -1,0 +1,82 @@
+/** Counts the modules that would start at once if a suitable node had capacity. */
+import { DEMANDS_SENT_MAX, type BacklogFacts } from '../../../records/automation/elastic.ts';
+import type { Json } from '../../../records/json.ts';
+import { isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
+import { MILLI, type Requirement } from '../../../core/cell/spec/matching.ts';
+import { admissionProblem, runProblem } from '../../../core/cell/state/admission.ts';
+import { limitIsFull, limitsOf } from '../../../core/cell/state/permits.ts';
+import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import { addMilliCpu, chargeOf, isOverSlotLimit } from '../../../core/cell/state/users/slots.ts';
+import { waitsForInputs } from '../../../core/plan/absent-inputs.ts';
+
+/** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
+const MODULES_EXAMINED_MAX = 200_000;
+
+export interface Demand {
+  readonly requirement: Requirement;
+  readonly count: number;
+}
+
+/**
+ * Groups the ready modules by requirement. A module that waits for a pause, a limit, a retry or its
+ * inputs is left out, and so is one that the modules counted before it would block by a limit.
+ * Modules for HTTP workers are left out too, because no node runs them.
+ * @param now The time on the log's clock.
+ */
+export function demandsOf(state: CellState, now: number): Demand[] {
+  const demands = new Map<string, { requirement: Requirement; count: number }>();
+  const permits = new Map<string, number>();
+  const milliCpuByUser = new Map<string, number>();
+  let left = MODULES_EXAMINED_MAX;
+  for (const run of state.runs.values()) {
+    if (isRunFinal(run.phase) || countOf(run, 'ready') === 0) continue;
+    if (runProblem(state, run) !== '') continue;
+    let counted = 0;
+    for (const module of run.modules) {
+      if (module.phase !== 'ready' || module.notBefore > now) continue;
+      if (module.requirement.workerType !== '') continue;
+      if (left-- <= 0) return [...demands.values()];
+      if (admissionProblem(state, module) !== '' || waitsForInputs(state, module, now)) continue;
+      if (isOverSlotLimit(state, module, milliCpuByUser.get(run.user))) continue;
+      const limits = limitsOf(module);
+      if (limits.some((limit) => limitIsFull(state, limit, permits.get(limit.key)))) continue;
+      for (const { key } of limits) permits.set(key, (permits.get(key) ?? 0) + 1);
+      const { requirement } = module;
+      addMilliCpu(milliCpuByUser, run.user, chargeOf(run, requirement));
+      const demand = demands.get(requirement.key) ?? { requirement, count: 0 };
+      demands.set(requirement.key, demand);
+      demand.count++;
+      if (runProblem(state, run, ++counted) !== '') break;
+    }
+  }
+  return [...demands.values()];
+}
+
+/** Describes a backlog for the `--on-backlog` command, with the largest groups first. */
+export function factsOf(demands: readonly Demand[], waitedMs: number): BacklogFacts {
+  const milliCpu = demands.reduce((sum, one) => sum + one.count * one.requirement.milliCpu, 0);
+  return {
+    modules: demands.reduce((sum, { count }) => sum + count, 0),
+    cpu: milliCpu / MILLI,
+    waitedSeconds: Math.floor(waitedMs / 1000),
+    demands: demands
+      .toSorted((a, b) => b.count - a.count)
+      .slice(0, DEMANDS_SENT_MAX)
+      .map(described),
+  };
+}
+
+function described({ count, requirement: { requires, memory } }: Demand): Json {
+  const { cpu, labels, os, arch, gpu, tools } = requires;
+  return {
+    modules: count,
+    cpu,
+    memory,
+    gpus: gpu?.count ?? 0,
+    gpuMemory: gpu?.memory ?? 0,
+    labels: [...labels],
+    os: [...os],
+    arch: [...arch],
+    tools: Object.fromEntries(Object.entries(tools).filter(([name]) => !isOwnTool(name))),
+  };
+}

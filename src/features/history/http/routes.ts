@@ -1,0 +1,37 @@
+/** The route to search the history of runs. */
+import { declaredFields } from '../../../api/view.ts';
+import type { HistoryPlace } from '../../../runtime/api/history.ts';
+import { operation } from '../../../http/server/operation.ts';
+import { notImplemented } from '../../../http/server/problem.ts';
+import { historyQuerySchema, historyRunSchema, historySchema } from './views.ts';
+
+export const historyOperations = [
+  operation('GET /api/v1/history', {
+    summary: 'Search the summaries of all runs, newest first',
+    role: 'viewer',
+    description:
+      'Covers unfinished, retained and expired runs. A page of large summaries may have fewer runs than `limit`, so continue until `nextCursor` is null.',
+    query: historyQuerySchema,
+    answer: historySchema,
+    async handle({ api }, { query: { cursor, since, until, consistency = 'local', ...filter } }) {
+      if (api.history === undefined) throw notImplemented('This node does not keep a history');
+      const query = {
+        ...filter,
+        since: since === undefined ? undefined : Date.parse(since),
+        until: until === undefined ? undefined : Date.parse(until),
+        after: cursor === undefined ? undefined : placeOf(cursor),
+      };
+      const { runs, next, gaps } = await api.history(query, { consistency });
+      return {
+        runs: runs.map((run) => declaredFields(historyRunSchema, run)),
+        nextCursor: next && `${next.submittedAt}-${next.keys[0]}`,
+        gaps,
+      };
+    },
+  }),
+];
+
+function placeOf(cursor: string): HistoryPlace {
+  const [time, ...keys] = cursor.split('-');
+  return { submittedAt: Number(time), keys };
+}

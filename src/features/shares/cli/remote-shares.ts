@@ -1,0 +1,29 @@
+/** Looks at shares through the node that a client is connected to. */
+import { randomUUID } from 'node:crypto';
+import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
+import { isSkeinError } from '../../../errors.ts';
+import type { Question } from '../io/questions.ts';
+import { shareAccess, type ShareResults } from '../io/share-access.ts';
+import type { ShareAccess } from '../../../pipeline/files/param-files.ts';
+import type { Client } from '../../../cli/client/client.ts';
+
+export function remoteShares(client: Client): ShareAccess {
+  const ask = async (question: Question): Promise<ShareResults> => {
+    const input = { body: { ...question, id: randomUUID() }, isRepeatable: true };
+    for (;;) {
+      const { results } = await client
+        .call('POST /api/v1/shares:list', input)
+        .catch(explainOlderNode);
+      if (results !== undefined) return results as ShareResults;
+    }
+  };
+  return shareAccess(ask, async (cid) => {
+    const content = await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`);
+    return Buffer.concat((await content.toArray()) as Uint8Array[]);
+  });
+}
+
+function explainOlderNode(error: unknown): never {
+  const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
+  throw lacksRoute ? needsNewer('a file on a share') : error;
+}

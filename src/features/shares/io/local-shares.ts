@@ -1,0 +1,75 @@
+/** The shares of this node. Each has its own reader process, so that one cannot block another. */
+import type { ModuleUser } from '../../../executor/shared/confinement.ts';
+import type { Shares, StampRequest, Stamps } from '../../../ports/shares.ts';
+import { byShare } from './by-share.ts';
+import { SHARE_CHECK_MS } from './limits.ts';
+import type { ReaderRequest, ReaderResults, ShareHealth } from './messages.ts';
+import { ReaderLink, unavailable } from './reader-link.ts';
+
+export class LocalShares implements Shares {
+  /** Called when the health of a share changes, before any request fails because of it. */
+  onChange: (() => void) | undefined;
+  readonly #links = new Map<string, ReaderLink>();
+
+  /** @param user The module user. Only files that a module could find are then listed. */
+  start(
+    directories: Readonly<Record<string, string>>,
+    user?: ModuleUser,
+    checkMs = SHARE_CHECK_MS,
+  ): void {
+    const changed = (): void => this.onChange?.();
+    for (const [name, directory] of Object.entries(directories))
+      this.#links.set(name, new ReaderLink({ name, directory, user, checkMs, changed }));
+  }
+
+  stop(): void {
+    this.onChange = undefined;
+    for (const link of this.#links.values()) link.stop();
+  }
+
+  /** Returns the health of each share, which is undefined until its first check has ended. */
+  health(): Map<string, ShareHealth | undefined> {
+    return new Map(Array.from(this.#links, ([name, { health }]) => [name, health]));
+  }
+
+  root(name: string): string | undefined {
+    const health = this.#links.get(name)?.health;
+    return health !== undefined && 'root' in health ? health.root : undefined;
+  }
+
+  /**
+   * Checks the share now, and returns its root.
+   * @throws SkeinError SHARE_UNAVAILABLE
+   */
+  check(name: string): Promise<string> {
+    return this.request(name, { type: 'check' });
+  }
+
+  stamp(
+    requests: readonly StampRequest[],
+    done: (result: readonly Stamps[] | Error) => void,
+  ): () => void {
+    const cancel = new AbortController();
+    const end = (result: readonly Stamps[] | Error): void => {
+      if (!cancel.signal.aborted) done(result);
+    };
+    byShare(
+      requests,
+      ({ share }) => share.name,
+      (name, batch) => this.request(name, { type: 'stamp', requests: batch }, cancel.signal),
+    ).then(end, end);
+    return () => cancel.abort();
+  }
+
+  /** @throws SkeinError SHARE_UNAVAILABLE */
+  request<Request extends ReaderRequest>(
+    name: string,
+    request: Request,
+    signal?: AbortSignal,
+  ): Promise<ReaderResults[Request['type']]> {
+    return (
+      this.#links.get(name)?.request(request, signal) ??
+      Promise.reject(unavailable(name, `this node was started without --share ${name}=PATH`))
+    );
+  }
+}

@@ -1,0 +1,49 @@
+/** The messages between a node and the reader process of one of its shares. */
+import type { FilesRef } from '../../../core/cell/spec/types.ts';
+import type {
+  ShareListing,
+  ShareProblem,
+  ShareQuery,
+} from '../../../pipeline/files/param-files.ts';
+import type { StampRequest, Stamps } from '../../../ports/shares.ts';
+
+export type ReaderRequest =
+  | { readonly type: 'check' }
+  | { readonly type: 'list'; readonly queries: readonly ShareQuery[] }
+  | { readonly type: 'stamp'; readonly requests: readonly StampRequest[] }
+  | { readonly type: 'read'; readonly path: string; readonly bytesMax: number };
+
+/** A tree has no CID until the node has stored its `list`. */
+export type Listed =
+  | FilesRef
+  | ShareProblem
+  | { readonly tree: Omit<ShareListing, 'cid'>; readonly list: Uint8Array };
+
+export interface ReaderResults {
+  /** The share's root. */
+  readonly check: string;
+  readonly list: readonly Listed[];
+  readonly stamp: readonly Stamps[];
+  readonly read: Uint8Array | ShareProblem;
+}
+
+export interface ShareLocation {
+  /** The share's directory with symlinks resolved. */
+  readonly root: string;
+  /** The mount point that holds it, or '' if the system does not say. */
+  readonly mountPoint: string;
+}
+
+/** A `problem` is a clause that says why the share is unavailable. */
+export type ShareHealth = ShareLocation | { readonly problem: string };
+
+export interface ToReader {
+  readonly id: number;
+  readonly request: ReaderRequest | 'cancel';
+}
+
+export interface FromReader {
+  readonly id: number;
+  readonly health: ShareHealth;
+  readonly result?: ReaderResults[keyof ReaderResults];
+}

@@ -1,0 +1,125 @@
+/**
+ * The ledger of a destination records the latest run that has published each file. It is on the
+ * share, because the cluster forgets finished runs, and is written under the destination's mutex.
+ */
+import { hash } from 'node:crypto';
+import { lstatSync, readFileSync } from 'node:fs';
+import { parseRunId, runNumberOfShort } from '../../../../core/cell/spec/run-id.ts';
+import { foldedPath, parentsOf } from '../../../../core/cell/spec/shares/publishing.ts';
+import { TRIGGER_ORIGIN_MIN } from '../../../../core/cell/state/lineage.ts';
+import type { CellId } from '../../../../core/lib/ids.ts';
+import type { PublishingRun } from '../../../../ports/executor.ts';
+
+/** A ledger forgets its oldest runs beyond these limits, but always keeps one. */
+export const LEDGER_RUNS_MAX = 4096;
+const LEDGER_FILES_MAX = 100_000;
+
+interface Entry extends PublishingRun {
+  /** The `keyOf` each file. */
+  readonly files: readonly string[];
+}
+
+interface Ledger {
+  readonly runs: readonly Entry[];
+  /** The latest `submittedAt` of the forgotten runs, or -1. */
+  readonly forgottenAt: number;
+}
+
+/** The ledgers that concern one run. Paths are below the share's root. */
+export class Ledgers {
+  readonly #run: PublishingRun | undefined;
+  /** `later` has the ID of a later run for each of its files. */
+  readonly #byDirectory = new Map<string, Ledger & { later: ReadonlyMap<string, string> }>();
+
+  constructor(run: PublishingRun | undefined) {
+    this.#run = run;
+  }
+
+  /** Adds the directory's ledger, if there is one at `place`. */
+  read(directory: string, place: string): void {
+    const run = this.#run;
+    const stats = lstatSync(place, { throwIfNoEntry: false });
+    if (run === undefined || stats === undefined) return;
+    const ledger = stats.isFile() ? parse(readFileSync(place, 'utf8')) : undefined;
+    if (ledger === undefined)
+      throw new Error('it is damaged; delete it and run the pipeline again');
+    const later = ledger.runs
+      .filter((other) => isLater(other, run))
+      .flatMap(({ id, files }) => files.map((key) => [key, id] as const));
+    this.#byDirectory.set(directory, { ...ledger, later: new Map(later) });
+  }
+
+  /** Returns the reason not to write a file that a later run has published. */
+  conflictAt(path: string): string | undefined {
+    for (const directory of ['', ...parentsOf(path)]) {
+      const id = this.#byDirectory.get(directory)?.later.get(keyOf(directory, path));
+      if (id !== undefined) return `the later run ${id} has published it`;
+    }
+    return undefined;
+  }
+
+  /** Returns the reason not to replace a file that a forgotten later run could have published. */
+  doubtAt(path: string, exists: () => boolean): string | undefined {
+    const isForgotten = (directory: string): boolean =>
+      (this.#byDirectory.get(directory)?.forgottenAt ?? -1) >= (this.#run?.submittedAt ?? 0);
+    return ['', ...parentsOf(path)].some(isForgotten) && exists()
+      ? 'it may be from a later run, because more have published there than are recorded'
+      : undefined;
+  }
+
+  /** Returns the directory's ledger with the run's files, or undefined if there are none to add. */
+  textWith(directory: string, paths: readonly string[]): string | undefined {
+    const run = this.#run;
+    const old = this.#byDirectory.get(directory);
+    const keys = paths.map((path) => keyOf(directory, path));
+    const own = new Set(keys.filter((key) => old?.later.has(key) !== true));
+    if (run === undefined || own.size === 0) return undefined;
+    const others = (old?.runs ?? [])
+      .map((entry) => ({ ...entry, files: entry.files.filter((key) => !own.has(key)) }))
+      .filter(({ files }) => files.length > 0);
+    const all = [{ ...run, files: [...own] }, ...others].toSorted(
+      (a, b) => b.submittedAt - a.submittedAt,
+    );
+    let count = 0;
+    const runs = all
+      .slice(0, LEDGER_RUNS_MAX)
+      .filter(({ files }, at) => (count += files.length) <= LEDGER_FILES_MAX || at === 0);
+    const forgottenAt = Math.max(old?.forgottenAt ?? -1, all[runs.length]?.submittedAt ?? -1);
+    return JSON.stringify({ runs, forgottenAt } satisfies Ledger);
+  }
+}
+
+/** Prefers the order of the log that accepted both runs, because a merge can shift their times. */
+function isLater(one: PublishingRun, other: PublishingRun): boolean {
+  if (one.id === other.id) return false;
+  const [a, b] = [originOf(one), originOf(other)];
+  if (a !== undefined && a.cell === b?.cell) return a.number > b.number;
+  return (one.submittedAt - other.submittedAt || one.number - other.number) > 0;
+}
+
+/** Returns undefined for the run of a trigger, whose ID is a hash. */
+function originOf({ id }: PublishingRun): { cell: string; number: number } | undefined {
+  const { cell, short } = parseRunId(id);
+  const number = runNumberOfShort(cell as CellId, short);
+  return number === undefined || number >= TRIGGER_ORIGIN_MIN ? undefined : { cell, number };
+}
+
+function keyOf(directory: string, path: string): string {
+  const below = directory === '' ? path : path.slice(directory.length + 1);
+  return hash('sha256', foldedPath(below), 'base64url').slice(0, 16);
+}
+
+function parse(text: string): Ledger | undefined {
+  try {
+    const ledger = JSON.parse(text) as Ledger;
+    return Number.isFinite(ledger.forgottenAt) && ledger.runs.every(isEntry) ? ledger : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isEntry({ id, number, submittedAt, files }: Entry): boolean {
+  return (
+    typeof id === 'string' && [number, submittedAt].every(Number.isFinite) && Array.isArray(files)
+  );
+}

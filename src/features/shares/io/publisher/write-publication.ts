@@ -1,0 +1,179 @@
+/** Writes files to a share so that each appears whole. It needs no chmod, links or file times. */
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import {
+  destinationId,
+  joinPath,
+  LEDGER_NAME,
+} from '../../../../core/cell/spec/shares/publishing.ts';
+import { sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
+import { groupedCount } from '../../../../core/text/count.ts';
+import { errorMessage } from '../../../../errors.ts';
+import type { Publication } from '../../../../ports/executor.ts';
+import { windowsProblem } from '../../../../protocol/tree-codec.ts';
+import { inParallel } from '../../../../io/in-parallel.ts';
+import { HealthCheck } from '../reader/health.ts';
+import { PathProblem } from '../reader/problem.ts';
+import { ShareView } from '../reader/share-view.ts';
+import { Ledgers } from './ledgers.ts';
+
+const ZEROS = Buffer.alloc(1024 * 1024);
+
+const reasons: Readonly<Record<string, string>> = {
+  EROFS: 'the share is mounted read-only on this node',
+  EACCES: 'the user that runs modules on this node may not write there',
+  ENOSPC: 'the share is full',
+  EISDIR: 'a directory has that name',
+};
+
+/**
+ * Changes the working directory to the share, and writes only to relative paths. Nothing can then
+ * reach the directory under the mount, even if the share is unmounted meanwhile.
+ * @param sources The directory that has the files, named by their position.
+ * @throws If a later run has published some of the files, after writing the others.
+ */
+export async function writePublication(
+  { destination, root, directories, files, intactFiles = [], run }: Publication,
+  sources: string,
+  signal: AbortSignal,
+): Promise<void> {
+  process.chdir(root);
+  const view = new ShareView(new HealthCheck(root, '').inspect(), signal);
+  if (statSync('.').dev !== statSync(root).dev) throw new Error(`${root} was mounted again`);
+  const at = async (path: string, work: (place: string) => unknown): Promise<void> => {
+    try {
+      signal.throwIfAborted();
+      const problem = process.platform === 'win32' && path !== '' ? windowsProblem(path) : '';
+      if (problem !== '') throw new Error(problem);
+      await work(relative(view.root, view.placeOf(path)) || '.');
+    } catch (cause) {
+      const why = cause instanceof PathProblem ? `it ${cause.message}` : reasons[codeOf(cause)];
+      const what = sharePathText({ ...destination, path });
+      throw new Error(`cannot publish ${what}: ${why ?? errorMessage(cause)}`, { cause });
+    }
+  };
+  // The destination's mutex ensures that no other process is writing files with this prefix.
+  const prefix = `.skein-${destinationId(destination).slice(0, 16)}-`;
+  const changed = new Set<string>();
+  for (const path of directories)
+    await at(path, (place) => {
+      if (createDirectory(place)) changed.add(dirname(place));
+      if (view.find(path).kind !== 'directory') throw new PathProblem('is not a directory');
+      if (path.length < destination.path.length) return;
+      for (const name of readdirSync(place))
+        if (name.startsWith(prefix)) rmSync(join(place, name), { force: true });
+    });
+  const readLedgers = async (): Promise<Ledgers> => {
+    const ledgers = new Ledgers(run);
+    // Any directory above a file can be the destination of another run.
+    for (const path of directories)
+      await at(joinPath(path, LEDGER_NAME), (place) => ledgers.read(path, place));
+    return ledgers;
+  };
+  const before = await readLedgers();
+  const kept = new Map<string, string>();
+  for (const path of files)
+    await at(path, (place) => {
+      const why = before.conflictAt(path) ?? before.doubtAt(path, () => existsSync(place));
+      if (why !== undefined) kept.set(path, why);
+    });
+  const written = [...files.entries()].filter(([, path]) => !kept.has(path));
+  const text = before.textWith(destination.path, [
+    ...intactFiles,
+    ...written.map(([, path]) => path),
+  ]);
+  // The ledger is durable first, so that a crash leaves no file unprotected.
+  if (text !== undefined)
+    await at(joinPath(destination.path, LEDGER_NAME), async (place) => {
+      await replace(place, prefix, (to) => writeFile(to, text, { flag: 'wx', flush: true }));
+      await syncDirectory(dirname(place));
+    });
+  await inParallel(written, ([position, path]) =>
+    at(path, async (place) => {
+      await replace(place, prefix, (to) =>
+        copyDurably(join(sources, String(position)), to, signal),
+      );
+      changed.add(dirname(place));
+    }),
+  );
+  await inParallel([...changed], syncDirectory);
+  // A destination above or below this one has another mutex.
+  const after = await readLedgers();
+  for (const [, path] of written) {
+    const why = after.conflictAt(path);
+    if (why !== undefined)
+      throw new Error(
+        `${sharePathText({ ...destination, path })} may be outdated: ${why} at the same time; rerun that run`,
+      );
+  }
+  const [first] = kept;
+  if (first !== undefined)
+    throw new Error(
+      `${sharePathText({ ...destination, path: first[0] })} was not replaced: ${first[1]}. ${groupedCount(kept.size, 'file')} kept, ${groupedCount(written.length, 'file')} written; rerun this run only if you want its files instead`,
+    );
+}
+
+async function replace(
+  place: string,
+  prefix: string,
+  write: (temporary: string) => Promise<void>,
+): Promise<void> {
+  const temporary = join(dirname(place), prefix + randomUUID());
+  try {
+    await write(temporary);
+    await rename(temporary, place);
+  } catch (error) {
+    await rm(temporary, { force: true }).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Returns false if the name exists. */
+function createDirectory(place: string): boolean {
+  if (statSync(place, { throwIfNoEntry: false }) !== undefined) return false;
+  try {
+    mkdirSync(place);
+  } catch (error) {
+    if (codeOf(error) !== 'EEXIST') throw error;
+  }
+  return true;
+}
+
+async function copyDurably(source: string, target: string, signal: AbortSignal): Promise<void> {
+  const from = await open(source);
+  try {
+    const { mode, size } = await from.stat();
+    const to = await open(target, 'wx', (mode & 0o777) | 0o600);
+    try {
+      const buffer = Buffer.allocUnsafe(Math.min(size, ZEROS.length));
+      for (let offset = 0; offset < size;) {
+        signal.throwIfAborted();
+        const { bytesRead } = await from.read(buffer, 0, buffer.length, offset);
+        if (bytesRead === 0) throw new Error('the artifact was truncated while it was copied');
+        const isHole = offset + bytesRead < size && buffer.equals(ZEROS);
+        offset += isHole ? bytesRead : (await to.write(buffer, 0, bytesRead, offset)).bytesWritten;
+      }
+      await to.sync();
+    } finally {
+      await to.close();
+    }
+  } finally {
+    await from.close();
+  }
+}
+
+async function syncDirectory(place: string): Promise<void> {
+  try {
+    const directory = await open(place);
+    await directory.sync().finally(() => directory.close());
+  } catch (error) {
+    // Windows and some network file systems cannot sync a directory.
+    if (!/^E(?:INVAL|NOTSUP|NOSYS|PERM|ACCES|ISDIR|BADF)$/.test(codeOf(error))) throw error;
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? '';
+}

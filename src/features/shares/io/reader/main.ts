@@ -1,0 +1,78 @@
+/**
+ * The reader process of one share, which keeps a hanging mount away from the node. Its arguments
+ * are the directory, its last known mount point, and optionally the module user as JSON.
+ */
+import { sizeText } from '../../../../core/text/size.ts';
+import { errorMessage } from '../../../../errors.ts';
+import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
+import type { Stamps } from '../../../../ports/shares.ts';
+import { becomeUser } from '../../../../io/isolation/become-user.ts';
+import type { FromReader, ReaderRequest, ReaderResults, ToReader } from '../messages.ts';
+import { HealthCheck } from './health.ts';
+import { PathProblem, problemOf } from './problem.ts';
+import { ShareView } from './share-view.ts';
+import { Stamper } from './stamper.ts';
+
+const [directory = '', lastMountPoint = '', user] = process.argv.slice(2);
+if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
+
+const health = new HealthCheck(directory, lastMountPoint);
+const running = new Map<number, AbortController>();
+
+async function perform(
+  request: ReaderRequest,
+  view: ShareView,
+): Promise<ReaderResults[keyof ReaderResults]> {
+  const stamper = new Stamper(view);
+  switch (request.type) {
+    case 'check':
+      return view.root;
+    case 'list':
+      return stamper.list(request.queries);
+    case 'stamp': {
+      const results: Stamps[] = [];
+      for (const one of request.requests) results.push(await stamper.stamp(one));
+      return results;
+    }
+    case 'read':
+      return read(view, request.path, request.bytesMax).catch(problemOf);
+  }
+}
+
+async function read(view: ShareView, path: string, bytesMax: number): Promise<Uint8Array> {
+  const file = view.refreshed(view.file(path));
+  if (file.size > bytesMax)
+    throw new PathProblem(`has ${sizeText(file.size)}, but the limit is ${sizeText(bytesMax)}`);
+  const parts: Uint8Array[] = [];
+  await view.read(file, (bytes) => parts.push(Buffer.from(bytes)));
+  return Buffer.concat(parts);
+}
+
+/** A result counts only if the same mount was healthy before and after the work. */
+async function answer(
+  id: number,
+  request: ReaderRequest,
+  signal: AbortSignal,
+): Promise<FromReader> {
+  try {
+    const before = health.inspect();
+    const result = await perform(request, new ShareView(before, signal));
+    const { root, mountPoint, mountId } = request.type === 'check' ? before : health.inspect();
+    if (root !== before.root || mountId !== before.mountId)
+      throw new Error(`${directory} was mounted again while it was being read`);
+    return { id, health: { root, mountPoint }, result };
+  } catch (error) {
+    return { id, health: { problem: errorMessage(error) } };
+  }
+}
+
+process.on('message', ({ id, request }: ToReader) => {
+  if (request === 'cancel') return running.get(id)?.abort();
+  const cancel = new AbortController();
+  running.set(id, cancel);
+  void answer(id, request, cancel.signal).then((reply) => {
+    running.delete(id);
+    if (!cancel.signal.aborted) process.send!(reply);
+  });
+});
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));

@@ -1,0 +1,77 @@
+/** Tests how the leader counts a backlog, and which node runs `--on-backlog`. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { demandsOf } from '../../../../src/features/elastic/core/demands.ts';
+import { nodeId } from '../../../../src/core/lib/ids.ts';
+import type { ElasticReport } from '../../../../src/records/automation/elastic.ts';
+import { MODULES_PER_RUN_MAX } from '../../../../src/records/limits.ts';
+import { Scaler } from '../../../../src/features/elastic/runtime/scaler.ts';
+import { LeaderSessions } from '../../../../src/runtime/leader/leader-sessions.ts';
+import type { Replica } from '../../../../src/runtime/member/replica.ts';
+import { cellName, module, TestCell } from '../../../core/cell/support/cells.ts';
+import { FakeContext } from '../../../runtime/fake-context.ts';
+
+/** Runs a leader for 10 s with one waiting module, and two nodes that send this report. */
+function lead(report: Partial<ElasticReport>): { runners: string[]; scans: number } {
+  const fake = new FakeContext();
+  const { context } = fake;
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: 5 });
+  const sessions = new LeaderSessions();
+  for (const name of ['a', 'b']) {
+    const session = sessions.open(cell.state, cell.open(name), 0)!;
+    session.sequence = 1;
+    session.elastic = { closed: '', idle: '', onBattery: false, ...report };
+    fake.connected.add(nodeId(name));
+  }
+  const run = cell.state.runs.get(cell.submit([module('waiting')]))!;
+  let scans = 0;
+  const { modules } = run;
+  Object.defineProperty(run, 'modules', {
+    get: () => {
+      scans++;
+      return modules;
+    },
+  });
+  const propose: Replica['propose'] = (command, done) =>
+    done?.({ reply: cell.apply(command) } as never);
+  const replica = {
+    state: cell.state,
+    cell: cellName,
+    config: { voters: [], outgoing: [], standbys: [] },
+    raft: {},
+    stamp: () => cell.now,
+    propose,
+  } as unknown as Replica;
+  const plannable = (): [] => [];
+  const scaler = new Scaler({ context, replica, sessions, plannable, handOver: () => true });
+  for (let second = 0; second < 10; second++) {
+    fake.pass(1000);
+    cell.now += 1000;
+    for (const session of sessions.all()) session.lastHeardAt = context.now();
+    scaler.tick(context.now());
+  }
+  return { runners: fake.takeWork().map(({ to }) => to), scans };
+}
+
+test('nodes take turns running the --on-backlog command', () => {
+  const { runners, scans } = lead({ backlog: { afterMs: 0, cooldownMs: 4000 } });
+  assert.deepEqual(runners, ['a', 'b', 'a']);
+  assert.ok(scans > 0);
+});
+
+test('--hours and --not-on-battery do not trigger scans of the queue for waiting modules', () => {
+  assert.equal(lead({ hours: { from: 0, to: 60, timezone: 'UTC' }, onBattery: true }).scans, 0);
+});
+
+test('the backlog count includes modules that are queued behind large runs [full]', () => {
+  const cell = new TestCell();
+  const large = Array.from({ length: MODULES_PER_RUN_MAX }, (_, at) =>
+    module(`m${at}`, at === 0 ? [] : [0]),
+  );
+  cell.submit(large);
+  cell.submit(large);
+  cell.submit([module('last', [], { requires: { labels: ['gpu'] } })]);
+  const counts = demandsOf(cell.state, cell.now).map(({ count }) => count);
+  assert.deepEqual(counts, [2, 1]);
+});

@@ -1,0 +1,116 @@
+/** Tests when the leader releases a temporary or idle node that holds a module's log. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { nodeId, type Cid, type NodeId } from '../../../../src/core/lib/ids.ts';
+import { keyOf } from '../../../../src/runtime/blobs/inventory-requests.ts';
+import { wait } from '../../../../src/runtime/flow.ts';
+import { Repair } from '../../../../src/runtime/leader/repair/repair.ts';
+import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
+import { FakeContext } from '../../../runtime/fake-context.ts';
+
+const [server, desk, runner] = [nodeId('server'), nodeId('desk'), nodeId('runner')];
+
+class Bench {
+  readonly holders: Set<NodeId>;
+  readonly staying = new Set([server, desk, runner]);
+  readonly silent = new Set<NodeId>();
+  readonly repair: Repair;
+  readonly run: number;
+  copiesFail = false;
+  readonly #fake = new FakeContext();
+  #idleSince: number | undefined;
+
+  constructor(...holders: NodeId[]) {
+    this.holders = new Set(holders);
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: 5 });
+    const session = cell.open('server');
+    cell.open('desk');
+    cell.open('runner', { capabilities: { temporary: true } });
+    this.run = cell.submit([module('a'), module('b')]);
+    const log = { cid: 'log' as Cid, size: 100, cut: 0, cutAt: 0 };
+    cell.result(this.run, 0, cell.claim(this.run, 0, session), { ...succeeded(), log });
+    for (const node of this.staying) this.#fake.connected.add(node);
+    const { context } = this.#fake;
+    this.repair = new Repair({
+      context,
+      state: () => cell.state,
+      targets: () => this.staying,
+      ageOf: () => 0,
+      propose: () => undefined,
+      stamp: () => cell.now,
+      inventory: {
+        canAsk: () => true,
+        ask: (node, blobs, source?: string) =>
+          wait((done) => {
+            if ((source ?? '') !== '' && !this.copiesFail) this.holders.add(node);
+            const has = new Set(this.holders.has(node) ? blobs.map(keyOf) : []);
+            const stock = { has, spareBytes: 1e9, retentionMs: 1e9 };
+            context.after(10, () => done(this.silent.has(node) ? undefined : stock));
+          }),
+      },
+    });
+  }
+
+  /** Returns whether `condition` comes true within a minute. */
+  comes(condition: () => boolean): boolean {
+    for (let step = 0; step < 600; step++) {
+      if (condition()) return true;
+      this.repair.tick(this.#fake.context.now());
+      this.#fake.pass(100);
+    }
+    return false;
+  }
+
+  /** Asks for the release of the temporary node `runner` or the idle node `desk`. */
+  mayGo(node: NodeId): boolean {
+    this.staying.delete(node);
+    const isHandedOver = this.repair.handOver(node) === 0;
+    if (node === runner) return isHandedOver;
+    this.#idleSince ??= this.#fake.context.now();
+    return this.repair.hasCopiedAllOf(node, this.#idleSince) && isHandedOver;
+  }
+}
+
+for (const node of [runner, desk]) {
+  test(`the ${node} cannot leave until it has confirmed which replicas it holds`, () => {
+    const bench = new Bench(node);
+    bench.silent.add(node);
+    assert.ok(!bench.comes(() => bench.mayGo(node)));
+    bench.silent.clear();
+    assert.ok(bench.comes(() => bench.mayGo(node)));
+    assert.equal(bench.holders.size, 2);
+  });
+
+  test(`the ${node} does not leave while replication is failing`, () => {
+    const bench = new Bench(node);
+    bench.copiesFail = true;
+    assert.ok(!bench.comes(() => bench.mayGo(node)));
+    bench.copiesFail = false;
+    assert.ok(bench.comes(() => bench.mayGo(node)));
+    assert.equal(bench.holders.size, 2);
+  });
+}
+
+test('a temporary node cannot leave while no other node can store its log', () => {
+  const bench = new Bench(runner);
+  bench.staying.clear();
+  assert.ok(!bench.comes(() => bench.mayGo(runner)));
+});
+
+test('two nodes that leave at the same time copy their files to a remaining node', () => {
+  const bench = new Bench(runner, desk);
+  bench.comes(() => false);
+  const released = (): number => [runner, desk].filter((node) => bench.mayGo(node)).length;
+  assert.ok(bench.comes(() => released() === 2));
+  assert.ok(bench.holders.has(server));
+});
+
+test('an idle node may sleep while other nodes keep producing module logs', () => {
+  const bench = new Bench(server, desk);
+  const maySleep = (): boolean => {
+    bench.repair.changed(bench.run, 0);
+    return bench.mayGo(desk);
+  };
+  assert.ok(bench.comes(maySleep));
+});
