@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import { Session } from 'node:inspector/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
-import type * as Library from '../src/io/create-node.ts';
+import type * as Library from '../src/start/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';
 import type { RunSpec } from '../src/core/cell/spec/types.ts';
@@ -115,7 +115,7 @@ const log: LogLine[] = [];
 tuneGcForBuffers();
 process.on('disconnect', () => process.exit(0));
 const { createNode } = (await import(
-  process.argv[2] ?? '../src/io/create-node.ts'
+  process.argv[2] ?? '../src/start/create-node.ts'
 )) as typeof Library;
 // This message answers no request. It only reports that the program is loaded.
 process.send?.({ id: -1 });

@@ -39,7 +39,7 @@ const entries = {
   'share-reader': 'src/features/shares/io/reader/main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
-  'submission-thread': 'src/io/submissions/submission-thread.ts',
+  'submission-thread': 'src/http/submissions/submission-thread.ts',
 };
 
 /** The commands that also get a file of their own; see `src/cli/command-bundle.ts`. */

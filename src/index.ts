@@ -53,9 +53,9 @@ export type {
 export { errorCodes, isSkeinError, SkeinError, type ErrorCode } from './errors.ts';
 
 // Nodes
-export { createNode, type CreateNodeOptions } from './io/create-node.ts';
+export { createNode, type CreateNodeOptions } from './start/create-node.ts';
 export type { Followed, FollowRequest } from './features/repositories/io/follow-types.ts';
-export type { NodeExit, RunningNode, StopMode } from './io/running-node.ts';
+export type { NodeExit, RunningNode, StopMode } from './start/running-node.ts';
 export type { NodeOptions } from './options.ts';
 export type {
   ClusterStatus,

@@ -15,7 +15,7 @@ const sources = {
   scanner: './features/triggers/io/watch/scanner-main.ts',
   'share-reader': './features/shares/io/reader/main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
-  'submission-thread': './io/submissions/submission-thread.ts',
+  'submission-thread': './http/submissions/submission-thread.ts',
   supervisor: './executor/supervisor/supervisor.ts',
 } as const;
 

@@ -1,5 +1,5 @@
 /** Declares commands as rows, and gives each the client and the printers that its options select. */
-import type { StartNode } from '../io/running-node.ts';
+import type { StartNode } from '../start/running-node.ts';
 import type { Client } from './client/client.ts';
 import { clientFor } from './client/connect.ts';
 import { writer, type Write } from './client/write.ts';

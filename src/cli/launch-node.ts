@@ -1,9 +1,9 @@
 /** Starts a node in this process. What only waits for others begins before the node's code loads. */
 import module from 'node:module';
-import { probeCapabilities } from '../io/capabilities/capabilities.ts';
+import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
 import { tuneGcForBuffers } from '../io/gc-tuning.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
-import type { StartNode } from '../io/running-node.ts';
+import type { StartNode } from '../start/running-node.ts';
 
 /** @param onAssembled Called when the node has run most of its start-up code. */
 export function nodeLauncher(onAssembled?: () => void): StartNode {
@@ -18,7 +18,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         ? probeCapabilities(options).catch(() => undefined)
         : undefined;
     try {
-      const { startNode } = await import('../io/start.ts');
+      const { startNode } = await import('../start/start.ts');
       const beforeJoin = (): void => {
         onAssembled?.();
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.

@@ -12,7 +12,7 @@
  * to be faulted in again.
  */
 import { setFlagsFromString } from 'node:v8';
-import { usableMemory } from './capabilities/resources.ts';
+import { usableMemory } from './resources.ts';
 
 const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
 /**

@@ -1,6 +1,6 @@
 /**
  * The capabilities of a node, which it reports in its beacons and when it opens a session. To add a
- * field, append it with `added(…)` and detect it in `src/io/capabilities`.
+ * field, append it with `added(…)` and detect it in `src/executor/capabilities`.
  */
 import { gpuDevice, GPUS_MAX } from './gpus.ts';
 import * as limits from './limits.ts';

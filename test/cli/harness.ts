@@ -10,7 +10,7 @@ import { buildProgram, main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { listenHttp, type HttpListener } from '../../src/http/server/listen.ts';
 import { socketPathOf } from '../../src/io/paths.ts';
-import type { StartNode } from '../../src/io/running-node.ts';
+import type { StartNode } from '../../src/start/running-node.ts';
 import type { Note } from '../../src/ports/observer.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';

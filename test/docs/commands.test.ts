@@ -10,7 +10,7 @@ import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
-import type { StartNode } from '../../src/io/running-node.ts';
+import type { StartNode } from '../../src/start/running-node.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';

@@ -4,7 +4,7 @@ import { execSync } from 'node:child_process';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { DirectoryBlobStore } from '../../src/io/blobs/directory-store.ts';
-import { findEngine } from '../../src/io/containers/engine.ts';
+import { findEngine } from '../../src/executor/capabilities/container-engine.ts';
 import { EngineImages } from '../../src/features/images/io/engine-images.ts';
 import { boxEngine, skipUnlessBox, testInBox } from './support/engine-box.ts';
 

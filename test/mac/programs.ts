@@ -1,7 +1,7 @@
 /** Chooses the programs of the stand-in. Anything that is not listed here does not exist there. */
 import { execFileSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
-import { findTool } from '../../src/io/capabilities/tools.ts';
+import { findTool } from '../../src/executor/capabilities/tools.ts';
 
 /** Where the stand-in sees the file system of the real machine. */
 export const HOST = '/.host';

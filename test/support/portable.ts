@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { shellQuote } from '../../src/core/text/shell-quote.ts';
-import { findTool } from '../../src/io/capabilities/tools.ts';
+import { findTool } from '../../src/executor/capabilities/tools.ts';
 
 /** Returns the reason to skip a test that needs this program, or false if it is installed. */
 export function lacks(program: string): string | false {

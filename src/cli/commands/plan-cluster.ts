@@ -11,7 +11,7 @@ import {
   planOnCluster,
   type ClusterPlan,
   type PlannedModule,
-} from '../../io/submissions/cluster-plan.ts';
+} from '../../http/submissions/cluster-plan.ts';
 import type { Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';

@@ -1,8 +1,8 @@
 /** `skein up`, the default command: starts a node and waits until it stops. */
-import type { RunningNode, StopMode } from '../../io/running-node.ts';
+import type { RunningNode, StopMode } from '../../start/running-node.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
-import { notifyReady } from '../../io/service/notify.ts';
+import { notifyReady } from '../service/notify.ts';
 import {
   resolveOptions,
   suspectVariables,

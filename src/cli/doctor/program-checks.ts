@@ -1,15 +1,15 @@
 /** The checks of `skein doctor` that run the programs that modules depend on. */
 import { ENGINE_TOOL, PACKAGES_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { GPU_PROBE } from '../../core/plan/explain/probe-failures.ts';
-import { canSandbox } from '../../io/capabilities/bubblewrap.ts';
-import { probeGpus } from '../../io/capabilities/gpus/probe.ts';
+import { canSandbox } from '../../executor/capabilities/bubblewrap.ts';
+import { probeGpus } from '../../executor/capabilities/gpus/probe.ts';
 import {
   findMicromamba,
   hasMicromamba,
   MICROMAMBA_ADVICE,
-} from '../../io/capabilities/micromamba.ts';
-import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
-import { probeEngine } from '../../io/containers/engine.ts';
+} from '../../executor/capabilities/micromamba.ts';
+import { findTool, probeToolVersion, standardTools } from '../../executor/capabilities/tools.ts';
+import { probeEngine } from '../../executor/capabilities/container-engine.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 

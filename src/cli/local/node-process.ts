@@ -10,7 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
-import { startNode } from '../../io/start.ts';
+import { startNode } from '../../start/start.ts';
 import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
 

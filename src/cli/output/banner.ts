@@ -1,7 +1,7 @@
 /** The banner that a node prints once it has started. */
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { programName } from '../../io/program-name.ts';
-import type { JoinLine, RunningNode } from '../../io/running-node.ts';
+import type { JoinLine, RunningNode } from '../../start/running-node.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { Paint } from './render.ts';
 

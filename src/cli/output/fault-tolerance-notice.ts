@@ -3,7 +3,7 @@
  * the cluster's status has stopped changing. It shows a user who adds a second node what that node
  * provides, and what a third would add.
  */
-import type { RunningNode } from '../../io/running-node.ts';
+import type { RunningNode } from '../../start/running-node.ts';
 import type { Observer } from '../../ports/observer.ts';
 
 const LOOK_MS = 1000;

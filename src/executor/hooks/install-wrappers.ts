@@ -6,7 +6,7 @@
 import { mkdir, realpath, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { singleQuote } from '../../core/text/shell-quote.ts';
-import { findTool } from '../../io/capabilities/tools.ts';
+import { findTool } from '../capabilities/tools.ts';
 
 /** The endings of the names `python` and `pip`: none, 3, and 3.6 to 3.20. */
 const VERSIONS = ['', '3', ...Array.from({ length: 15 }, (_, at) => `3.${at + 6}`)];

@@ -13,7 +13,7 @@ import type { Fence } from '../../core/lib/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Execution, Executor, LogPiece, Progress } from '../../ports/executor.ts';
 import { kindOf } from '../../records/actions.ts';
-import { forgetEngine } from '../../io/containers/engine.ts';
+import { forgetEngine } from '../capabilities/container-engine.ts';
 import type { Runner, TaskResult } from '../drivers/driver.ts';
 import { drivers, forEachDriver } from '../drivers/registry.ts';
 import type { ExecutorInit } from './executor-init.ts';

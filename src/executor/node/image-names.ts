@@ -3,7 +3,7 @@ import { imageFault } from '../../core/lib/container-arguments.ts';
 import { SkeinError } from '../../errors.ts';
 import type { EvaluateImageNames } from '../../ports/image-names.ts';
 import { containersOf } from '../../records/container.ts';
-import { expandImageName } from '../../io/containers/engine.ts';
+import { expandImageName } from '../capabilities/container-engine.ts';
 import type { EvaluateEnv } from '../shared/environment.ts';
 import { evaluateTemplates } from './cache-keys.ts';
 

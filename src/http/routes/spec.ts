@@ -10,7 +10,7 @@ import { paramsForRerun } from '../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { sendLarge } from '../server/large-json.ts';
-import { authoredView, givenOfRun, textOfRun } from './run-origin.ts';
+import { authoredView, givenOfRun, textOfRun } from '../../io/submissions/run-origin.ts';
 import { runSpecSchema } from '../server/schemas.ts';
 import {
   moduleDefinitionSchema,

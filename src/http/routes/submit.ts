@@ -5,7 +5,7 @@
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { submitWithFallback } from '../../io/submissions/fallback.ts';
-import { readSubmission } from '../../io/submissions/read.ts';
+import { readSubmission } from '../submissions/read.ts';
 import { refuseOldListing } from '../../io/submissions/share-listings.ts';
 import { inSlices } from '../../io/in-slices.ts';
 import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';

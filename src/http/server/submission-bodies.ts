@@ -9,7 +9,7 @@ import type { Readable } from 'node:stream';
 import { sizeText } from '../../core/text/size.ts';
 import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
-import { BytePool } from '../../io/submissions/byte-pool.ts';
+import { BytePool } from '../submissions/byte-pool.ts';
 import { TOO_LARGE_HINT } from '../../io/submissions/check-size.ts';
 import {
   LARGE_SUBMISSIONS_BYTES_MAX,

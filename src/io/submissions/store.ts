@@ -2,7 +2,7 @@
 import { isSourceParam } from '../../core/cell/spec/source.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { authoredOfRun } from '../../http/routes/run-origin.ts';
+import { authoredOfRun } from './run-origin.ts';
 import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { triggersOf, withStoredPipeline } from '../../features/triggers/io/fire-trigger.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import type { ClusterPlan } from '../../../src/io/submissions/cluster-plan.ts';
+import type { ClusterPlan } from '../../../src/http/submissions/cluster-plan.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 

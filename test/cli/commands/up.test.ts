@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import type { NodeExit, RunningNode, StopMode } from '../../../src/io/running-node.ts';
+import type { NodeExit, RunningNode, StopMode } from '../../../src/start/running-node.ts';
 import type { NodeOptions } from '../../../src/options.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 import { TestBed, parseLines } from '../harness.ts';

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { parse, stringify } from 'yaml';
-import { findTool } from '../../../src/io/capabilities/tools.ts';
+import { findTool } from '../../../src/executor/capabilities/tools.ts';
 import { runCli } from '../support/cli.ts';
 import { freePort } from '../support/ports.ts';
 import { scenario } from '../support/scenario.ts';

@@ -5,7 +5,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { standardTools } from '../../../src/io/capabilities/tools.ts';
+import { standardTools } from '../../../src/executor/capabilities/tools.ts';
 
 const FOLDERS = ['/sbin', '/bin', '/usr/sbin', '/usr/bin'].filter((path) => existsSync(path));
 const tools: ReadonlySet<string> = new Set(standardTools);

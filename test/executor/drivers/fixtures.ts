@@ -1,7 +1,7 @@
 /** The actions with which the conformance suite exercises each driver. A new kind of action needs an entry here. */
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { canSandbox } from '../../../src/io/capabilities/bubblewrap.ts';
+import { canSandbox } from '../../../src/executor/capabilities/bubblewrap.ts';
 import type { ProcessExecutor } from '../../../src/executor/node/executor.ts';
 import { textOf } from '../../../src/io/process-limits.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

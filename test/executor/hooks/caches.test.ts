@@ -11,7 +11,7 @@ import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { unpackCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { cacheKeysWith, hashFiles } from '../../../src/executor/node/cache-keys.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ExecutionCache, ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs } from '../../support/node-blobs.ts';

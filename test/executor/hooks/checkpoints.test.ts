@@ -13,7 +13,7 @@ import type {
   ModuleAction,
   Outcome,
 } from '../../../src/core/cell/spec/types.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { Checkpoints } from '../../../src/executor/hooks/checkpoint.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';

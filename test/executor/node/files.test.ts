@@ -23,7 +23,7 @@ import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec
 import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { SEAL } from '../../../src/io/blobs/layout.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import type { ProcessExecutor } from '../../../src/executor/node/executor.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';

@@ -12,7 +12,7 @@ import type { FilesRef, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { decodeDetailsInSlices } from '../../../src/protocol/details-codec.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { forEachFile, PRINT_MODE } from '../../support/portable.ts';
 import { bench, command } from '../harness.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { moveFilesIn } from '../../../src/io/blobs/import-file.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command } from '../harness.ts';
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import type { ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs } from '../../support/node-blobs.ts';

@@ -10,7 +10,7 @@ import { pipeline } from 'node:stream/promises';
 import test, { type TestContext } from 'node:test';
 import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { Checkpoints } from '../../../src/executor/hooks/checkpoint.ts';
 import { TarNames } from '../../../src/executor/workdir/tar-names.ts';
 import { clashText, findClashes, similarPaths } from '../../../src/pipeline/files/name-clashes.ts';

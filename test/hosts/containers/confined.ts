@@ -7,9 +7,9 @@ import { chmodSync, existsSync, mkdirSync, statSync, symlinkSync, writeFileSync 
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
-import { PathToolFinder } from '../../../src/io/capabilities/tool-finder.ts';
-import { findEngine } from '../../../src/io/containers/engine.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
+import { PathToolFinder } from '../../../src/executor/capabilities/tool-finder.ts';
+import { findEngine } from '../../../src/executor/capabilities/container-engine.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';

@@ -5,8 +5,8 @@ import { chmodSync, existsSync, globSync, readFileSync, statSync } from 'node:fs
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { invocationSpecOf } from '../../../src/cli/commands/exec/invocation.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
-import { findEngine, forgetEngine } from '../../../src/io/containers/engine.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
+import { findEngine, forgetEngine } from '../../../src/executor/capabilities/container-engine.ts';
 import { traceparentOf } from '../../../src/io/tracing/ids.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';

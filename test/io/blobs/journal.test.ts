@@ -10,7 +10,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
-import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { BlobJournal, SEGMENT_BLOBS_MAX } from '../../../src/io/blobs/journal.ts';
 import { isSealed, JOURNAL, UNSYNCED, WHOLE, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';

@@ -10,7 +10,7 @@ import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { specAtLevel } from '../../../src/records/run.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { onlyModules } from '../../../src/pipeline/compile/only.ts';
-import { authoredView } from '../../../src/http/routes/run-origin.ts';
+import { authoredView } from '../../../src/io/submissions/run-origin.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { withoutOrigin } from '../../../src/core/cell/spec/source.ts';
 import { paramsForRerun, textOf, withOrigin } from '../../../src/pipeline/compile/origin.ts';

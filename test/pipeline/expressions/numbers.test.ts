@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
-import { parseSubmission, specOfSubmission } from '../../../src/io/submissions/read.ts';
+import { parseSubmission, specOfSubmission } from '../../../src/http/submissions/read.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';

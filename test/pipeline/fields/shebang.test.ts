@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { findTool } from '../../../src/io/capabilities/tools.ts';
+import { findTool } from '../../../src/executor/capabilities/tools.ts';
 import { spillLongValues } from '../../../src/executor/drivers/command/long-values.ts';
 import { findShell, shellArguments } from '../../../src/executor/drivers/command/shell.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';

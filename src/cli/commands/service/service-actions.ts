@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { SkeinError, usageError } from '../../../errors.ts';
-import { GENERATED_MARK } from '../../../io/service/definition.ts';
-import { launchd } from '../../../io/service/launchd.ts';
-import type { ServiceManager, ServiceState } from '../../../io/service/manager.ts';
-import { systemd } from '../../../io/service/systemd.ts';
+import { GENERATED_MARK } from '../../service/definition.ts';
+import { launchd } from '../../service/launchd.ts';
+import type { ServiceManager, ServiceState } from '../../service/manager.ts';
+import { systemd } from '../../service/systemd.ts';
 import { runProgram } from '../../../process/run-program.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';

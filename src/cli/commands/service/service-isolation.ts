@@ -2,13 +2,13 @@
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError, usageError } from '../../../errors.ts';
-import { checkModuleUser } from '../../../io/isolation/confinement.ts';
-import { checkProgram } from '../../../io/isolation/program-access.ts';
-import { findUser } from '../../../io/isolation/users.ts';
+import { checkModuleUser } from '../../../executor/isolation/confinement.ts';
+import { checkProgram } from '../../../executor/isolation/program-access.ts';
+import { findUser } from '../../../executor/isolation/users.ts';
 import { defaultKeyFile } from '../../../io/key/cluster-key.ts';
 import { HTTP_TOKEN_FILE } from '../../../io/key/http-token.ts';
-import { SCRATCH_DIR } from '../../../io/service/definition.ts';
-import { control, type Environment } from '../../../io/service/manager.ts';
+import { SCRATCH_DIR } from '../../service/definition.ts';
+import { control, type Environment } from '../../service/manager.ts';
 import type { NodeOptions } from '../../../options.ts';
 import { configPath } from '../../../options/config-file.ts';
 import { parseUser } from '../../../options/isolation.ts';

@@ -5,13 +5,13 @@ import { isSea } from 'node:sea';
 import { SkeinError, usageError } from '../../../errors.ts';
 import { firstDataDir, isDataRootShared } from '../../../io/data-dir/host-dirs.ts';
 import { isOnSharedFileSystem } from '../../../io/data-dir/lock-host.ts';
-import { SCRATCH_DIR, type ServiceDefinition } from '../../../io/service/definition.ts';
-import { control, type Environment } from '../../../io/service/manager.ts';
+import { SCRATCH_DIR, type ServiceDefinition } from '../../service/definition.ts';
+import { control, type Environment } from '../../service/manager.ts';
 import { resolveOptions, type NodeOptions } from '../../../options.ts';
 import { isPathOption, loadConfig } from '../../../options/config-file.ts';
 import { definitions } from '../../../options/definitions.ts';
 import type { CliIo } from '../../io.ts';
-import { stablePath } from '../../../io/service/stable-path.ts';
+import { stablePath } from '../../service/stable-path.ts';
 import type { InstallFlags } from './flags.ts';
 import { planIsolation, type Isolation } from './service-isolation.ts';
 

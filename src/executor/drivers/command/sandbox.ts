@@ -4,7 +4,7 @@
  * processes of an earlier one.
  */
 import { dirname, join } from 'node:path';
-import { findTool } from '../../../io/capabilities/tools.ts';
+import { findTool } from '../../capabilities/tools.ts';
 import { SkeinError } from '../../../errors.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';

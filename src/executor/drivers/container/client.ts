@@ -1,7 +1,7 @@
 /** A long-running call of the engine's client, whose standard input leads into a container. */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { engineEnvironment, type Engine } from '../../../io/containers/engine.ts';
+import { engineEnvironment, type Engine } from '../../capabilities/container-engine.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { Tail } from '../../shared/tail.ts';
 

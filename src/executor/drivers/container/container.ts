@@ -7,7 +7,7 @@ import { assert } from '../../../core/lib/assert.ts';
 import { optionValue } from '../../../core/lib/container-arguments.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
-import { confinementProblem, type Engine } from '../../../io/containers/engine.ts';
+import { confinementProblem, type Engine } from '../../capabilities/container-engine.ts';
 import type { Usage } from '../../process/cgroups/cgroup.ts';
 import { baseEnvironment } from '../../shared/environment.ts';
 import { withGpus } from '../../shared/gpus.ts';

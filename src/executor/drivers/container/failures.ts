@@ -9,7 +9,7 @@ import {
   forgetEngine,
   probeEngine,
   type Engine,
-} from '../../../io/containers/engine.ts';
+} from '../../capabilities/container-engine.ts';
 import type { ContainerRequest } from './request.ts';
 
 /** @throws SkeinError NODE_EXHAUSTED */

@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { tryOr } from '../../../errors.ts';
-import { callEngine } from '../../../io/containers/engine.ts';
+import { callEngine } from '../../capabilities/container-engine.ts';
 
 /** The label whose value is the SKEIN_EXECUTION value of a container's shells. */
 export const EXECUTION_LABEL = 'skein.execution';

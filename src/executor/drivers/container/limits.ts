@@ -4,7 +4,7 @@
  */
 import { sizeText } from '../../../core/text/size.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { Engine } from '../../../io/containers/engine.ts';
+import type { Engine } from '../../capabilities/container-engine.ts';
 import type { Usage } from '../../process/cgroups/cgroup.ts';
 import type { Limits } from '../../process/cgroups/limits.ts';
 

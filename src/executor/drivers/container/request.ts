@@ -9,7 +9,7 @@ import {
   type ContainerSpec,
 } from '../../../records/container.ts';
 import type { ServiceSpec } from '../../../records/stored-services.ts';
-import { expandImageName, knownEngine, type Engine } from '../../../io/containers/engine.ts';
+import { expandImageName, knownEngine, type Engine } from '../../capabilities/container-engine.ts';
 import type { Task } from '../driver.ts';
 
 type Variables = Readonly<Record<string, string>>;

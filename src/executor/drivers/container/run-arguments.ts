@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { isRootUser, optionValue, type Volume } from '../../../core/lib/container-arguments.ts';
 import type { GpuDevice } from '../../../records/gpus.ts';
-import type { Engine } from '../../../io/containers/engine.ts';
+import type { Engine } from '../../capabilities/container-engine.ts';
 import type { Confinement } from '../../shared/confinement.ts';
 import { gpuOptions } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';

@@ -7,7 +7,7 @@ import { optionValue } from '../../../core/lib/container-arguments.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { ServiceSpec } from '../../../records/stored-services.ts';
-import { callEngine, type Engine } from '../../../io/containers/engine.ts';
+import { callEngine, type Engine } from '../../capabilities/container-engine.ts';
 import type { Variables } from '../../hooks/hook.ts';
 import { isInstallVariable } from '../../hooks/installs.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';

@@ -15,7 +15,7 @@
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
-import { isMemoryScarce } from '../../../io/capabilities/resources.ts';
+import { isMemoryScarce } from '../../../io/resources.ts';
 import { gpuKeysOf } from '../../shared/gpus.ts';
 import { BundleDirectory } from './bundle-directory.ts';
 import type { CallJob, JobQueue } from './call-job.ts';

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { executorIdOf } from '../../../core/lib/gpus/warm.ts';
 import { pythonRunnerPath } from '../../../programs.ts';
-import { findTool } from '../../../io/capabilities/tools.ts';
+import { findTool } from '../../capabilities/tools.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
 import { PYTHON_IDLE_MS, PYTHON_WARM_COUNT } from '../../shared/limits.ts';
 import type { Task } from '../driver.ts';

@@ -10,7 +10,7 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
 import { errorMessage, tryOr } from '../../../errors.ts';
-import { usableMemory } from '../../../io/capabilities/resources.ts';
+import { usableMemory } from '../../../io/resources.ts';
 import { MODULES_CGROUP, NODE_CGROUP, nodeGroups, textOf } from '../../../io/process-limits.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { CgroupTree } from '../../shared/messages.ts';

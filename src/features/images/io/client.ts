@@ -3,7 +3,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { ImageError } from '../../../ports/image-engine.ts';
 import { failureText, lastLine } from '../../../process/run-program.ts';
-import { callEngine, type Engine } from '../../../io/containers/engine.ts';
+import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 
 /** The time allowed for pulling, saving or loading one container image. @limit files */
 export const IMAGE_COMMAND_MS = 3_600_000;

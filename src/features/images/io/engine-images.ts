@@ -14,7 +14,7 @@ import type { ImageId } from '../../../ports/images.ts';
 import type { DirectoryBlobStore } from '../../../io/blobs/directory-store.ts';
 import { importFile } from '../../../io/blobs/import-file.ts';
 import { wholeFile } from '../../../io/blobs/layout.ts';
-import { callEngine, type Engine } from '../../../io/containers/engine.ts';
+import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 import { diskSpaceFromStatfs } from '../../../io/disk/disk-space.ts';
 import { hexOf, openArchive, writeArchive } from './archive.ts';
 import { query, transfer } from './client.ts';

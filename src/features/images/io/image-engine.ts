@@ -1,7 +1,11 @@
 /** The real `ImageEngine`. It does nothing until an image is needed. */
 import { ImageError, type EngineDone, type ImageEngine } from '../../../ports/image-engine.ts';
 import type { DirectoryBlobStore } from '../../../io/blobs/directory-store.ts';
-import { findEngine, forgetEngine, knownEngine } from '../../../io/containers/engine.ts';
+import {
+  findEngine,
+  forgetEngine,
+  knownEngine,
+} from '../../../executor/capabilities/container-engine.ts';
 import { EngineImages } from './engine-images.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 

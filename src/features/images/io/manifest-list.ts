@@ -1,6 +1,6 @@
 /** podman's manifest lists, which give one name to images for several platforms. */
 import type { NamedImage } from '../../../ports/image-engine.ts';
-import { callEngine, type Engine } from '../../../io/containers/engine.ts';
+import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 import { query } from './client.ts';
 
 interface ManifestList {

@@ -19,7 +19,7 @@ import type {
   ResolvedPackages,
 } from '../../../ports/packages.ts';
 import { syncFileSystem } from '../../../io/blobs/sync-file-system.ts';
-import { findMicromamba, MICROMAMBA_ADVICE } from '../../../io/capabilities/micromamba.ts';
+import { findMicromamba, MICROMAMBA_ADVICE } from '../../../executor/capabilities/micromamba.ts';
 import { removeTree } from '../../../io/disk/remove-tree.ts';
 import { lockOf, readLock, withoutCredentials, withWarning, type PackageRecord } from './lock.ts';
 import { Micromamba, Unsolvable } from './micromamba.ts';

@@ -17,7 +17,7 @@ import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
 import { fireTrigger, triggersOf, withStoredPipeline } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
 import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
-import { authoredView, textOfRun } from '../../../http/routes/run-origin.ts';
+import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
 import { accepted } from '../../../http/routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../../../http/server/schemas.ts';
 import { json, values, warningShape } from '../../../http/views/common.ts';

@@ -12,7 +12,7 @@ import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
-import { textOfRun } from '../../../http/routes/run-origin.ts';
+import { textOfRun } from '../../../io/submissions/run-origin.ts';
 import { keptParams, withGiven } from '../../../pipeline/params/given.ts';
 import type { TriggerView } from '../../../runtime/api.ts';
 import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';

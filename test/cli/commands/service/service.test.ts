@@ -12,12 +12,12 @@ import {
 import { join } from 'node:path';
 import test from 'node:test';
 import { baseEnvironment } from '../../../../src/executor/shared/environment.ts';
-import { launchdAgent } from '../../../../src/io/service/launchd-agent.ts';
+import { launchdAgent } from '../../../../src/cli/service/launchd-agent.ts';
 import { TestBed } from '../../harness.ts';
-import { launchd } from '../../../../src/io/service/launchd.ts';
+import { launchd } from '../../../../src/cli/service/launchd.ts';
 import { planService } from '../../../../src/cli/commands/service/service-plan.ts';
-import { systemdUnit } from '../../../../src/io/service/systemd-unit.ts';
-import { stablePath } from '../../../../src/io/service/stable-path.ts';
+import { systemdUnit } from '../../../../src/cli/service/systemd-unit.ts';
+import { stablePath } from '../../../../src/cli/service/stable-path.ts';
 
 const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
 const noPython = spawnSync('python3', ['--version']).status === 0 ? false : 'needs python3';

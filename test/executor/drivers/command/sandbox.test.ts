@@ -4,7 +4,7 @@ import { existsSync, globSync, mkdtempSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
+import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts';
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
 import { bench, execution, until } from '../../harness.ts';

@@ -5,7 +5,7 @@ import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
 import type { BlobFileStore } from '../../../../src/executor/node/files.ts';
 import { SUMMARY_BYTES_MAX } from '../../../../src/executor/shared/limits.ts';
-import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
+import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import { bench, command, steps } from '../../harness.ts';
 

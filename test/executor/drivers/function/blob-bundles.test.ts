@@ -9,7 +9,7 @@ import test, { type TestContext } from 'node:test';
 import type { FilesRef } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { wholeFile } from '../../../../src/io/blobs/layout.ts';
-import { executorFileStore } from '../../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../../../src/executor/shared/limits.ts';
 import { SentBundles } from '../../../../src/executor/drivers/function/sent-bundles.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';

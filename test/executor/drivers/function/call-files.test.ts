@@ -10,7 +10,7 @@ import test, { type TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import type { BlobFile, ModuleFiles, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { importFile } from '../../../../src/io/blobs/import-file.ts';
-import { executorFileStore } from '../../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import type { ExecutionInput } from '../../../../src/ports/executor.ts';
 import { testBlobs, type TestBlobs } from '../../../support/node-blobs.ts';
 import { bench, bundled, until, type Bench } from '../../harness.ts';

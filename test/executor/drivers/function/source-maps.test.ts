@@ -4,7 +4,7 @@ import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { bundleModuleFile } from '../../../../src/pipeline/files/bundle.ts';
-import { executorFileStore } from '../../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
 import { bench, bundled, execution, temporaryFolder } from '../../harness.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import test, { type TestContext } from 'node:test';
-import { isMemoryScarce } from '../../../../src/io/capabilities/resources.ts';
+import { isMemoryScarce } from '../../../../src/io/resources.ts';
 import type { CallJob } from '../../../../src/executor/drivers/function/call-job.ts';
 import { HostPool } from '../../../../src/executor/drivers/function/host-pool.ts';
 import type { Language } from '../../../../src/executor/drivers/function/language.ts';

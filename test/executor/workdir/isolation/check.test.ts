@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { checkIsolation } from '../../../../src/executor/node/check-isolation.ts';
-import { checkProgram } from '../../../../src/io/isolation/program-access.ts';
+import { checkProgram } from '../../../../src/executor/isolation/program-access.ts';
 import { ID, site, skip } from './lab.ts';
 
 test('refuses a module user that is unsafe or cannot work [full]', { skip }, async (t) => {

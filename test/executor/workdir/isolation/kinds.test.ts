@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts';
-import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
+import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts';
 import { asScriptFile } from '../../../../src/pipeline/fields/module/action/shebang.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import { encodeServices } from '../../../../src/records/stored-services.ts';

@@ -11,7 +11,7 @@ import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { createExecutor } from '../../../../src/executor/node/executor.ts';
 import { findStarter } from '../../../../src/executor/process/module-spawner.ts';
 import type { ModuleUser } from '../../../../src/executor/shared/confinement.ts';
-import { executorFileStore } from '../../../../src/io/blobs/executor-file-store.ts';
+import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { importFile } from '../../../../src/io/blobs/import-file.ts';
 import type { Execution, ExecutionCache, ExecutionInput } from '../../../../src/ports/executor.ts';
 import type { Note } from '../../../../src/ports/observer.ts';

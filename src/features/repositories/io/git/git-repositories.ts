@@ -12,7 +12,7 @@ import type {
 import type { SecretReader } from '../../../../runtime/secrets/trigger-secrets.ts';
 import { listPullRequests } from '../forges/pull-requests.ts';
 import type { SubmissionStore } from '../../../../io/submissions/compile-text.ts';
-import { SubmissionThreads } from '../../../../io/submissions/threads.ts';
+import { SubmissionThreads } from '../../../../http/submissions/threads.ts';
 import { COMMIT_COMPILE_MS_MAX } from './limits.ts';
 import { Mirrors } from './mirrors.ts';
 import { prepareBuild, type Preparation } from './prepare.ts';

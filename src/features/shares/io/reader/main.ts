@@ -6,7 +6,7 @@ import { sizeText } from '../../../../core/text/size.ts';
 import { errorMessage } from '../../../../errors.ts';
 import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
 import type { Stamps } from '../../../../ports/shares.ts';
-import { becomeUser } from '../../../../io/isolation/become-user.ts';
+import { becomeUser } from '../../../../executor/isolation/become-user.ts';
 import type { FromReader, ReaderRequest, ReaderResults, ToReader } from '../messages.ts';
 import { HealthCheck } from './health.ts';
 import { PathProblem, problemOf } from './problem.ts';

@@ -4,7 +4,7 @@
  * JSON.
  */
 import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
-import { becomeUser } from '../../../../io/isolation/become-user.ts';
+import { becomeUser } from '../../../../executor/isolation/become-user.ts';
 import type { FromScanner, ScannerResults, ToScanner } from './messages.ts';
 import { Scanner } from './scanner.ts';
 

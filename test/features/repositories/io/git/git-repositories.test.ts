@@ -17,7 +17,7 @@ import { DryRunUploads } from '../../../../../src/io/blobs/uploads.ts';
 import type { CommitTask } from '../../../../../src/features/repositories/io/git/compile-commit.ts';
 import { GitRepositories } from '../../../../../src/features/repositories/io/git/git-repositories.ts';
 import { problemText } from '../../../../../src/features/repositories/io/git/messages.ts';
-import { SubmissionThreads } from '../../../../../src/io/submissions/threads.ts';
+import { SubmissionThreads } from '../../../../../src/http/submissions/threads.ts';
 import type { BuildRequest, PreparedBuild } from '../../../../../src/ports/repositories.ts';
 import { checkout, commit, git, home, skip, write } from '../../../../pipeline/git/checkout.ts';
 import { serve } from '../../../../pipeline/git/server.ts';

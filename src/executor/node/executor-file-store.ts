@@ -1,0 +1,57 @@
+/** Adapts the blob store to the interface that the executor uses. */
+import { rename, rm, stat } from 'node:fs/promises';
+import type { BlobFileStore } from './files.ts';
+import type { SyncTime } from '../../ports/blobs.ts';
+import { copyWithHoles } from '../../io/disk/sparse-files.ts';
+import { inParallel } from '../../io/in-parallel.ts';
+import type { DirectoryBlobStore } from '../../io/blobs/directory-store.ts';
+import { importBytes, moveFilesIn, stored } from '../../io/blobs/import-file.ts';
+import { wholeFile } from '../../io/blobs/layout.ts';
+
+/** @param crossesMounts Whether the executor's directory may be on another mount than the store. */
+export function executorFileStore(
+  store: DirectoryBlobStore,
+  { crossesMounts = false } = {},
+): BlobFileStore {
+  return {
+    reuse({ cid, size }) {
+      const isHere = store.isDurable(cid);
+      if (isHere) store.onAdded(cid, size);
+      return isHere;
+    },
+    pathOf: (cid) => store.fileOf(wholeFile(cid)),
+    takeFiles: (files, syncTime) =>
+      (crossesMounts ? moveFilesAcross : moveFilesIn)(store, files, syncTime),
+    takeBytes: (bytes, syncTime) => importBytes(store, bytes, syncTime),
+  };
+}
+
+/** Like `moveFilesIn`, but first brings the files to the store's mount. */
+async function moveFilesAcross(
+  store: DirectoryBlobStore,
+  files: readonly string[],
+  syncTime?: SyncTime,
+): ReturnType<typeof moveFilesIn> {
+  const near = new Map(files.map((file) => [file, store.temporary()]));
+  try {
+    await stored(inParallel([...near], ([from, to]) => moveFile(from, to)));
+    return await moveFilesIn(
+      store,
+      files.map((file) => near.get(file)!),
+      syncTime,
+    );
+  } catch (error) {
+    await inParallel([...near.values()], (file) => rm(file, { force: true }));
+    throw error;
+  }
+}
+
+async function moveFile(from: string, to: string): Promise<void> {
+  try {
+    await rename(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
+    await copyWithHoles(from, to, await stat(from));
+    await rm(from);
+  }
+}

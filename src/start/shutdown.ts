@@ -1,0 +1,78 @@
+/** Stops a real node, and closes its parts in a safe order. */
+import type { ProcessExecutor } from '../executor/node/executor.ts';
+import type { HttpListener } from '../http/server/listen.ts';
+import type { NodeRuntime } from '../runtime/node-runtime.ts';
+import type { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
+import type { DataDir } from '../io/data-dir/data-dir.ts';
+import type { KeyRotator } from '../io/key/rotation.ts';
+import type { Libp2pTransport } from '../io/libp2p/transport.ts';
+import type { NodeExit, StopMode } from './running-node.ts';
+import type { SubmissionThreads } from '../http/submissions/threads.ts';
+import type { Tracer } from '../io/tracing/tracer.ts';
+import type { Watches } from '../features/triggers/io/watch/watches.ts';
+import type { Webhooks } from '../features/triggers/io/webhooks/start-webhooks.ts';
+
+export interface Parts {
+  readonly runtime: NodeRuntime;
+  readonly transport: Libp2pTransport;
+  readonly executor: ProcessExecutor;
+  readonly blobStore: DirectoryBlobStore;
+  readonly http: HttpListener | undefined;
+  readonly webhooks: Webhooks;
+  readonly submissions: SubmissionThreads;
+  readonly rotator: KeyRotator | undefined;
+  readonly watches: Watches;
+  readonly tracer: Tracer | undefined;
+  readonly dataDir: DataDir;
+}
+
+/**
+ * Creates the `stop` method.
+ * @param closed Resolves when the node has stopped for any reason; every call to `stop` waits for
+ * it.
+ */
+export function stopper(
+  parts: Parts,
+  exited: (exit: NodeExit) => void,
+  closed: Promise<void>,
+): (mode: StopMode) => Promise<void> {
+  let asked: StopMode | undefined;
+  return async (mode) => {
+    if (asked === undefined || (asked === 'drain' && mode === 'now')) {
+      asked = mode;
+      parts.runtime.leave(
+        mode === 'now',
+        () => void closeAll(parts).then(() => exited({ code: 0 })),
+      );
+    }
+    await closed;
+  };
+}
+
+const closing = new WeakMap<Parts, Promise<void>>();
+
+/**
+ * Shuts down all parts of the node. HTTP is closed first, so that no request reaches a stopped
+ * node. The data directory's lock is released last.
+ */
+export function closeAll(parts: Parts): Promise<void> {
+  let under = closing.get(parts);
+  if (under === undefined) {
+    under = (async () => {
+      const tracesSent = parts.tracer?.stop();
+      parts.watches.stop();
+      parts.submissions.close();
+      await parts.webhooks.close();
+      await parts.http?.close();
+      parts.rotator?.stop();
+      parts.runtime.stop();
+      await parts.transport.stopped();
+      await new Promise<void>((resolve) => parts.executor.stop(resolve));
+      parts.blobStore.close();
+      parts.dataDir.release();
+      await tracesSent;
+    })();
+    closing.set(parts, under);
+  }
+  return under;
+}
