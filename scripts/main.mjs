@@ -199,7 +199,8 @@ function onlyCommand(name) {
     name: 'only-command',
     setup(build) {
       const included = [`./commands/${name}.ts`, ...(name === 'up' ? ['./launch-node.ts'] : [])];
-      build.onResolve({ filter: /^\.\/commands\/|^\.\/launch-node\.ts$/ }, (args) =>
+      const commandFile = /^\.\/commands\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/launch-node\.ts$/;
+      build.onResolve({ filter: commandFile }, (args) =>
         args.kind === 'dynamic-import' && !included.includes(args.path)
           ? { external: true }
           : undefined,
