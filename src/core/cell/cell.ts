@@ -6,13 +6,8 @@
 import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
-import { historyRules } from '../../features/history/core/rules.ts';
 import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
-import { alert } from '../../features/notifications/core/causes.ts';
-import { notified } from '../../features/notifications/core/outbox.ts';
-import { statusNotified } from '../../features/notifications/core/statuses.ts';
-import { closeBursts } from '../../features/notifications/core/summaries.ts';
 import { applyAudited, audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
@@ -39,29 +34,19 @@ import { timeAfter, type CellState } from './state/state.ts';
 import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/submit.ts';
 import type { Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
-import { stepBackfill } from '../../features/triggers/core/backfill/step.ts';
-import { addBackfill, cancelBackfills } from '../../features/triggers/core/backfill/write.ts';
-import { fire } from '../../features/triggers/core/fire.ts';
-import { reportRevisions } from '../../features/repositories/core/report.ts';
-import { settleBuild } from '../../features/repositories/core/settle.ts';
-import { forgetFiles } from '../../features/triggers/core/seen-files.ts';
-import { recordAlert } from '../../features/triggers/core/alerts.ts';
-import { markTrigger } from '../../features/triggers/core/marks.ts';
-import { reportWatcher } from '../../features/triggers/core/watchers.ts';
-import { writeTrigger } from '../../features/triggers/core/write.ts';
 import { advanceWaits } from './answers/advance.ts';
 import { answer } from './answers/answers.ts';
-import {
-  workerClaim,
-  workerLog,
-  workerReturn,
-} from '../../features/http-workers/core/worker-claims.ts';
 import { pack, unpack, packLost } from './packs/commands.ts';
 import { commandPart } from './packs/parts.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';
 import { overtakeStalled } from './rules/requests/group-order.ts';
 import { start } from './rules/ahead/start.ts';
 import { nodesUnavailable } from './rules/every-node/unavailable.ts';
+import { historyRules } from '../../features/history/core/rules.ts';
+import { workerRules } from '../../features/http-workers/core/rules.ts';
+import { notificationRules } from '../../features/notifications/core/rules.ts';
+import { repositoryRules } from '../../features/repositories/core/rules.ts';
+import { triggerRules } from '../../features/triggers/core/rules.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -160,9 +145,13 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...pauseRules,
   ...rowRules,
   ...uploadRules,
-  ...historyRules,
   ...deadlineRules,
   ...divergedCellRules,
+  ...triggerRules,
+  ...repositoryRules,
+  ...notificationRules,
+  ...historyRules,
+  ...workerRules,
   sessionOpen: (state, command, index) => sessionOpen(state, index, command),
   sessionExpire,
   submit: (state, command, _index, prepared) => submit(state, command, prepared),
@@ -185,26 +174,9 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   adopt: importChunk,
   close,
   audit: (state, { changes }) => audit(state, changes),
-  trigger: writeTrigger,
-  fire,
-  revisions: reportRevisions,
-  build: settleBuild,
-  backfill: addBackfill,
-  backfillCancel: cancelBackfills,
-  backfillStep: stepBackfill,
-  forgetFiles,
-  watcher: reportWatcher,
-  triggerAlert: recordAlert,
-  triggerMark: markTrigger,
-  notified: (state, command) => statusNotified(state, command) ?? notified(state, command),
-  closeBursts,
-  alert,
   waits: advanceWaits,
   answer,
   pin,
-  workerClaim: (state, command, index) => workerClaim(state, index, command),
-  workerReturn,
-  workerLog,
   pack,
   unpack,
   packLost,

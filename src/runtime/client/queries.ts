@@ -9,7 +9,6 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
-import { seenIn } from '../../features/triggers/core/seen-files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { type Slice, runToCompletion } from '../../core/lib/slice.ts';
 import { Explainer } from '../../core/plan/explain/explain.ts';
@@ -18,17 +17,10 @@ import { SkeinError } from '../../errors.ts';
 import type { Answer } from '../../records/automation/wait.ts';
 import { answerNeeds } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
-import { isHistoryQuery, retainedPage } from '../../features/history/runtime/retained-page.ts';
-import { withExpiredRuns } from '../../features/history/runtime/search.ts';
 import { imageHistory } from '../images/history.ts';
-import { listReceivers } from '../../features/notifications/runtime/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
 import { triggerSecret, unlimitedSecret } from '../secrets/trigger-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
-import { listBackfills, statusesOfTimes } from '../../features/triggers/runtime/backfill-views.ts';
-import { findKnownRef } from '../../features/repositories/runtime/views.ts';
-import { findTriggers, listTriggers } from '../../features/triggers/runtime/views.ts';
-import { fileAdmission, watchedTriggers } from '../../features/triggers/runtime/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
 import {
   type AuditFilter,
@@ -41,7 +33,6 @@ import {
   type Query,
   type QueryContext,
   fields,
-  integer,
   listOf,
   nothing,
   query,
@@ -57,14 +48,21 @@ import { queueExplanation } from './views/queue-groups.ts';
 import { queueView } from './views/queue-view.ts';
 import { nodeWork } from './views/views.ts';
 import { acceptedWrites } from './write-ids.ts';
+import { historyQueries } from '../../features/history/runtime/queries.ts';
+import { notificationQueries } from '../../features/notifications/runtime/queries.ts';
+import { repositoryQueries } from '../../features/repositories/runtime/queries.ts';
+import { triggerQueries } from '../../features/triggers/runtime/queries.ts';
 
 const internal = { isInternal: true } as const;
 
 const queries = {
   ...runQueries,
+  ...triggerQueries,
+  ...repositoryQueries,
+  ...notificationQueries,
+  ...historyQueries,
   answer: query(fields({ run: text, verb: unchecked<Answer['verb']>, name: text }), recordedAnswer),
   removedRuns: query(unchecked<readonly SeenRun[]>, answerRemovedRuns),
-  history: query(isHistoryQuery, retainedPage, { complete: withExpiredRuns }),
   counts: query(nothing, ({ runs, finished }) => ({
     live: runs.size - finished.size,
     finished: finished.size,
@@ -100,7 +98,6 @@ const queries = {
 
   acceptedWrites: query(text, acceptedWrites),
   rows: query(fields<RowFilter>({ table: text }), listRows, { since: 'tables' }),
-  receivers: query(nothing, listReceivers, { since: 'notifications' }),
   tokens: query(textOrNull, listTokensForOlderNode, { since: 'access' }),
   tokensWithLimits: query(textOrNull, listTokens, { since: 'access' }),
   audit: query(fields<Partial<AuditFilter>>({}), listAudit, { since: 'access' }),
@@ -111,23 +108,6 @@ const queries = {
     triggerSecret,
   ),
   sealedWith: query(listOf(text), sealedWith, internal),
-
-  triggers: query(nothing, listTriggers, { since: 'triggers' }),
-  trigger: query(text, findTriggers, { since: 'triggers' }),
-  knownRef: query(fields({ name: text, id: text, ref: text }), findKnownRef, {
-    since: 'repositories',
-  }),
-  backfills: query(text, listBackfills, { since: 'backfills' }),
-  timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
-    since: 'backfills',
-  }),
-  watchedTriggers: query(text, watchedTriggers, internal),
-  fileAdmission: query(fields({ trigger: text, digests: listOf(text) }), fileAdmission, internal),
-  seenFiles: query(
-    fields({ trigger: text, place: text }),
-    (state, { trigger, place }) => seenIn(state, trigger, place),
-    internal,
-  ),
 };
 
 export type QueryName = keyof typeof queries;

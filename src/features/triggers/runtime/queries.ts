@@ -1,0 +1,31 @@
+/** The queries about triggers. Nodes of other versions send the same names, so never rename one. */
+import {
+  fields,
+  integer,
+  listOf,
+  nothing,
+  query,
+  text,
+} from '../../../runtime/client/queries/query.ts';
+import { seenIn } from '../core/seen-files.ts';
+import { listBackfills, statusesOfTimes } from './backfill-views.ts';
+import { findTriggers, listTriggers } from './views.ts';
+import { fileAdmission, watchedTriggers } from './watch-queries.ts';
+
+const internal = { isInternal: true } as const;
+
+export const triggerQueries = {
+  triggers: query(nothing, listTriggers, { since: 'triggers' }),
+  trigger: query(text, findTriggers, { since: 'triggers' }),
+  backfills: query(text, listBackfills, { since: 'backfills' }),
+  timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
+    since: 'backfills',
+  }),
+  watchedTriggers: query(text, watchedTriggers, internal),
+  fileAdmission: query(fields({ trigger: text, digests: listOf(text) }), fileAdmission, internal),
+  seenFiles: query(
+    fields({ trigger: text, place: text }),
+    (state, { trigger, place }) => seenIn(state, trigger, place),
+    internal,
+  ),
+};
