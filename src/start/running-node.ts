@@ -5,12 +5,9 @@ import type { Observer } from '../ports/observer.ts';
 import type { NodeApi } from '../runtime/api.ts';
 import type { Followed, FollowRequest } from '../features/repositories/io/follow-types.ts';
 import type { NodeBlobs } from '../io/blobs/node-blobs.ts';
+import type { StopMode } from '../io/stop-mode.ts';
 
-/**
- * How a node stops. With `drain`, it finishes or requeues its running modules and leaves the cell
- * first. With `now`, it requeues them and stops immediately.
- */
-export type StopMode = 'drain' | 'now';
+export type { StopMode };
 
 export interface JoinLine {
   /** The command that adds another node. It omits the key, so it is safe to log. */

@@ -9,8 +9,7 @@ import type { Libp2pTransport } from '../io/libp2p/transport.ts';
 import type { NodeExit, StopMode } from './running-node.ts';
 import type { SubmissionThreads } from '../http/submissions/threads.ts';
 import type { Tracer } from '../io/tracing/tracer.ts';
-import type { Watches } from '../features/triggers/io/watch/watches.ts';
-import type { Webhooks } from '../features/triggers/io/webhooks/start-webhooks.ts';
+import type { Triggers } from '../features/triggers/start.ts';
 
 export interface Parts {
   readonly runtime: NodeRuntime;
@@ -18,10 +17,9 @@ export interface Parts {
   readonly executor: ProcessExecutor;
   readonly blobStore: DirectoryBlobStore;
   readonly http: HttpListener | undefined;
-  readonly webhooks: Webhooks;
+  readonly triggers: Triggers;
   readonly submissions: SubmissionThreads;
   readonly rotator: KeyRotator | undefined;
-  readonly watches: Watches;
   readonly tracer: Tracer | undefined;
   readonly dataDir: DataDir;
 }
@@ -60,9 +58,8 @@ export function closeAll(parts: Parts): Promise<void> {
   if (under === undefined) {
     under = (async () => {
       const tracesSent = parts.tracer?.stop();
-      parts.watches.stop();
       parts.submissions.close();
-      await parts.webhooks.close();
+      await parts.triggers.close();
       await parts.http?.close();
       parts.rotator?.stop();
       parts.runtime.stop();

@@ -19,7 +19,7 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { RotateOptions } from '../../io/key/rotation.ts';
 import type { LinkRequest, LinkResult } from '../../io/libp2p/bench/messages.ts';
 import type { NodeMetrics } from '../../io/metrics/node-metrics.ts';
-import type { StopMode } from '../../start/running-node.ts';
+import type { StopMode } from '../../io/stop-mode.ts';
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { RunStreams } from '../streams/run-streams.ts';
 import type { KeyJson, RotationJson } from '../views/key.ts';

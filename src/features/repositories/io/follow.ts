@@ -15,7 +15,7 @@ import type { Followed, FollowRequest } from './follow-types.ts';
 /** The time for trying a repository. A slower first fetch is left to the first run. */
 const TRIAL_MS_MAX = 180_000;
 
-interface FollowInit {
+export interface FollowInit {
   readonly triggers: TriggerApi;
   readonly repositories: Pick<GitRepositories, 'list' | 'prepare'>;
   readonly secrets: Pick<ClusterSecrets, 'limitOf'>;

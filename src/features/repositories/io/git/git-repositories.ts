@@ -11,9 +11,6 @@ import type {
 } from '../../../../ports/repositories.ts';
 import type { SecretReader } from '../../../../runtime/secrets/trigger-secrets.ts';
 import { listPullRequests } from '../forges/pull-requests.ts';
-import type { SubmissionStore } from '../../../../io/submissions/compile-text.ts';
-import { SubmissionThreads } from '../../../../http/submissions/threads.ts';
-import { COMMIT_COMPILE_MS_MAX } from './limits.ts';
 import { Mirrors } from './mirrors.ts';
 import { prepareBuild, type Preparation } from './prepare.ts';
 import { gitFor, listRefs } from './remote.ts';
@@ -23,7 +20,7 @@ const SWEEP_EVERY_MS = 3_600_000;
 export interface GitRepositoriesInit {
   /** Where mirrors and checkouts are kept. No other process may use it. */
   readonly directory: string;
-  readonly place: SubmissionStore;
+  readonly compile: Preparation['compile'];
   readonly secretOf: SecretReader;
 }
 
@@ -36,17 +33,16 @@ export class GitRepositories {
   readonly #secretOf: SecretReader;
   readonly #checkouts: string;
   readonly #mirrors: Mirrors;
-  /** Commits have their own threads, so that they cannot hold up users' submissions. */
-  readonly #threads: SubmissionThreads;
+  readonly #compile: Preparation['compile'];
   readonly #closed = new AbortController();
   #cleaned: Promise<unknown> | undefined;
   #sweeper: NodeJS.Timeout | undefined;
 
-  constructor({ directory, place, secretOf }: GitRepositoriesInit) {
+  constructor({ directory, compile, secretOf }: GitRepositoriesInit) {
     this.#secretOf = secretOf;
     this.#checkouts = path.resolve(directory, 'checkouts');
     this.#mirrors = new Mirrors(path.resolve(directory, 'mirrors'));
-    this.#threads = new SubmissionThreads({ place, readMsMax: COMMIT_COMPILE_MS_MAX });
+    this.#compile = compile;
   }
 
   /** Removes the checkouts that a crash has left, and from now on the unused mirrors. */
@@ -59,7 +55,6 @@ export class GitRepositories {
   close(): void {
     clearInterval(this.#sweeper);
     this.#closed.abort();
-    this.#threads.close();
   }
 
   list(repository: FollowedRepository, abandoned?: AbortSignal): Promise<RepositoryListing> {
@@ -94,7 +89,7 @@ export class GitRepositories {
         mirrors: this.#mirrors,
         scratch,
         signal: AbortSignal.any([this.#closed.signal, ...(abandoned ? [abandoned] : [])]),
-        compile: (task) => this.#threads.compileCommit(task),
+        compile: this.#compile,
       });
     } catch (error) {
       const why = errorMessage(error).replaceAll(/git failed in .*?: /g, '');

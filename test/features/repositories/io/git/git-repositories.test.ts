@@ -36,10 +36,9 @@ place.putFiles = (names) => {
 };
 // Loading the compiler takes seconds, so all nodes take turns on one thread.
 const threads = new SubmissionThreads({ place });
-const compile = threads.compileCommit.bind(threads);
 let turn: Promise<unknown> = Promise.resolve();
-const compiled = mock.method(SubmissionThreads.prototype, 'compileCommit', (task: CommitTask) => {
-  const result = turn.then(() => compile(task));
+const compiled = mock.fn((task: CommitTask) => {
+  const result = turn.then(() => threads.compileCommit(task));
   turn = result.catch(() => undefined);
   return result;
 });
@@ -47,7 +46,11 @@ after(() => threads.close());
 
 function follow(t: TestContext, directory: string, url: string) {
   files.clear();
-  const node = new GitRepositories({ directory, place, secretOf: async () => 'token' });
+  const node = new GitRepositories({
+    directory,
+    compile: compiled,
+    secretOf: async () => 'token',
+  });
   node.start();
   t.after(() => node.close());
   const repository = {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { follower } from '../../../../../src/features/repositories/io/follow.ts';
-import { DryRunUploads } from '../../../../../src/io/blobs/uploads.ts';
 import { GitRepositories } from '../../../../../src/features/repositories/io/git/git-repositories.ts';
 import type { TriggerApi } from '../../../../../src/runtime/api.ts';
 import { temporaryFolder } from '../../../../executor/harness.ts';
@@ -11,7 +10,11 @@ test('following a repository without git advises installing it', async (t) => {
   const directory = temporaryFolder(t);
   const { PATH } = process.env;
   const secretOf = async (): Promise<string> => '';
-  const repositories = new GitRepositories({ directory, place: new DryRunUploads(), secretOf });
+  const repositories = new GitRepositories({
+    directory,
+    compile: () => assert.fail('nothing can be fetched'),
+    secretOf,
+  });
   t.after(() => repositories.close());
   const follow = follower({
     triggers: {} as TriggerApi,

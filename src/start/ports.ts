@@ -1,0 +1,107 @@
+/** Opens the parts of a node that access the network, the disk and other processes. */
+import { randomBytes } from 'node:crypto';
+import { availableParallelism } from 'node:os';
+import { dirname, join } from 'node:path';
+import { launchersAllowed } from '../executor/capabilities/slots.ts';
+import { executorFileStore } from '../executor/node/executor-file-store.ts';
+import { createExecutor, type ProcessExecutor } from '../executor/node/executor.ts';
+import { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
+import { CLUSTER_KEY_BYTES, formatKey, pskOf } from '../io/key/cluster-key.ts';
+import { createLibp2pTransport, type Libp2pTransport } from '../io/libp2p/transport.ts';
+import { describeUnsetOutputs } from '../pipeline/check/unset-values.ts';
+import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
+import { VERSION } from '../version.ts';
+import type { Basis } from './basis.ts';
+
+/**
+ * The maximum number of pooled processes for TypeScript modules. A host with more cores gets one
+ * process per core.
+ */
+const POOLED_MAX = 64;
+
+export interface Ports {
+  readonly transport: Libp2pTransport;
+  readonly blobStore: DirectoryBlobStore;
+  readonly executor: ProcessExecutor;
+}
+
+/** @param onClone Called with the address of another node that has this node's ID. */
+export async function openPorts(
+  {
+    options,
+    extras: { observer, modules: registered = {}, earlySearch },
+    key,
+    dataDir,
+    identity: { privateKey, nodeId },
+    name,
+    clock,
+    slots,
+    traces,
+    isRehearsal,
+    confinement,
+    cgroups,
+    workDir,
+    opened,
+  }: Basis,
+  onClone: (address: string) => void,
+): Promise<Ports> {
+  const transport = await createLibp2pTransport({
+    privateKey,
+    // A rehearsal needs the real key for its secrets, so its network gets one that nobody has.
+    psk: isRehearsal ? pskOf(formatKey(randomBytes(CLUSTER_KEY_BYTES))) : key.psk,
+    clusterName: options.clusterName,
+    bootId: randomBytes(8).toString('hex'),
+    version: VERSION,
+    listen: {
+      ...options.p2pPort,
+      webSocket: options.transport === 'websocket',
+      ...(options.p2pHost.length === 0 ? {} : { hosts: options.p2pHost }),
+    },
+    bootstrap: options.bootstrap,
+    mdns: options.mdns,
+    earlySearch,
+    announce: options.announce,
+    onClone,
+    observer,
+    clock,
+  });
+  opened.push(() => transport.stop());
+  const blobStore = new DirectoryBlobStore(join(dataDir.path, 'blobs'));
+  blobStore.onStray = (file) =>
+    observer.notify({
+      level: 'warn',
+      event: 'blob-stray',
+      message: `ignoring ${file}: it is in the blob directory but is not a complete blob`,
+    });
+  opened.push(() => blobStore.close());
+  const executor = createExecutor({
+    workDir,
+    nodeName: name,
+    nodeId,
+    observer,
+    clock,
+    registered,
+    confinement,
+    cgroups,
+    evaluate: evaluateEnv,
+    remarkOn: describeUnsetOutputs,
+    withRows: async (...given) =>
+      (await import('../pipeline/tables/output-rows.ts')).withOutputRows(...given),
+    traceRatio: traces?.ratio,
+    files: executorFileStore(blobStore, { crossesMounts: dirname(workDir) !== dataDir.path }),
+    maxPooled: pooledMax(slots),
+    maxLaunchers: launchersAllowed(slots),
+  });
+  opened.push(() => new Promise<void>((resolve) => executor.stop(resolve)));
+  await executor.warmUp();
+  return { transport, blobStore, executor };
+}
+
+/**
+ * Returns the size of the process pool for TypeScript modules. Ideally there is one process per
+ * slot, because functions often wait rather than compute. Each process costs memory, though, so the
+ * pool is capped.
+ */
+function pooledMax(slots: number): number {
+  return Math.max(availableParallelism(), Math.min(slots, POOLED_MAX));
+}

@@ -1,0 +1,120 @@
+/** Creates the runtime of a real node, with the ports of the kernel and of the features. */
+import { PathToolFinder } from '../executor/capabilities/tool-finder.ts';
+import { cacheKeysWith } from '../executor/node/cache-keys.ts';
+import { imageNamesWith } from '../executor/node/image-names.ts';
+import { packageRequestWith } from '../executor/node/package-request.ts';
+import { startImages } from '../features/images/start.ts';
+import { startNotifications } from '../features/notifications/start.ts';
+import { startPackages } from '../features/packages/start.ts';
+import { zstdCompressor } from '../io/blobs/zstd.ts';
+import { DirectoryDisk } from '../io/disk/disk.ts';
+import { fenceCommand } from '../io/fence-command.ts';
+import { newKeyOf } from '../io/key/new-key.ts';
+import { KeyringSealer } from '../io/key/sealer.ts';
+import { openLogDirectory } from '../io/log-directory/directories.ts';
+import { realRandom } from '../io/random.ts';
+import { evaluateCondition } from '../pipeline/expressions/condition.ts';
+import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
+import type { Repositories } from '../ports/repositories.ts';
+import type { CompileTrigger } from '../ports/trigger-compiler.ts';
+import { NodeRuntime } from '../runtime/node-runtime.ts';
+import { COMMIT, VERSION } from '../version.ts';
+import type { Basis } from './basis.ts';
+import type { Ports } from './ports.ts';
+import type { NodeExit } from './running-node.ts';
+
+/** The ports of the features that need the runtime, and so start after it has been created. */
+export interface LatePorts {
+  readonly compileTrigger: CompileTrigger;
+  readonly repositories: Repositories;
+}
+
+/** @param exited Called when the node has to stop by itself. */
+export function createRuntime(
+  {
+    options,
+    extras: { observer },
+    keyring,
+    dataDir,
+    name,
+    clock,
+    troubles,
+    capabilities,
+    elastic,
+    confinement,
+    isRehearsal,
+    workDir,
+    shares,
+  }: Basis,
+  { transport, blobStore, executor }: Ports,
+  { compileTrigger, repositories }: LatePorts,
+  exited: (exit: NodeExit) => void,
+): NodeRuntime {
+  const logDir = openLogDirectory(dataDir.path);
+  // After a disk failure, the node must not acknowledge any more writes. Stop the runtime
+  // immediately, and clean up afterwards.
+  const fatal = (error: Error): void => {
+    runtime.stop();
+    exited({ code: 1, error });
+  };
+  const disk = new DirectoryDisk(logDir);
+  const images = startImages(blobStore);
+  const packages = startPackages({ workDir, env: process.env, user: confinement.user, observer });
+  const notifications = startNotifications(options);
+  const runtime: NodeRuntime = new NodeRuntime({
+    ports: {
+      evaluateCondition,
+      compileTrigger,
+      repositories,
+      evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),
+      imageNames: imageNamesWith(evaluateEnv, name),
+      packageRequest: packageRequestWith(evaluateEnv, name),
+      clock,
+      random: realRandom(),
+      disk,
+      transport,
+      executor,
+      blobs: blobStore,
+      imageEngine: images.port,
+      packages: packages.port,
+      shares: shares.local,
+      sealer: new KeyringSealer(keyring),
+      ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
+      isRejectedBy: (node) => transport.isRejectedBy(node),
+      isLockedOut: () => transport.isLockedOut(),
+      leftOutAt: (node) => keyring.leftOutAt(node),
+      compressor: zstdCompressor(),
+      ...(!isRehearsal && { notifier: notifications.port }),
+      ...(elastic && { sendWakePacket: elastic.sendWakePacket }),
+      toolFinder: new PathToolFinder({
+        path: () => process.env['PATH'] ?? '',
+        named: options.tools,
+        now: () => clock.now(),
+        confinement,
+      }),
+      ...(options.fence === '' ? {} : { ensureOff: fenceCommand(options.fence) }),
+      observer,
+      fatal,
+    },
+    name,
+    clusterName: options.clusterName,
+    dataDir: dataDir.path,
+    version: VERSION,
+    commit: COMMIT,
+    capabilities,
+    vote: options.vote && options.exitWhenIdleMs === undefined,
+    roaming: options.roaming === true,
+    takeover: options.takeover,
+    isRehearsal,
+    ...notifications.settings,
+    ...(elastic?.settings && { elastic: elastic.settings }),
+    timing: options.timing,
+    troubles,
+    blobBytesPerSecond: options.blobBytesPerSecond,
+    blobRetentionMs: options.blobRetentionMs,
+    blobQuota: options.blobQuota,
+    cacheQuotaBytes: options.cacheQuotaBytes,
+  });
+  for (const feature of [images, packages, shares]) runtime.context.onStop(() => feature.close());
+  return runtime;
+}
