@@ -3,14 +3,18 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
+import { cyclesIn } from './architecture/violations.ts';
 
 const root = path.join(import.meta.dirname, '..');
 const FILES_PER_DIRECTORY_MAX = 30;
 
 /** These directories in test/ hold unit tests of something other than src/ and sim/. */
-const UNMIRRORED = ['build', 'differential', 'docker', 'docs'];
+const UNMIRRORED = ['architecture', 'build', 'differential', 'docker', 'docs'];
 
-/** Subdirectories, lowest first. A file may import only from its own layer and from lower ones. */
+/**
+ * Subdirectories, lowest first. A file may import only from its own layer and from lower ones. The reducer's layers
+ * include the rules of features (`featureLayers`).
+ */
 const layers = {
   'src/core/cell': [
     'spec',
@@ -36,12 +40,37 @@ const layers = {
     // No rule may import these, or a change of cache keys would change how a log replays.
     'lookups',
   ],
-  'src/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
+  'src/executor':
+    'shared process capabilities workdir hooks drivers supervisor node isolation'.split(' '),
   'src/pipeline':
     'text shell expressions params fields git files python reusable check print tables compile'.split(
       ' ',
     ),
 };
+
+/** The files of features in each layer of the reducer, by prefix. The first match decides. */
+const featureLayers: Readonly<Record<string, string>> = {
+  'triggers/core/occasions/': 'occasions',
+  'repositories/core/build-queue.ts': 'occasions',
+  'repositories/core/known-refs.ts': 'occasions',
+  'history/core/': 'history',
+  'notifications/core/': 'notifications',
+  'http-workers/core/registrations.ts': 'workers',
+  'http-workers/core/': 'triggers',
+  'elastic/core/': 'triggers',
+  'triggers/core/': 'triggers',
+  'repositories/core/': 'repositories',
+};
+
+/** Returns the name of a file's layer in a directory, if it has one. */
+function layerIn(directory: string, file: string): string | undefined {
+  if (file.startsWith(`${directory}/`))
+    return /^([^/]+)\//.exec(file.slice(directory.length + 1))?.[1];
+  if (directory !== 'src/core/cell') return undefined;
+  return Object.entries(featureLayers).find(([prefix]) =>
+    file.startsWith(`src/features/${prefix}`),
+  )?.[1];
+}
 
 function list(pattern: string): string[] {
   return globSync(pattern, { cwd: root }).map((file) => file.replaceAll('\\', '/'));
@@ -57,19 +86,6 @@ const imports = new Map(
     ),
   ]),
 );
-
-function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
-  const cycles: string[] = [];
-  const visited = new Set<string>();
-  const visit = (file: string, chain: readonly string[]): void => {
-    if (chain.includes(file)) cycles.push([...chain.slice(chain.indexOf(file)), file].join(' → '));
-    if (visited.has(file)) return;
-    visited.add(file);
-    for (const target of graph.get(file) ?? []) visit(target, [...chain, file]);
-  };
-  for (const file of graph.keys()) visit(file, []);
-  return cycles;
-}
 
 test('the import cycle check reports a cycle but allows a diamond dependency', () => {
   const diamond = { a: ['b', 'c'], b: ['d'], c: ['d'] };
@@ -107,10 +123,9 @@ test('unit tests are in directories that mirror src and sim', () => {
 
 for (const [directory, order] of Object.entries(layers))
   test(`imports in ${directory} point to lower layers`, () => {
-    const present = list(`${directory}/*/*.ts`).map((file) => file.split('/').at(-2));
+    const present = [...imports.keys()].flatMap((file) => layerIn(directory, file) ?? []);
     assert.deepEqual(new Set(present), new Set(order));
-    const layerOf = (file: string): number =>
-      order.findIndex((layer) => file.startsWith(`${directory}/${layer}/`));
+    const layerOf = (file: string): number => order.indexOf(layerIn(directory, file) ?? '');
     const upward = [...imports]
       .filter(([file]) => layerOf(file) !== -1)
       .flatMap(([file, targets]) =>
@@ -118,3 +133,12 @@ for (const [directory, order] of Object.entries(layers))
       );
     assert.deepEqual(upward, []);
   });
+
+test("the core of every feature is in one of the reducer's layers", () => {
+  const files = list('src/features/*/core/**/*.ts');
+  assert.ok(files.length > 40);
+  assert.deepEqual(
+    files.filter((file) => layerIn('src/core/cell', file) === undefined),
+    [],
+  );
+});

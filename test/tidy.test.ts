@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
+import { code, isInLayer } from './architecture/layers.ts';
 import { kindOf } from './support/files.ts';
 
 const root = path.join(import.meta.dirname, '..');
@@ -120,34 +121,12 @@ test('the code avoids functions that are missing or broken in Node.js 22.0', () 
   assert.deepEqual(linesWith(program, newer), []);
 });
 
-/** Comments and strings may speak of clocks. */
-function code(line: string): string {
-  return line
-    .replace(/^\s*(?:\/?\*|\/\/).*$/, '')
-    .replace(/\s\/\/ .*$/, '')
-    .replace(/'(?:[^'\\]|\\.)*'|`[^`]*`/g, "''");
-}
-
-test('core and runtime use no clock, randomness or Node.js API', () => {
-  const impure =
-    /\b(?:Date|performance|process|console|Buffer|setTimeout|setInterval|setImmediate|queueMicrotask|structuredClone)\b(?!:)|\bMath\.random\b|\bcrypto\./;
-  const pure = sources.filter(({ file }) => file.startsWith('src/core/'));
-  const driven = sources.filter(({ file }) => file.startsWith('src/runtime/'));
-  assert.ok(pure.length > 40 && driven.length > 30);
-  const found = [...pure, ...driven].flatMap(({ file, lines }) =>
-    lines.flatMap((line, index) =>
-      impure.test(code(line)) ? [`${file}:${index + 1} ${line.trim()}`] : [],
-    ),
-  );
-  assert.deepEqual(found, []);
-  assert.deepEqual(linesWith([...pure, ...driven], /from '(?:node:|libp2p|@libp2p\/)/), []);
-});
-
 test('simulated code avoids Math functions with engine-dependent results', () => {
   const inexact = /\bMath\.(?:log(?:10|2|1p)?|expm?1?|pow|cbrt|hypot|a?(?:sin|cos|tan)h?|atan2)\b/;
   const simulated = sources.filter(
     ({ file }) =>
-      /^(?:src\/(?:core|runtime|protocol)|sim)\//.test(file) && !file.startsWith('sim/html/'),
+      isInLayer(file, 'src/core', 'src/runtime', 'src/protocol', 'sim') &&
+      !file.startsWith('sim/html/'),
   );
   assert.ok(simulated.length > 250);
   assert.deepEqual(
@@ -208,7 +187,7 @@ test('requests between nodes get their IDs from PendingRequests', () => {
   const exempt =
     /\/(?:pending-requests|chunk-requests|gateway|watch|leaver|result-outbox|worker)\.ts$/;
   const runtime = sources.filter(
-    ({ file }) => file.startsWith('src/runtime/') && !exempt.test(file),
+    ({ file }) => isInLayer(file, 'src/runtime') && !exempt.test(file),
   );
   assert.deepEqual(linesWith(runtime, /(?<!(?:super|new PendingRequests)\(.*)\.firstId\(/), []);
 });
@@ -235,156 +214,6 @@ test('the web UI calls the API only through its typed client', () => {
   assert.deepEqual(linesWith(files, /['"`]\/api\/v1\/[\w$]|\.json\(\)/), []);
 });
 
-/** What each room may import besides itself. `node.ts` and `index.ts` are doors: they may import anything below them. */
-const mayImport: Readonly<Record<string, readonly string[]>> = {
-  'src/errors.ts': [],
-  'src/error-hints.ts': ['src/errors.ts'],
-  'src/version.ts': [],
-  'src/node-version.ts': [],
-  'src/supported.ts': ['src/node-version.ts'],
-  'src/records': [],
-  'src/terminal': [],
-  'src/proxy': [],
-  'src/process': [],
-  'src/core': ['src/records', 'src/errors.ts'],
-  'src/ports': ['src/core'],
-  'src/protocol': ['src/records', 'src/core', 'src/errors.ts'],
-  'src/pipeline': [
-    'src/process',
-    'src/proxy',
-    'src/terminal',
-    'src/records',
-    'src/programs.ts',
-    'src/core',
-    'src/ports',
-    'src/errors.ts',
-  ],
-  'src/runtime': ['src/records', 'src/core', 'src/ports', 'src/protocol', 'src/errors.ts'],
-  'src/options': ['src/runtime', 'src/pipeline', 'src/errors.ts'],
-  'src/options.ts': ['src/options', 'src/runtime', 'src/pipeline', 'src/errors.ts'],
-  'src/import': ['src/pipeline', 'src/core', 'src/records', 'src/terminal', 'src/errors.ts'],
-  'src/executor': [
-    'src/process',
-    'src/io',
-    'src/pipeline',
-    'src/protocol',
-    'src/ports',
-    'src/core',
-    'src/records',
-    'src/programs.ts',
-    'src/errors.ts',
-  ],
-  'src/api': ['src/core', 'src/records', 'src/errors.ts'],
-  'src/http': [
-    'src/api',
-    'src/io',
-    'src/executor',
-    'src/runtime',
-    'src/pipeline',
-    'src/protocol',
-    'src/ports',
-    'src/core',
-    'src/records',
-    'src/options.ts',
-    'src/programs.ts',
-    'src/errors.ts',
-    'src/error-hints.ts',
-  ],
-  'src/io': [
-    'src/process',
-    'src/api',
-    'src/executor',
-    'src/http',
-    'src/proxy',
-    'src/terminal',
-    'src/records',
-    'src/programs.ts',
-    'src/runtime',
-    'src/core',
-    'src/ports',
-    'src/protocol',
-    'src/pipeline',
-    'src/options',
-    'src/options.ts',
-    'src/errors.ts',
-    'src/error-hints.ts',
-    'src/version.ts',
-  ],
-  'src/cli': [
-    'src/process',
-    'src/api',
-    'src/http',
-    'src/import',
-    'src/proxy',
-    'src/programs.ts',
-    'src/terminal',
-    'src/io',
-    'src/core',
-    'src/ports',
-    'src/pipeline',
-    'src/options',
-    'src/options.ts',
-    'src/errors.ts',
-    'src/error-hints.ts',
-    'src/node-version.ts',
-    'src/version.ts',
-  ],
-  'src/node.ts': ['src/cli', 'src/node-version.ts'],
-  // Apart from the formatters, mostly types: what it runs is in its own bundle.
-  'src/web': ['src/core/text', 'src/api', 'src/http', 'src/io', 'sim'],
-  'src/programs.ts': [],
-  'src/index.ts': [
-    'src/io',
-    'src/core',
-    'src/ports',
-    'src/pipeline',
-    'src/runtime',
-    'src/options.ts',
-    'src/errors.ts',
-  ],
-  // The pipeline file: somebody's own pipeline is simulated too.
-  sim: [
-    'src/terminal',
-    'src/runtime',
-    'src/core',
-    'src/ports',
-    'src/protocol',
-    'src/records',
-    'src/pipeline',
-    'src/options',
-    'src/errors.ts',
-  ],
-};
-
-const exceptions = new Set([
-  // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
-  'sim/history/http-client.ts → src/cli/client/client.ts',
-  // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
-  'src/web/run/run-params.ts → src/core/cell/spec/shares/share-files.ts',
-  'src/web/logs/log-text.ts → src/core/lib/terminal-text.ts',
-  'src/web/run/results/sweep.ts → src/cli/output/result-table.ts',
-  'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
-  'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
-  'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
-  'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
-  'src/web/new-run/source-directory.ts → src/core/patterns/selection.ts',
-  'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
-  'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
-  'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
-  'src/web/overview/examples.ts → src/pipeline/templates.ts',
-  'src/web/nodes/node-status.ts → src/core/lib/node-condition.ts',
-  'src/web/api/event-stream.ts → src/core/lib/backoff.ts',
-  'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
-  // Types only.
-  'src/web/schedules/history.ts → src/records/automation/trigger.ts',
-  'src/web/schedules/trigger-kinds.ts → src/records/automation/trigger.ts',
-]);
-
-function roomOf(file: string): string {
-  const parts = file.split('/');
-  return parts[0] === 'src' ? parts.slice(0, 2).join('/') : (parts[0] ?? '');
-}
-
 function importsOf({ file, text }: Source): string[] {
   return Array.from(text.matchAll(/(?:from |import\()'(\.[^']+)'/g), ([, to = '']) =>
     path.posix.join(path.posix.dirname(file), to),
@@ -405,27 +234,6 @@ test('tests that run in parallel do not use the real clock', () => {
     ),
   );
   assert.deepEqual(found, [], 'list it in test/support/files.ts');
-});
-
-test('imports point one way (node → io → runtime → core), and the simulator never imports io', () => {
-  const wrong: string[] = [];
-  for (const source of sources.filter(({ file }) => /^(?:src|sim)\//.test(file))) {
-    const room = roomOf(source.file);
-    const allowed = mayImport[room];
-    assert.ok(
-      allowed,
-      `${room} is a new room: say in this test what it may import, and in docs/architecture.md what it is for`,
-    );
-    for (const to of importsOf(source))
-      if (
-        roomOf(to) !== room &&
-        !allowed.includes(roomOf(to)) &&
-        !allowed.includes(path.posix.dirname(to)) &&
-        !exceptions.has(`${source.file} → ${to}`)
-      )
-        wrong.push(`${source.file} → ${to}`);
-  }
-  assert.deepEqual(wrong, []);
 });
 
 test('the web UI imports only types from the simulator, which runs in its own thread', () => {
@@ -478,7 +286,7 @@ test('current core and runtime logic never parses the text of stored messages', 
   const readers =
     /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/note-codes\.ts)/;
   const rules = sources.filter(
-    ({ file }) => /^src\/(?:core|runtime)\//.test(file) && !readers.test(file),
+    ({ file }) => isInLayer(file, 'src/core', 'src/runtime') && !readers.test(file),
   );
   const parses =
     /\b(?:beginsAs|valuesIn|warningIn)\b|\b(?:note|reason)\??\.(?:startsWith|endsWith|includes|indexOf|match|split)\(|\.(?:test|exec)\([\w.]*\b(?:note|reason)\)/;

@@ -1,4 +1,4 @@
-/** Declares what the replicated state records about the history of runs (`core/cell/history`). */
+/** Declares what the replicated state records about the history of runs (`src/features/history`). */
 import { struct, text, whole, type Infer } from './shape.ts';
 
 /** The length of a key that identifies a run in the history, in hexadecimal digits. */

@@ -167,7 +167,7 @@ export const tables = {
     isPrivate: true,
     sealedFields: ['sealed'],
   },
-  /** Only the reducer writes the next three tables (`core/cell/notifications`). */
+  /** Only the reducer writes the next three tables (`src/features/notifications`). */
   outbox: {
     kind: 'object',
     key: 'receiver id and notification id',
@@ -236,7 +236,7 @@ export const tables = {
     keysMax: WORKERS_MAX,
     isPrivate: true,
   },
-  /** Only the leader writes the next two tables (`runtime/elastic`). */
+  /** Only the leader writes the next two tables (`src/features/elastic`). */
   sleepers: {
     kind: 'object',
     key: 'node id',
@@ -282,7 +282,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`core/cell/triggers/backfill`). */
+  /** Only the reducer writes the next two, from level 6 on (`src/features/triggers`). */
   triggerTimes: {
     kind: 'object',
     key: 'trigger id',
@@ -337,7 +337,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next three, from level 6 on (`core/cell/history`). */
+  /** Only the reducer writes the next three, from level 6 on (`src/features/history`). */
   historySegments: {
     kind: 'object',
     key: 'CID',
@@ -402,7 +402,7 @@ export const tables = {
     keysMax: COMMIT_STATUSES_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`core/cell/repositories`). */
+  /** Only the reducer writes the next two, from level 6 on (`src/features/repositories`). */
   repositories: {
     kind: 'object',
     key: 'trigger id',

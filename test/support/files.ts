@@ -5,6 +5,7 @@ import type { Tier } from './tiers.ts';
 
 /** These unit tests use real processes, sockets, disks or browsers, and may fail if they are starved of CPU. */
 const TIMED = [
+  'test/architecture/lint.test.ts',
   'test/build/',
   'test/cli/',
   'test/differential/',
@@ -22,6 +23,9 @@ const TIMED = [
   'test/sim/browser/engines.test.ts',
   'test/sim/html/browser.test.ts',
 ];
+
+/** The tests of these parts of a feature are timed, like those of their layers. */
+const TIMED_IN_FEATURE = /^test\/features\/[^/]+\/(?:io|http|cli)\//;
 
 /**
  * These unit tests start git or a shell thousands of times. The cost of a fork grows with the parent's memory, so they do
@@ -41,7 +45,8 @@ export type Kind = (typeof KINDS)[number];
 /** Returns the kind of a unit test file. Only `timed` files depend on a real clock. */
 export function kindOf(file: string): Kind {
   const name = nameOf(file);
-  if (TIMED.some((prefix) => name.startsWith(prefix))) return 'timed';
+  if (TIMED.some((prefix) => name.startsWith(prefix)) || TIMED_IN_FEATURE.test(name))
+    return 'timed';
   return PIPELINE.some((prefix) => name.startsWith(prefix)) ? 'pipeline' : 'timeless';
 }
 

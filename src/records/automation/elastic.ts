@@ -1,4 +1,4 @@
-/** The records with which nodes keep working hours, sleep and wake (`core/elastic`). */
+/** The records with which nodes keep working hours, sleep and wake (`src/features/elastic`). */
 import { nodeCapabilities } from '../capabilities.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import {

@@ -43,10 +43,13 @@ test('rejects unknown queries, malformed arguments and queries that need a highe
 });
 
 test('the source code does not define a separate level constant for each feature', () => {
-  assert.deepEqual(filesWith('src/{core,io,protocol,runtime}/**/*.ts', /const \w+_LEVEL = \d/), []);
+  assert.deepEqual(
+    filesWith('src/{core,features,io,protocol,runtime,start}/**/*.ts', /const \w+_LEVEL = \d/),
+    [],
+  );
 });
 
 test('only ClusterClient wraps reads and writes in promises', () => {
   const wrapper = /new Promise\b.*\n?.*runtime\.(?:read|write|request)\(/;
-  assert.deepEqual(filesWith('src/{io,runtime}/**/*.ts', wrapper), []);
+  assert.deepEqual(filesWith('src/{features,io,runtime,start}/**/*.ts', wrapper), []);
 });
