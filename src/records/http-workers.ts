@@ -1,6 +1,6 @@
 /**
  * Declares HTTP workers: programs outside the cluster that take modules through the HTTP API. See
- * docs/internals/http-workers.md.
+ * src/features/http-workers/DESIGN.md.
  */
 import type { Json } from './json.ts';
 import * as limits from './limits.ts';

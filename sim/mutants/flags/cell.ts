@@ -653,7 +653,7 @@ export const policyMutants = [
   },
 ] as const;
 
-/** The mutants of triggers. See docs/internals/triggers.md. */
+/** The mutants of triggers. See src/features/triggers/DESIGN.md. */
 export const triggerMutants = [
   {
     name: 'withdrawn-time-runs',

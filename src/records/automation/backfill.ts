@@ -1,4 +1,4 @@
-/** Declares the records of backfills. See docs/internals/triggers.md. */
+/** Declares the records of backfills. See src/features/triggers/DESIGN.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import { choice, flag, list, struct, text, values, whole, type Infer } from '../shape.ts';

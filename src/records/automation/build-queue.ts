@@ -1,4 +1,4 @@
-/** Declares what a cell remembers of a followed repository. See docs/internals/repositories.md. */
+/** Declares what a cell remembers of a followed repository. See src/features/repositories/DESIGN.md. */
 import { GIT_NAME_LENGTH_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { choice, flag, list, optional, struct, text, values, whole, type Infer } from '../shape.ts';
 import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, revision } from './repository.ts';

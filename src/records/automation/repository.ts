@@ -1,4 +1,4 @@
-/** Declares the records of triggers that follow a repository. See docs/internals/repositories.md. */
+/** Declares the records of triggers that follow a repository. See src/features/repositories/DESIGN.md. */
 import {
   ENTRIES_PER_RECORD_MAX,
   ENV_VALUE_LENGTH_MAX,

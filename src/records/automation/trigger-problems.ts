@@ -1,4 +1,4 @@
-/** Declares what is recorded about triggers that do not do their work. See docs/internals/triggers.md. */
+/** Declares what is recorded about triggers that do not do their work. See src/features/triggers/DESIGN.md. */
 import { NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
 import { choice, flag, struct, text, whole, type Infer } from '../shape.ts';
 import { TRIGGER_TIME_MAX } from './trigger-limits.ts';

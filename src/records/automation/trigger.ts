@@ -1,4 +1,4 @@
-/** Declares the records of triggers. See docs/internals/triggers.md. */
+/** Declares the records of triggers. See src/features/triggers/DESIGN.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import {

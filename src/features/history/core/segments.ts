@@ -1,6 +1,6 @@
 /**
  * The table of the blobs that hold the summaries of runs. A segment never changes, so a merge is the
- * union of both cells' rows, less those that either has replaced. See docs/internals/history.md.
+ * union of both cells' rows, less those that either has replaced. See src/features/history/DESIGN.md.
  */
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Cid } from '../../../core/lib/ids.ts';

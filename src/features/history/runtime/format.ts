@@ -1,6 +1,6 @@
 /**
  * The format of a segment: a header line, then sections with one line per run, newest first. A
- * search reads only the sections that it needs. See docs/internals/history.md.
+ * search reads only the sections that it needs. See src/features/history/DESIGN.md.
  */
 import type { HistorySegment } from '../core/segments.ts';
 import { utf8Length } from '../../../core/lib/json-text.ts';

@@ -1,6 +1,6 @@
 /**
  * The commands `workerClaim`, `workerReturn` and `workerLog`. The claims of HTTP workers end like
- * any others, with `results` or `release`. See docs/internals/http-workers.md.
+ * any others, with `results` or `release`. See src/features/http-workers/DESIGN.md.
  */
 import type { Fence, LogIndex } from '../../../core/lib/ids.ts';
 import { holderOf, workerIdOf } from '../../../core/lib/worker-ids.ts';

@@ -1,6 +1,6 @@
 /**
  * The leader's side of HTTP workers. It answers the calls of all nodes, and ends the claims of
- * workers that have gone silent. See docs/internals/http-workers.md.
+ * workers that have gone silent. See src/features/http-workers/DESIGN.md.
  */
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { supports } from '../../../core/cell/spec/level.ts';

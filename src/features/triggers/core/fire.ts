@@ -1,6 +1,6 @@
 /**
  * The log command `fire`, which starts the run for one occasion of a trigger or records why there is
- * none. See docs/internals/triggers.md.
+ * none. See src/features/triggers/DESIGN.md.
  */
 import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
 import type { Build } from '../../../records/automation/repository.ts';

@@ -1,6 +1,6 @@
 /**
  * Keeps the times at which users did not want a trigger to fire. The other side of a partition may
- * have fired it anyway, and a merge stops those runs. See docs/internals/triggers.md.
+ * have fired it anyway, and a merge stops those runs. See src/features/triggers/DESIGN.md.
  */
 import { TRIGGER_TIME_MAX, WITHDRAWALS_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { Withdrawal } from '../../../records/automation/trigger.ts';

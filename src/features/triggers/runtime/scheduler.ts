@@ -1,7 +1,7 @@
 /**
  * Proposes a `fire` command when a scheduled time comes. The leader's tick compares the wall clock
  * with the earliest due time, so idle schedules cost one comparison, and a clock that jumps or a
- * machine that slept is noticed at once. See docs/internals/triggers.md.
+ * machine that slept is noticed at once. See src/features/triggers/DESIGN.md.
  */
 import type { Command } from '../../../core/cell/spec/types.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
