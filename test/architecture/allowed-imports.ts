@@ -150,7 +150,7 @@ export const featureDependencies: Readonly<Record<string, readonly string[]>> = 
 export const exceptions = new Set([
   // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
   'sim/history/http-client.ts → src/cli/client/client.ts',
-  // A service's name has the same limit as other names.
+  // A service must be given longer to stop than the longest grace period of a module.
   'src/cli/service/definition.ts → src/records/limits.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
   'src/web/run/run-params.ts → src/core/cell/spec/shares/share-files.ts',
