@@ -23,6 +23,7 @@ import { FULL_MESH_NODES_MAX } from '../src/runtime/cluster/mesh.ts';
 import { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import { checkBacklog } from './checkers/scheduling/backlog.ts';
 import { ClockRecord } from './checkers/clocks.ts';
+import { exemptionId, type ExemptionOf } from './checkers/exemptions.ts';
 import { Checkers } from './checkers/index.ts';
 import type { Invariant } from './checkers/checker.ts';
 import { SimDisk, type DiskFault, type DiskOperation, type SimDiskInit } from './ports/disk.ts';
@@ -111,6 +112,8 @@ export class Cluster {
   violation: Violation | undefined;
   /** If set, the reason why invariants are no longer guaranteed. */
   excuse: string | undefined;
+  /** The number of violations that each exemption has excused, by `exemptionId`. */
+  readonly exemptions: Record<string, number> = {};
   /** Nodes that have belonged to a cell and whose disk has not been lost since. */
   readonly #hadCell = new Set<SimNode>();
   /**
@@ -157,7 +160,7 @@ export class Cluster {
       node.blobs.sparedMs = init.storage?.blobRecentMs ?? Infinity;
     }
     this.checkers = new Checkers(
-      (invariant, message) => this.report(invariant, message),
+      (...violation) => this.report(...violation),
       this.ledger,
       (id) => this.#byId.get(id),
       {
@@ -173,18 +176,21 @@ export class Cluster {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);
       if (channel === 'work') {
         const queued = this.network.host(from).transport?.queued(to, channel) ?? 0;
-        checkBacklog((invariant, message) => this.report(invariant, message), from, to, queued);
+        checkBacklog((...violation) => this.report(...violation), from, to, queued);
       }
       if (channel === 'bulk') this.snapshotMessages += 1;
     };
     this.kernel.onCrash = (process, error) => this.#threw(process, error);
   }
 
-  report(invariant: Invariant, message: string): void {
+  /** Ends the simulation with a violation, or only counts it if an exemption excuses it. */
+  report<Id extends Invariant>(invariant: Id, message: string, exemption?: ExemptionOf<Id>): void {
     if (this.violation !== undefined) return;
+    if (exemption !== undefined) return this.#countExemption(invariant, exemption);
     // A disk rollback may lose committed entries, which excuses both safety and liveness
     // violations. A crash is never excused.
     const excuse = /^[SL]\d/.test(invariant) ? this.excuse : undefined;
+    if (excuse !== undefined) this.#countExemption('any', 'disk-rollback');
     this.violation = {
       invariant,
       message,
@@ -193,6 +199,11 @@ export class Cluster {
     };
     this.trace.line(this.kernel.now, 'checker', `${invariant}: ${message}`);
     this.kernel.stop();
+  }
+
+  #countExemption<Id extends Invariant>(invariant: Id, name: ExemptionOf<Id>): void {
+    const id = exemptionId(invariant, name);
+    this.exemptions[id] = (this.exemptions[id] ?? 0) + 1;
   }
 
   /**

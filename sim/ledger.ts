@@ -6,6 +6,7 @@ import type { Limit } from '../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';
 import type { RequiredBlob } from './workload/files.ts';
+import type { ExemptionOf } from './checkers/exemptions.ts';
 
 /**
  * How an execution ended: `finished` by itself, `stopped` by a cancel, timeout or fence, or
@@ -54,10 +55,12 @@ export class Ledger {
   /** Called when an effectful module starts. */
   onEffect: ((execution: ExecutionRecord) => void) | undefined;
   /**
-   * Called when a module starts although an input file or its bundle is missing or corrupt, unless
-   * an injected fault caused that.
+   * Called when a module starts although an input file or its bundle is missing or corrupt. The
+   * exemption is set if an injected fault caused that.
    */
-  onMissingInput: ((execution: ExecutionRecord, lacking: RequiredBlob) => void) | undefined;
+  onMissingInput:
+    | ((execution: ExecutionRecord, lacking: RequiredBlob, exemption?: ExemptionOf<'S24'>) => void)
+    | undefined;
   /** Called when an execution resumes from a checkpoint that was computed from different inputs. */
   onForeignCheckpoint: ((execution: ExecutionRecord) => void) | undefined;
   /** Called with an execution's full parameters when it starts. */
@@ -67,8 +70,6 @@ export class Ledger {
   started = 0;
   /** Number of executions that resumed from a checkpoint. */
   resumedFromCheckpoint = 0;
-  /** Number of input files that modules used despite undetectable bit rot. */
-  undetectedRot = 0;
   readonly ended: Record<ExecutionEnd, number> = { finished: 0, stopped: 0, killed: 0 };
   /** Number of executions of modules that had been executed before. */
   repeated = 0;

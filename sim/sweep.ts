@@ -1,7 +1,7 @@
 /**
  * Entry point of `npm run sim:sweep`. It runs fresh seeds for a given time on one or more cores,
  * prints each failing seed at once with its replay command, and ends with totals of seeds, virtual
- * hours, faults and violations.
+ * hours, faults, exemptions and violations.
  */
 import { execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

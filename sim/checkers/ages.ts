@@ -12,6 +12,7 @@ import {
 import type { NodeId, RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';
+import { firstThatApplies } from './exemptions.ts';
 
 /**
  * A retention limit counts as reached above this fraction, because the checker sees the state only
@@ -49,7 +50,7 @@ export class AgeChecker implements Checker {
     const now = this.#conditions.now();
     for (const event of events) {
       if (event.type === 'runFinal') this.#endedAt.set(event.runId, now);
-      if (event.type !== 'runRetired' || event.asked || this.expired.has(event.runId)) continue;
+      if (event.type !== 'runRetired' || event.asked) continue;
       // A merge only passes on the removals of other cells, which `RemovalChecker` checks.
       if (command?.type === 'adopt') continue;
       const endedAt = this.#endedAt.get(event.runId);
@@ -60,11 +61,11 @@ export class AgeChecker implements Checker {
         (state.finished.size > NEAR * FINISHED_RUNS_MAX ||
           state.finishedModules > NEAR * FINISHED_MODULES_MAX ||
           state.finishedBytes > NEAR * FINISHED_BYTES_MAX);
-      if (!isFull)
-        this.#report(
-          'S35',
-          `run ${event.runId} was deleted only ${Math.round((now - endedAt) / 1000)} s after it ended`,
-        );
+      this.#report(
+        'S35',
+        `run ${event.runId} was deleted only ${Math.round((now - endedAt) / 1000)} s after it ended`,
+        firstThatApplies({ forced: this.expired.has(event.runId), 'over-limit': isFull }),
+      );
     }
   }
 }

@@ -20,6 +20,7 @@ import type { PlannableSession } from '../../src/core/plan/planner.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
 import type { BlobDisk } from '../ports/blob-store.ts';
 import type { SyncedLog } from '../synced-log.ts';
+import type { ExemptionOf } from './exemptions.ts';
 
 export interface RaftView {
   readonly role: Role;
@@ -62,7 +63,15 @@ export interface NodeView {
  */
 export type Invariant = string;
 
-export type Report = (invariant: Invariant, message: string) => void;
+/**
+ * Reports a violation.
+ * @param exemption The exemption that excuses it, if any. The violation is then only counted.
+ */
+export type Report = <Id extends Invariant>(
+  invariant: Id,
+  message: string,
+  exemption?: ExemptionOf<Id>,
+) => void;
 
 /** A committed log entry that a replica has just applied. */
 export interface Applied {

@@ -59,21 +59,19 @@ export class ClockRecord {
   }
 
   /**
-   * Whether, since `sinceMs`, the clock rates of these nodes stayed within 10 % of each other and
-   * no node was suspended for longer than `sleepMaxMs`.
+   * Returns the assumption that these nodes have broken since `sinceMs`: `suspend` if one was
+   * suspended for longer than `sleepMaxMs`, or `clock-drift` if their rates differed by over 10 %.
    * @param now Virtual time, used for nodes that are still suspended.
    */
-  hold(nodes: readonly NodeId[], sinceMs: number, now: number, sleepMaxMs: number): boolean {
-    let slowest = Infinity;
-    let fastest = 0;
-    for (const node of nodes) {
-      for (const rate of this.#ratesSince(node, sinceMs)) {
-        slowest = Math.min(slowest, rate);
-        fastest = Math.max(fastest, rate);
-      }
-      if (this.sleptMs(node, sinceMs, now) > sleepMaxMs) return false;
-    }
-    return fastest <= RATIO_MAX * slowest;
+  breach(
+    nodes: readonly NodeId[],
+    sinceMs: number,
+    now: number,
+    sleepMaxMs: number,
+  ): 'suspend' | 'clock-drift' | undefined {
+    if (nodes.some((node) => this.sleptMs(node, sinceMs, now) > sleepMaxMs)) return 'suspend';
+    const rates = nodes.flatMap((node) => this.#ratesSince(node, sinceMs));
+    return Math.max(...rates) > RATIO_MAX * Math.min(...rates) ? 'clock-drift' : undefined;
   }
 
   /** Returns the most time that can have passed on the node's clock from `sinceMs` until `now`. */

@@ -41,14 +41,21 @@ export class IdempotencyChecker implements Checker {
 
   #started({ runId, spec, item, idempotencyKey: key }: Execution, nodeLevel: number): void {
     const run = this.#runs.get(runId);
-    // An older node that joins in the middle of a run computes keys in the old way.
-    if (run === undefined || (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency'))) return;
+    if (run === undefined) return;
     // The sides of a partition may list a node at different positions, so its name identifies it.
     const name =
       spec.foreach?.source.type === 'nodes'
         ? spec.name.replace(/\d+]$/, `${JSON.stringify(item?.value)}]`)
         : spec.name;
     const module = `${run.requestKey} ${name}`;
+    const work = `${module} ${JSON.stringify(item?.value)}`;
+    const before = this.#keyOfWork.get(work) ?? key;
+    const change = `the idempotency key of ${work} changed from ${before} to ${key}`;
+    // The key of an older node that joins in the middle of a run is not remembered.
+    if (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency')) {
+      if (before !== key) this.#report('S51', change, 'older-node');
+      return;
+    }
     const other = this.#moduleOfKey.get(key) ?? module;
     if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
     this.#moduleOfKey.set(key, module);
@@ -63,10 +70,7 @@ export class IdempotencyChecker implements Checker {
     // Skip `foreach` items that are files. The checker cannot tell which file an item is, and
     // different files may get different keys.
     if (item?.value === null) return;
-    const work = `${module} ${JSON.stringify(item?.value)}`;
-    const before = this.#keyOfWork.get(work) ?? key;
-    if (before !== key)
-      this.#report('S51', `the idempotency key of ${work} changed from ${before} to ${key}`);
+    if (before !== key) this.#report('S51', change);
     this.#keyOfWork.set(work, key);
   }
 }

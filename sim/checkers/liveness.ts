@@ -10,6 +10,7 @@ import type { Core } from '../runner/core-heal.ts';
 import { countStationary } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Workload } from '../workload/workload.ts';
+import { firstThatApplies } from './exemptions.ts';
 
 /** Time allowed for all accepted runs to end, however large the backlog. */
 const ALL_DONE_MS = 900_000;
@@ -135,16 +136,13 @@ export class LivenessChecker {
     const moved = this.#cluster.checkers.membership.changes !== members;
     const promised = before !== undefined && this.#core.nodes.includes(before);
     this.#stayed = promised && !moved;
-    return (
-      this.#cluster.violation === undefined &&
-      (moved ||
-        !promised ||
-        (now === before && now?.replica?.raft.term === term) ||
-        this.#fail(
-          'L1',
-          `${before?.name} led term ${term} but lost leadership within 10 election timeouts`,
-        ))
-    );
+    if (now === before && now?.replica?.raft.term === term)
+      return this.#cluster.violation === undefined;
+    const message = `${before?.name} led term ${term} but lost leadership within 10 election timeouts`;
+    const exemption = firstThatApplies({ 'membership-change': moved, 'slow-leader': !promised });
+    if (exemption === undefined) return this.#fail('L1', message);
+    this.#cluster.report('L1', message, exemption);
+    return this.#cluster.violation === undefined;
   }
 
   /** L2 and L9: every request is answered, every accepted run ends. */

@@ -19,6 +19,7 @@ import type { Applied, Checker, Report } from './checker.ts';
 import { continues } from './observed.ts';
 import type { Knowledge, Position } from './merge/knowledge.ts';
 import { waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
+import { firstThatApplies } from './exemptions.ts';
 
 interface Success extends Position {
   readonly runId: RunId;
@@ -27,13 +28,16 @@ interface Success extends Position {
   readonly name?: string;
   /** The length of the module's `foreach` list, if it has one. */
   readonly items?: number | undefined;
+  readonly isWait?: boolean;
+  /** Whether a cell that the success had reached has removed its record of the run. */
+  isRemoved?: boolean;
 }
 
 export class MergeChecker implements Checker {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
   readonly #ledger: Ledger;
-  #successes: Success[] = [];
+  readonly #successes: Success[] = [];
   /**
    * Modules that had to run again because their files were lost, as request key and module name.
    */
@@ -63,11 +67,12 @@ export class MergeChecker implements Checker {
       if (event.type !== 'module' || module === undefined) continue;
       const name = moduleName(module);
       if (command?.type === 'invalidate') this.#remade.add(`${run.requestKey} ${name}`);
-      if (event.phase === 'succeeded' && waitOf(module) === undefined)
+      if (event.phase === 'succeeded')
         this.#successes.push({
           ...success,
           name,
           items: run.expansions.get(module.template)?.count,
+          isWait: waitOf(module) !== undefined,
         });
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
@@ -82,9 +87,9 @@ export class MergeChecker implements Checker {
   /** A removed record takes its successes with it. Those that only another copy has still count. */
   removed(cell: CellId, runId: RunId): void {
     const id = this.#ledger.canonicalId(runId);
-    this.#successes = this.#successes.filter(
-      (one) => this.#ledger.canonicalId(one.runId) !== id || !this.#knowledge.knows(cell, one),
-    );
+    for (const one of this.#successes)
+      if (this.#ledger.canonicalId(one.runId) === id && this.#knowledge.knows(cell, one))
+        one.isRemoved = true;
   }
 
   #claimed(state: CellState, run: RunRecord): void {
@@ -128,30 +133,49 @@ export class MergeChecker implements Checker {
 
   /** @param state The state of the final merged cell after all runs have ended. */
   finish(state: CellState): void {
-    for (const all of Map.groupBy(
-      this.#successes,
-      (one) => `${one.requestKey} ${one.runId}`,
-    ).values()) {
+    const byRun = Map.groupBy(this.#successes, (one) => `${one.requestKey} ${one.runId}`);
+    for (const all of byRun.values()) {
       const { runId, requestKey } = all[0]!;
-      const hasSucceeded = all.some(({ name }) => name === undefined);
       const run = findRun(state, runId);
-      if (run?.requestKey !== requestKey) continue;
-      // A rejection outranks an approval, and an answer to other inputs is not imported.
-      if (hasSucceeded && run.phase !== 'succeeded' && !waitsOf(run).some(isRejected))
-        this.#report('S48', `run ${runId} had succeeded but is now ${run.phase}`);
-      const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
-      for (const [name, items] of new Map(all.map((one) => [one.name, one.items]))) {
-        if (name === undefined) continue;
-        const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
-        const { phase = 'missing', staleFence = 0 } = byName.get(name) ?? {};
-        // If the `foreach` list now has a different length, its items cannot be matched with the
-        // earlier ones.
-        const { count = items } = run.expansions.get(template.index) ?? {};
-        // A merge raises generations too, but only a rebuild makes earlier results stale.
-        const wasRemade = staleFence > 0 || this.#remade.has(`${requestKey} ${name}`);
-        if (phase !== 'succeeded' && count === items && !wasRemade)
-          this.#report('S48', `${name} of run ${runId} had succeeded but is now ${phase}`);
+      if (run?.requestKey === requestKey) {
+        this.#compare(run, all);
+        continue;
       }
+      const isRemoved = all.every((one) => one.isRemoved);
+      this.#report('S48', `run ${runId} is missing`, isRemoved ? 'removed' : 'missing-run');
+    }
+  }
+
+  /** Compares the final record of a run with the latest success of it and of each of its modules. */
+  #compare(run: RunRecord, successes: readonly Success[]): void {
+    const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
+    for (const [name, same] of Map.groupBy(successes, (one) => one.name)) {
+      const success = same.findLast((one) => one.isRemoved !== true) ?? same.at(-1)!;
+      const { runId, requestKey, items, isWait = false, isRemoved = false } = success;
+      if (name === undefined) {
+        if (run.phase !== 'succeeded')
+          this.#report(
+            'S48',
+            `run ${runId} had succeeded but is now ${run.phase}`,
+            firstThatApplies({ removed: isRemoved, rejection: waitsOf(run).some(isRejected) }),
+          );
+        continue;
+      }
+      const { phase = 'missing', staleFence = 0 } = byName.get(name) ?? {};
+      if (phase === 'succeeded') continue;
+      const template = byName.get(name.replace(/\[\d+\]$/, ''));
+      const { count = items } = (template && run.expansions.get(template.index)) ?? {};
+      this.#report(
+        'S48',
+        `${name} of run ${runId} had succeeded but is now ${phase}`,
+        firstThatApplies({
+          removed: isRemoved,
+          wait: isWait,
+          'resized-list': count !== items,
+          // A merge raises generations too, but only a rebuild makes earlier results stale.
+          rebuilt: staleFence > 0 || this.#remade.has(`${requestKey} ${name}`),
+        }),
+      );
     }
   }
 }

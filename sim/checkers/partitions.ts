@@ -104,11 +104,15 @@ export class PartitionChecker implements Checker {
     const { confirmations } = this.#components;
     const { name, runId, node } = execution;
     const successes = this.#successes.get(this.#workKey(runId, name)) ?? [];
-    if (successes.some((one) => !confirmations.excusesRepeat(confirmations.cellOf(execution), one)))
-      this.#report(
-        'S43',
-        `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
-      );
+    if (successes.length === 0) return;
+    const cell = confirmations.cellOf(execution);
+    this.#report(
+      'S43',
+      `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
+      successes.every((one) => confirmations.excusesRepeat(cell, one))
+        ? 'confirmed-off'
+        : undefined,
+    );
   }
 
   #learnName(state: CellState, run: RunRecord): void {
@@ -147,10 +151,11 @@ export class PartitionChecker implements Checker {
       if (copy?.requestKey !== requestKey || !continues(copy)) continue;
       // A successor that takes the runs over, by itself or on request, raises its generation.
       const isLeft = distance === 0 && copy.number === number && lineage.generation === generation;
-      if ((isLeft || isExclusive(module)) && !confirmations.isContradicted())
+      if (isLeft || isExclusive(module))
         this.#report(
           'S42',
           `${moduleName(module)} of ${runId} was claimed although ${leader!.name} still leads the cell that the run came from`,
+          confirmations.isContradicted() ? 'confirmed-off' : undefined,
         );
     }
   }

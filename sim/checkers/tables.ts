@@ -124,19 +124,18 @@ export class TableChecker implements Checker {
       const flags = flagsOf(state, target);
       if (this.#unknown.has(target)) continue;
       const pauses = this.#pausesOf(target).map(({ id }) => id);
-      if (
-        flags.includes(true) &&
-        pauses.every((id) => this.#ended.has(id) && !this.#doubled.has(id))
-      )
+      if (flags.includes(true) && pauses.every((id) => this.#ended.has(id)))
         this.#report(
           'S47',
           `${target} is still paused although every pause was followed by a resume`,
+          pauses.some((id) => this.#doubled.has(id)) ? 'resent-pause' : undefined,
         );
       const lost = pauses.find((id) => !this.#mayHaveEnded.has(id));
-      if (flags.includes(false) && lost !== undefined && !this.#departed.has(target))
+      if (flags.includes(false) && lost !== undefined)
         this.#report(
           'S47',
           `${target} is not paused although no resume came after the pause ${lost}`,
+          this.#departed.has(target) ? 'node-left' : undefined,
         );
     }
   }

@@ -164,8 +164,8 @@ export class SimExecutor implements Executor {
     const lacking = taken.find(({ cid }) => !isUsableInput(this.#shelf, cid));
     if (lacking !== undefined) {
       // A missing input is a violation unless a fault removed it after it was fetched.
-      if (!this.#shelf.whole.has(lacking.cid) && !this.#shelf.harmed.has(lacking.cid))
-        this.#ledger.onMissingInput?.(record, lacking);
+      const isDamaged = this.#shelf.whole.has(lacking.cid) || this.#shelf.harmed.has(lacking.cid);
+      this.#ledger.onMissingInput?.(record, lacking, isDamaged ? 'damaged-copy' : undefined);
       running.timer = this.#modules.setTimer(0, () => {
         if (this.#end(running, 'stopped', false))
           this.#tell(running, {
@@ -182,10 +182,8 @@ export class SimExecutor implements Executor {
     }
     for (const { cid, what } of taken) {
       if (!isCorruptBlob(this.#shelf, cid)) continue;
-      // A node cannot detect a flipped bit that leaves the modification time unchanged, so this is
-      // counted instead of reported as a violation.
-      if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.undetectedRot += 1;
-      else this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` });
+      const exemption = this.#shelf.whole.get(cid)?.rotten === true ? 'undetected-rot' : undefined;
+      this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` }, exemption);
     }
     if (this.#fails(spec.name)) {
       running.timer = this.#modules.setTimer(this.#random.exponential(FAIL_MEAN_MS), () =>

@@ -1,8 +1,10 @@
 /** Formats the statistics of one simulation or of a sweep. */
+import type { ExemptionCounts } from '../checkers/exemptions.ts';
+import { addCounts, formatExemptionTotals, formatUsedExemptions } from './exemption-report.ts';
 import type { SimResult } from './run.ts';
 
 export function formatFigures({ figures, hash }: SimResult): string {
-  const { virtualMs, wallMs, faults, ...counts } = figures;
+  const { virtualMs, wallMs, faults, exemptions, ...counts } = figures;
   const speed = virtualMs / wallMs;
   const parts = [
     `virtual ${(virtualMs / 1000).toFixed(1)} s`,
@@ -10,7 +12,7 @@ export function formatFigures({ figures, hash }: SimResult): string {
     `${Math.round(speed)} virtual s per wall s`,
   ];
   for (const [name, value] of Object.entries(counts)) parts.push(`${name} ${Math.round(value)}`);
-  return `${parts.join(', ')}; faults ${formatFaults(faults)}; trace hash ${hash}`;
+  return `${parts.join(', ')}; faults ${formatFaults(faults)}; ${formatUsedExemptions(exemptions)}; trace hash ${hash}`;
 }
 
 function formatFaults(faults: Readonly<Record<string, number>>): string {
@@ -42,6 +44,7 @@ export class Totals {
   cornered = 0;
   split = 0;
   readonly faults: Record<string, number> = {};
+  exemptions: ExemptionCounts = {};
   readonly violations: { readonly seed: string; readonly invariant: string }[] = [];
 
   add({ options, figures, violation }: Outcome): void {
@@ -63,6 +66,7 @@ export class Totals {
     if (figures.cells > 1) this.split += 1;
     for (const [name, count] of Object.entries(figures.faults))
       this.faults[name] = (this.faults[name] ?? 0) + count;
+    this.exemptions = addCounts(this.exemptions, figures.exemptions);
     if (violation !== undefined)
       this.violations.push({ seed: options.seed, invariant: violation.invariant });
   }
@@ -96,6 +100,7 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
   return [
     `seeds ${seeds}, virtual ${(virtualMs / 3_600_000).toFixed(2)} h, wall ${(elapsedMs / 1000).toFixed(1)} s, ${Math.round(virtualMs / elapsedMs)} virtual s per wall s`,
     `runs ${runs}, results ${results}, foreach items ${items}, claims ahead ${claimsAhead} (${unstarted} ended unstarted), reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
+    formatExemptionTotals(totals.exemptions),
     violations.length === 0 ? 'violations none' : `violations ${violations.length}: ${list}`,
   ].join('\n');
 }

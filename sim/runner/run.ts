@@ -4,6 +4,7 @@
  */
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { separateClusterPaths } from '../faults/cell-faults.ts';
+import type { ExemptionCounts } from '../checkers/exemptions.ts';
 import { LivenessChecker } from '../checkers/liveness.ts';
 import { demandRepair } from '../checkers/files/repair.ts';
 import { EveryNodeChecker } from '../checkers/scheduling/every-node.ts';
@@ -86,6 +87,7 @@ export interface SimFigures {
   readonly unknownOutcomes: number;
   readonly undecided: number;
   readonly faults: Readonly<Record<string, number>>;
+  readonly exemptions: ExemptionCounts;
   /**
    * Number of cells with a log on some disk after the fault phase. Liveness is checked only if
    * there is one.
@@ -178,7 +180,7 @@ export class Simulation {
       const labels = { ...node.capabilities.labels, [DISK_LABEL]: '' };
       node.capabilities = { ...node.capabilities, labels };
     }
-    cluster.checkers.watch(new EveryNodeChecker((id, message) => cluster.report(id, message)));
+    cluster.checkers.watch(new EveryNodeChecker((...violation) => cluster.report(...violation)));
   }
 
   /** The cluster, for inspection after the simulation or between its phases. */
@@ -336,11 +338,11 @@ export class Simulation {
       this.#options.faults.lateNodes > 0 ||
       cluster.newCells > this.#cellsFormed ||
       cluster.excuse !== undefined;
-    if (!blank)
-      this.#fail(
-        'L5',
-        `there are ${this.#cells} cells, although all nodes were in one cell when the faults began and no disk was lost`,
-      );
+    cluster.report(
+      'L5',
+      `there are ${this.#cells} cells, although all nodes were in one cell when the faults began and no disk was lost`,
+      blank ? 'founded-alone' : undefined,
+    );
   }
 
   #final(): void {
@@ -403,8 +405,7 @@ export class Simulation {
   #faultFigures(): Record<string, number> {
     const { lost, duplicated, reordered, resets, stalls, clogs, overflows, stalledByCut } =
       this.#cluster.network.figures;
-    const { unsynced, violation } = this.#cluster;
-    const excused = violation?.excuse === undefined ? undefined : violation.invariant;
+    const { unsynced } = this.#cluster;
     return {
       lost,
       duplicated,
@@ -419,7 +420,6 @@ export class Simulation {
       ...(this.#workload.hangUps > 0 && { hangUps: this.#workload.hangUps }),
       unsyncedLost: unsynced.lost,
       torn: unsynced.torn,
-      ...(excused === undefined ? {} : { [`excused-${excused}`]: 1 }),
     };
   }
 
@@ -464,6 +464,7 @@ export class Simulation {
         unknownOutcomes: this.#history?.unknownOutcomes ?? 0,
         undecided: this.#history?.verdict === 'unknown' ? 1 : 0,
         faults: this.#faultFigures(),
+        exemptions: { ...cluster.exemptions },
         cells: this.#cells,
         cornered: this.#cornered ? 1 : 0,
         recoveryMs: this.#recoveryMs,

@@ -1,4 +1,10 @@
 /** Implements `npm run sim -- --scenario NAME` and `--list`. */
+import type { ExemptionCounts } from '../checkers/exemptions.ts';
+import {
+  addCounts,
+  formatExemptionTotals,
+  formatUsedExemptions,
+} from '../runner/exemption-report.ts';
 import type { MainArguments } from '../runner/arguments.ts';
 import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
@@ -30,18 +36,21 @@ export function listScenarios(table: boolean, print: Print): void {
 export function runScenario(args: MainArguments, scenario: Scenario, print: Print): number {
   let exitCode = EXIT_OK;
   let paged = false;
+  let exemptions: ExemptionCounts = {};
   for (const seed of args.seeds) {
-    const { violation } = playSeed(
+    const { violation, cluster } = playSeed(
       paged ? { ...args, html: undefined } : args,
       scenario,
       seed,
       print,
     );
+    exemptions = addCounts(exemptions, cluster.exemptions);
     if (violation === undefined) continue;
     paged = true;
     exitCode = Math.max(exitCode, exitCodeOf(violation.invariant));
     if (!args.keepGoing) break;
   }
+  if (args.seeds.length > 1) print(formatExemptionTotals(exemptions));
   return exitCode;
 }
 
@@ -64,7 +73,7 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
   const started = performance.now();
   const played = play(tells ? teller : undefined);
   const { violation, cluster } = played;
-  const figures = `${scenario.name} seed ${seed}: ${violation === undefined ? 'passed' : `✗ ${violation.invariant}`}, virtual ${(cluster.kernel.now / 1000).toFixed(1)} s, wall ${((performance.now() - started) / 1000).toFixed(2)} s, trace hash ${cluster.kernel.hash.digest()}`;
+  const figures = `${scenario.name} seed ${seed}: ${violation === undefined ? 'passed' : `✗ ${violation.invariant}`}, virtual ${(cluster.kernel.now / 1000).toFixed(1)} s, wall ${((performance.now() - started) / 1000).toFixed(2)} s, ${formatUsedExemptions(cluster.exemptions)}, trace hash ${cluster.kernel.hash.digest()}`;
   if (violation === undefined) {
     print(figures);
     if (tells) teller.writePage(outcomeOf(played, figures));

@@ -1,8 +1,9 @@
-/** Checks that the invariants page lists every ID that the simulator reports, with its checker. */
+/** Checks that the invariants page lists every ID that the simulator reports, with its checker and exemptions. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
+import { exemptionId, exemptions } from '../../sim/checkers/exemptions.ts';
 import { repository } from './support/pages.ts';
 
 const page = readFileSync(path.join(repository, 'docs/internals/invariants.md'), 'utf8');
@@ -33,4 +34,13 @@ test('every invariant checker listed in the docs exists', () => {
         ),
         name,
       );
+});
+
+test('the docs list exactly the declared exemptions, with their reasons', () => {
+  const declared = Object.entries(exemptions).flatMap(([invariant, reasons]) =>
+    Object.entries(reasons).map(
+      ([name, reason]) => `| \`${exemptionId(invariant, name)}\` | ${reason} |`,
+    ),
+  );
+  assert.deepEqual(page.match(/^\| `\w+\/[a-z-]+` \| .*$/gm), declared);
 });

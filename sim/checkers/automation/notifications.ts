@@ -17,6 +17,7 @@ import { isFired } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Occurrence } from '../../../src/records/automation/notifications.ts';
 import { isAccepted, type Arrival } from '../../ports/notifier.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 /** Returns the address that simulated clients give to the cluster's receiver of this name. */
 export function urlOf(name: string): string {
@@ -186,11 +187,14 @@ export class NotificationChecker implements Checker {
   finish(state: CellState): void {
     const { tombstones } = state.tables.receivers;
     for (const [message, receiver] of this.#expected)
-      if (
-        !this.#settled.has(message) &&
-        !tombstones.has(receiver) &&
-        !this.#unreadable.has(receiver)
-      )
-        this.#report('L24', `${message} was neither delivered nor given up`);
+      if (!this.#settled.has(message))
+        this.#report(
+          'L24',
+          `${message} was neither delivered nor given up`,
+          firstThatApplies({
+            'removed-receiver': tombstones.has(receiver),
+            'unreadable-address': this.#unreadable.has(receiver),
+          }),
+        );
   }
 }

@@ -12,6 +12,7 @@ import { blobsOfLog } from '../../../src/core/cell/state/execution-log.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Applied, Checker, NodeView, ReplicaView } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 export class SleepChecker implements Checker {
   readonly #cluster: Cluster;
@@ -48,14 +49,20 @@ export class SleepChecker implements Checker {
     const { voters, outgoing } = replica.raft.config;
     if ([...voters, ...outgoing].some((voter) => nodeOfMember(voter) === node.id))
       cluster.report('S98', `${node.name} was asked to sleep while it was a voter`);
-    // A lost disk can take a second copy away after the leader has decided.
-    if (cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0)) return;
+    const hasLostDisk = cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0);
     const others = cluster.nodes.filter((other) => this.#told.get(other)?.() !== true);
     for (const run of replica.state.runs.values())
       for (const module of this.#hasExpired(run) ? [] : run.modules)
         for (const { cid } of module.holders.includes(node.id) ? filesOf(module) : [])
-          if (node.blobs.whole.has(cid) && !others.some((other) => hadCopy(other, cid)))
-            cluster.report('S99', `${node.name} was asked to sleep with the only copy of ${cid}`);
+          if (node.blobs.whole.has(cid) && !others.some(({ blobs }) => blobs.whole.has(cid)))
+            cluster.report(
+              'S99',
+              `${node.name} was asked to sleep with the only copy of ${cid}`,
+              firstThatApplies({
+                'lost-disk': hasLostDisk,
+                'damaged-copy': others.some(({ blobs }) => blobs.harmed.has(cid)),
+              }),
+            );
   }
 
   /** Whether the run ended so long ago that nodes may delete its files. */
@@ -64,11 +71,6 @@ export class SleepChecker implements Checker {
     const ageMs = kernel.now - (this.#endedAt.get(runId) ?? kernel.now);
     return isRunFinal(phase) && ageMs >= (init.blobRetentionMs ?? Infinity);
   }
-}
-
-/** A copy that a fault has destroyed counts, because its node may not have noticed yet. */
-function hadCopy({ blobs }: NodeView, cid: Cid): boolean {
-  return blobs.whole.has(cid) || blobs.harmed.has(cid);
 }
 
 /** Returns the blobs of a module's artifacts and logs, and of the checkpoint that a rerun needs. */

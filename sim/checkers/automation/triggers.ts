@@ -34,6 +34,7 @@ import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker
 import type { LogListener, Logs, LogTrack } from '../consensus/logs.ts';
 import type { Confirmations, Success } from '../merge/confirmations.ts';
 import { waitsForAnotherCell } from '../observed.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 /** Two clocks that are each this wrong can make the reducer distrust and reset a trigger's progress. */
 const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
@@ -55,7 +56,7 @@ export class TriggerChecker implements Checker, LogListener {
   readonly #logged = new Map<string, { track: LogTrack; writes: Map<LogIndex, Write> }>();
   /** The period of each trigger, or undefined once an edit or a resume may have passed over times. */
   readonly #periods = new Map<string, number | undefined>();
-  readonly #effects = new Map<string, Success[]>();
+  readonly #effects = new Map<string, (Success & { readonly isPartitioned: boolean })[]>();
   readonly #confirmations: Confirmations;
   readonly #removed = new Set<string>();
   #isClockWrong = false;
@@ -93,8 +94,9 @@ export class TriggerChecker implements Checker, LogListener {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module?.run.spec.trigger === undefined) continue;
       if (event.phase === 'claimed' && command.type === 'claimBatch') this.#claimed(state, module);
-      if (event.phase !== 'succeeded' || waitsForAnotherCell(state)) continue;
-      const success = { cell, index: entry.index, at: this.#now() };
+      if (event.phase !== 'succeeded') continue;
+      const isPartitioned = waitsForAnotherCell(state);
+      const success = { cell, index: entry.index, at: this.#now(), isPartitioned };
       this.#effects.set(workOf(module), [...(this.#effects.get(workOf(module)) ?? []), success]);
     }
   }
@@ -151,8 +153,12 @@ export class TriggerChecker implements Checker, LogListener {
       this.#report('S62', `${what} overlaps run ${others[0]!.runId}`);
     if (kind !== 'schedule') return;
     const schedule = JSON.stringify(on.schedule);
-    if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
-      this.#report('S62', `${what} is from before its schedule was written`);
+    if (time <= (this.#writtenAt.get(schedule) ?? 0))
+      this.#report(
+        'S62',
+        `${what} is from before its schedule was written`,
+        this.#isClockWrong ? 'wrong-clock' : undefined,
+      );
     const isListed = Object.values(decodeStoredRun(spec)!.params).some(
       (value) => typeof value === 'object' && value !== null && 'share' in value,
     );
@@ -195,8 +201,18 @@ export class TriggerChecker implements Checker, LogListener {
     if (waitsForAnotherCell(state))
       this.#report('S61', `${workOf(module)} was claimed although another cell may run it`);
     const successes = this.#effects.get(workOf(module)) ?? [];
-    if (successes.some((one) => !this.#confirmations.excusesRepeat(state.cellId || undefined, one)))
-      this.#report('S61', `${workOf(module)} was claimed after it had succeeded`);
+    if (successes.length === 0) return;
+    const binding = successes.filter(({ isPartitioned }) => !isPartitioned);
+    this.#report(
+      'S61',
+      `${workOf(module)} was claimed after it had succeeded`,
+      firstThatApplies({
+        'partitioned-success': binding.length === 0,
+        'confirmed-off': binding.every((one) =>
+          this.#confirmations.excusesRepeat(state.cellId || undefined, one),
+        ),
+      }),
+    );
   }
 
   /** @param state The state of the final merged cell. */
@@ -207,18 +223,18 @@ export class TriggerChecker implements Checker, LogListener {
         const { history } = progressOf(state, id);
         const complete = completeAfter(history);
         for (const fired of this.#fired) {
-          if (fired.id !== id || fired.time <= complete) continue;
+          if (fired.id !== id) continue;
           const isListed = (entry: Occasion): boolean =>
             entry.outcome === 'fired' && entry.kind === fired.kind && entry.id === fired.occasion;
           if (!history.some(isListed))
             this.#report(
               'S64',
               `the history of trigger ${name} lacks ${fired.kind} ${fired.occasion}`,
+              fired.time <= complete ? 'full-history' : undefined,
             );
         }
         const periodMs = this.#periods.get(id);
-        if (periodMs !== undefined && !this.#isClockWrong)
-          this.#demandAllTimes(name, history, periodMs);
+        if (periodMs !== undefined) this.#demandAllTimes(name, history, periodMs);
       }
   }
 
@@ -229,10 +245,14 @@ export class TriggerChecker implements Checker, LogListener {
     const complete = completeAfter(history);
     let covered = entries[0]?.time ?? 0;
     for (const { since, time } of entries) {
-      if (since > covered + periodMs && since - periodMs > complete)
+      if (since > covered + periodMs)
         this.#report(
           'L20',
           `time ${since - periodMs} of trigger ${name} neither fired nor has a reason`,
+          firstThatApplies({
+            'full-history': since - periodMs <= complete,
+            'wrong-clock': this.#isClockWrong,
+          }),
         );
       covered = Math.max(covered, time);
     }

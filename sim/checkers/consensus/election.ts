@@ -84,12 +84,13 @@ export class ElectionChecker implements Checker {
    */
   synced(cell: CellId, member: MemberId, term: Term, votedFor: MemberId | ''): void {
     const key = `${cell} ${member}`;
-    if (this.#lostDisks.has(key)) return;
+    const exemption = this.#lostDisks.has(key) ? 'lost-disk' : undefined;
     const before = this.#diskTerms.get(key);
     if (before !== undefined && term < before.term)
       this.#report(
         'S6',
         `the term on the disk of ${member} decreased from ${before.term} to ${term}`,
+        exemption,
       );
     if (
       before !== undefined &&
@@ -100,6 +101,7 @@ export class ElectionChecker implements Checker {
       this.#report(
         'S6',
         `the vote on the disk of ${member} in term ${term} changed from ${before.votedFor} to ${votedFor === '' ? 'no candidate' : votedFor}`,
+        exemption,
       );
     }
     this.#diskTerms.set(key, { term, votedFor });

@@ -141,13 +141,13 @@ export class LogRetentionChecker implements Checker {
       previous.since,
       this.#conditions.now(),
     );
-    if (keptMs >= PREVIOUS_LOG_KEPT_MS) return;
     const log = node.synced(previous.cell as CellId);
     const imported = this.#imports.get(log.cell as CellId)?.get(previous.cell as CellId);
     if (imported === undefined ? log.lastIndex === 0 : !log.holds(imported.index, imported.term))
       this.#report(
         'S37',
         `${node.name} deleted its previous log before the new log was on its disk`,
+        keptMs >= PREVIOUS_LOG_KEPT_MS ? 'long-wait' : undefined,
       );
   }
 
@@ -169,15 +169,11 @@ export class LogRetentionChecker implements Checker {
     // moved on to successor cells.
     const isPartial = (this.#previous.get(node)?.cell ?? cell) !== cell;
     const isContinued = isPartial && this.#continued.has(cell);
-    if (
-      ![...this.#cells.keys()].some(holds) &&
-      !isContinued &&
-      !this.#taken.has(cell) &&
-      !this.#isTaken(cell)
-    )
+    if (![...this.#cells.keys()].some(holds) && !this.#taken.has(cell) && !this.#isTaken(cell))
       this.#report(
         'S37',
         `${node.name} deleted its log, and no other disk has the run accepted at index ${index}`,
+        isContinued ? 'partial-log' : undefined,
       );
     this.#cells.delete(node);
   }

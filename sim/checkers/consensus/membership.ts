@@ -13,6 +13,7 @@ import type { Checker, NodeView, ReplicaView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
 import type { ElectionChecker } from './election.ts';
 import type { CellHistory, CommittedEntry, LogListener, Logs, LogTrack } from './logs.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 const SIZES: readonly number[] = [1, 3, 5];
 /**
@@ -38,6 +39,8 @@ export class MembershipChecker implements Checker, LogListener {
       readonly lastIndex: LogIndex;
       readonly lastTerm: Term;
       readonly boot: number;
+      /** Whether a fault has damaged the disk since. */
+      isDamaged?: boolean;
     }
   >();
   /** Members whose disk a fault damaged. */
@@ -86,9 +89,7 @@ export class MembershipChecker implements Checker, LogListener {
     // that appends the entry is checked.
     if (replica.raft.role !== 'leader' || replica.raft.term !== entry.term) return;
     this.#afterNoop(node, track, entry, history);
-    // Skip the check in a closed cell. Nodes that applied the Close have moved to the merge target,
-    // so their disks no longer hold this log.
-    if (replica.state.closedFor === '') this.#promotees(node, config, history);
+    this.#promotees(node, config, history, replica.state.closedFor !== '');
   }
 
   #afterNoop(node: NodeView, track: LogTrack, entry: Entry, history: CellHistory): void {
@@ -112,19 +113,23 @@ export class MembershipChecker implements Checker, LogListener {
    * S9: a member becomes a voter only if it has synced everything that was committed one election
    * timeout earlier.
    */
-  #promotees(node: NodeView, config: Config, history: CellHistory): void {
+  #promotees(node: NodeView, config: Config, history: CellHistory, isClosed: boolean): void {
     if (config.outgoing.length === 0) return;
     const { clocks, electionMs } = this.#conditions;
     const before = clocks.ago(node.id, CAUGHT_UP_TIMEOUTS * electionMs, this.#conditions.now());
     const wanted = this.#commits.get(history.cell)?.findLast(({ at }) => at <= before)?.index ?? 0;
     for (const member of config.voters) {
-      if (config.outgoing.includes(member) || this.#lost.has(`${history.cell} ${member}`)) continue;
+      if (config.outgoing.includes(member)) continue;
       const synced = this.#nodeOf(nodeOfMember(member))?.synced(history.cell);
       const held = synced?.member === member ? synced.lastIndex : 0;
       if (held < wanted)
         this.#report(
           'S9',
           `${node.name} promoted ${member} to voter although its disk holds only ${held} of the ${wanted} entries committed earlier`,
+          firstThatApplies({
+            'closed-cell': isClosed,
+            'lost-disk': this.#lost.has(`${history.cell} ${member}`),
+          }),
         );
     }
   }
@@ -196,7 +201,8 @@ export class MembershipChecker implements Checker, LogListener {
   }
 
   diskLost(cell: CellId, member: MemberId): void {
-    this.#atCrash.delete(`${cell} ${member}`);
+    const before = this.#atCrash.get(`${cell} ${member}`);
+    if (before !== undefined) before.isDamaged = true;
     this.#lost.add(`${cell} ${member}`);
   }
 
@@ -207,10 +213,12 @@ export class MembershipChecker implements Checker, LogListener {
     const before = this.#atCrash.get(key);
     if (before === undefined || before.boot === node.boot) return;
     this.#atCrash.delete(key);
+    const exemption = before.isDamaged === true ? 'lost-disk' : undefined;
     if (replica.raft.term < before.term)
       this.#report(
         'S11',
         `${replica.self} restarted in term ${replica.raft.term} although it had synced term ${before.term}`,
+        exemption,
       );
     const { lastIndex } = replica.raft;
     const lastTerm = replica.raft.entry(lastIndex)?.term ?? replica.raft.snapshot.term;
@@ -222,6 +230,7 @@ export class MembershipChecker implements Checker, LogListener {
       this.#report(
         'S11',
         `${replica.self} restarted with a log up to entry ${lastIndex} of term ${lastTerm} although it had synced entry ${before.lastIndex} of term ${before.lastTerm}`,
+        exemption,
       );
     }
   }

@@ -8,6 +8,7 @@ import type { RaftEnvelope } from '../../../src/protocol/raft-codec.ts';
 import type { SyncedLog } from '../../synced-log.ts';
 import type { Checker, NodeView, ReplicaView, Report } from '../checker.ts';
 import type { CellHistory, CommittedEntry, LogListener, Logs } from './logs.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 export class SyncChecker implements Checker, LogListener {
   readonly #report: Report;
@@ -27,11 +28,7 @@ export class SyncChecker implements Checker, LogListener {
     logs.listen(this);
   }
 
-  /**
-   * S5: a committed entry is synced on a quorum of the newest configuration in the log. Entries
-   * after a Close are exempt: a node that applied it has moved to the other cell, possibly with
-   * acknowledgements still in flight.
-   */
+  /** S5: a committed entry is synced on a quorum of the newest configuration in the log. */
   committed(
     node: NodeView,
     replica: ReplicaView,
@@ -39,23 +36,27 @@ export class SyncChecker implements Checker, LogListener {
     history: CellHistory,
   ): void {
     const { config } = replica.raft;
-    if (replica.state.closedFor !== '') return;
     for (const voters of [config.voters, config.outgoing]) {
       if (voters.length === 0) continue;
       const holders = voters.filter((member) =>
         this.#holds(member, history.cell, entry.index, entry.term),
       );
-      if (2 * holders.length <= voters.length) {
-        this.#report(
-          'S5',
-          `${node.name} committed entry ${entry.index} of term ${entry.term}, but only ${holders.length} of ${voters.length} voters have it on disk`,
-        );
-      }
+      if (2 * holders.length > voters.length) continue;
+      const heldBefore = (member: MemberId): boolean =>
+        holders.includes(member) ||
+        this.#lost.get(`${history.cell} ${member}`)?.(entry.index, entry.term) === true;
+      this.#report(
+        'S5',
+        `${node.name} committed entry ${entry.index} of term ${entry.term}, but only ${holders.length} of ${voters.length} voters have it on disk`,
+        firstThatApplies({
+          'closed-cell': replica.state.closedFor !== '',
+          'lost-disk': 2 * voters.filter(heldBefore).length > voters.length,
+        }),
+      );
     }
   }
 
   #holds(member: MemberId, cell: CellId, index: LogIndex, term: Term): boolean {
-    if (this.#lost.get(`${cell} ${member}`)?.(index, term) === true) return true;
     const synced = this.#nodeOf(nodeOfMember(member))?.synced(cell);
     return (
       synced !== undefined &&
@@ -128,7 +129,8 @@ export class SyncChecker implements Checker, LogListener {
    */
   covered(cell: CellId, member: MemberId, disk: Pick<SyncedLog, 'lastIndex' | 'holds'>): void {
     const key = `${cell} ${member}`;
-    if (this.#lost.has(key)) return;
+    const isLost = this.#lost.has(key);
+    if (isLost && !this.#held.has(key)) return;
     const history = this.#logs.history(cell);
     const has = (index: LogIndex): boolean =>
       disk.holds(index, history.committedAt(index)?.entry.term ?? 0);
@@ -137,7 +139,10 @@ export class SyncChecker implements Checker, LogListener {
       this.#report(
         'S5',
         `the disk of ${member} has lost committed entries: it had all up to index ${before} and now ends at ${disk.lastIndex}`,
+        isLost ? 'lost-disk' : undefined,
       );
+    // A damaged disk is compared only once, so that one loss counts once.
+    if (isLost) return void this.#held.delete(key);
     // Ignore a tail that will be truncated. It is either an uncommitted tail that conflicts with
     // the committed log, or one that a short-lived leader already truncated in memory. In the
     // second case the next leader resends the entries, and gets no acknowledgement until the

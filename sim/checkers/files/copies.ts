@@ -21,6 +21,7 @@ import type { BlobDisk } from '../../ports/blob-store.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
 import type { Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 export class CopyChecker implements Checker {
   readonly #report: Report;
@@ -38,7 +39,7 @@ export class CopyChecker implements Checker {
    * Modules that reuse files of an earlier result and have no confirmed holder yet, by cell and
    * run.
    */
-  readonly #unseen = new Map<string, Set<number>>();
+  readonly #unseen = new Map<string, Map<number, { readonly isEffectful: boolean }>>();
   /** Number of modules that reused the files of an earlier result. */
   takenOver = 0;
   /** Number of modules that were rebuilt. */
@@ -48,8 +49,12 @@ export class CopyChecker implements Checker {
     this.#report = report;
     this.#nodeOf = nodeOf;
     if (ledger !== undefined)
-      ledger.onMissingInput = ({ name, runId, node }, { cid, what }) =>
-        report('S24', `${name} of run ${runId} started on ${node} without ${what} (${cid})`);
+      ledger.onMissingInput = ({ name, runId, node }, { cid, what }, exemption) =>
+        report(
+          'S24',
+          `${name} of run ${runId} started on ${node} without ${what} (${cid})`,
+          exemption,
+        );
   }
 
   applied({ node, cell, command, reply, events, first, inherited }: Applied): void {
@@ -58,7 +63,8 @@ export class CopyChecker implements Checker {
     if (inherited !== undefined) {
       for (const { number, spec, summary, unconfirmed } of inherited) {
         if (!summary) this.#specs.set(`${cell} ${number}`, spec);
-        this.#unseen.set(`${cell} ${number}`, new Set(unconfirmed));
+        const unseen = new Map(Array.from(unconfirmed, (at) => [at, { isEffectful: false }]));
+        this.#unseen.set(`${cell} ${number}`, unseen);
       }
       return;
     }
@@ -105,28 +111,26 @@ export class CopyChecker implements Checker {
     for (const event of events) {
       if (event.type !== 'runFinal') continue;
       const key = `${cell} ${event.run}`;
-      const [module] = this.#unseen.get(key) ?? [];
-      if (event.phase === 'succeeded' && module !== undefined)
+      const unseen = event.phase === 'succeeded' ? this.#unseen.get(key) : undefined;
+      for (const [module, { isEffectful }] of unseen ?? [])
         this.#report(
           'S24',
           `run ${event.run} succeeded, but no node confirmed that it has the files that module ${module} reused`,
+          isEffectful ? 'reused-effect' : undefined,
         );
       this.#unseen.delete(key);
       this.#specs.delete(key);
     }
   }
 
-  /**
-   * Tracks reused files. Effectful modules are exempt: their results are reused even if the files
-   * are lost.
-   */
+  /** Tracks reused files. */
   #tookOver(
     state: CellState,
     cell: CellId,
     { run, module, phase }: Extract<CellEvent, { type: 'module' }>,
   ): void {
     const key = `${cell} ${run}`;
-    const unseen = this.#unseen.get(key) ?? new Set();
+    const unseen = this.#unseen.get(key) ?? new Map();
     unseen.delete(module);
     const record = state.runs.get(run)?.modules[module];
     if (
@@ -136,9 +140,9 @@ export class CopyChecker implements Checker {
       record.outcome?.files === undefined
     )
       return;
-    if (this.#specs.get(key)?.modules[record.template]?.effectful !== false) return;
-    this.takenOver += 1;
-    this.#unseen.set(key, unseen.add(module));
+    const isEffectful = this.#specs.get(key)?.modules[record.template]?.effectful !== false;
+    if (!isEffectful) this.takenOver += 1;
+    this.#unseen.set(key, unseen.set(module, { isEffectful }));
   }
 
   #committed(
@@ -172,30 +176,26 @@ export class CopyChecker implements Checker {
    */
   #holds(holder: NodeId, refs: readonly FilesRef[], name: string, isCopy: boolean): void {
     const shelf = this.#nodeOf(holder)?.blobs;
-    const lacking =
-      shelf === undefined
-        ? refs.map(({ cid }) => cid)
-        : refs
-            .flatMap((ref) => lackingOf(shelf, ref))
-            .filter((cid) => !isCopy || !shelf.expired.has(cid));
-    if (lacking.length > 0)
+    const lacking = refs.flatMap((ref) => (shelf === undefined ? ref.cid : lackingOf(shelf, ref)));
+    for (const cid of lacking)
       this.#report(
         'S24',
-        `${name}: ${holder} is recorded as a holder but does not have ${lacking[0]}`,
+        `${name}: ${holder} is recorded as a holder but does not have ${cid}`,
+        firstThatApplies({
+          'damaged-copy': shelf?.harmed.has(cid) === true,
+          'expired-copy': isCopy && shelf?.expired.has(cid) === true,
+        }),
       );
   }
 }
 
-/**
- * Returns the missing blobs of a file or tree. A blob that an injected fault damaged counts as
- * present, because the node is not to blame.
- */
+/** Returns the missing blobs of a file or tree. */
 function lackingOf(shelf: BlobDisk, { cid, kind }: FilesRef): Cid[] {
-  if (shelf.harmed.has(cid)) return [];
   if (isMissing(shelf, cid)) return [cid];
-  const files =
-    kind === 'tree' ? decodeTree(shelf.whole.get(cid)!.bytes).map((file) => file.cid) : [];
-  return files.filter((file) => !hasDurably(shelf, file));
+  // The files of a tree that a fault has damaged are not looked at.
+  if (kind !== 'tree' || shelf.harmed.has(cid)) return [];
+  const files = decodeTree(shelf.whole.get(cid)!.bytes).map((file) => file.cid);
+  return files.filter((file) => isMissing(shelf, file));
 }
 
 /** Whether the blob would survive a power loss now, or an injected fault has damaged it. */
@@ -204,7 +204,7 @@ export function hasDurably(shelf: BlobDisk, cid: Cid): boolean {
 }
 
 /** Whether the blob would be missing or corrupt after a power loss now. */
-function isMissing(shelf: BlobDisk, cid: Cid): boolean {
+export function isMissing(shelf: BlobDisk, cid: Cid): boolean {
   const whole = shelf.whole.get(cid);
   return whole === undefined || whole.loose === true || isCorruptBlob(shelf, cid);
 }

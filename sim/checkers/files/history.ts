@@ -7,7 +7,8 @@
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Cid, RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
-import { hasDurably } from './copies.ts';
+import { hasDurably, isMissing } from './copies.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 export class HistoryChecker implements Checker {
   /** The runs that the leader itself will retire, although their retention ends early. */
@@ -32,19 +33,27 @@ export class HistoryChecker implements Checker {
     if (command?.type === 'archive' && reply?.type === 'ok')
       for (const { cid } of command.added)
         this.#recorded(cid, Math.min(2, replica.raft.config.voters.length));
-    if (command?.type !== 'retire' || this.#isBlind) return;
+    if (command?.type !== 'retire') return;
     for (const event of events)
       if (event.type === 'runRetired' && !this.#stored.has(event.runId))
-        if (this.unforced.has(event.runId) || !this.#isForced(event.runId))
-          this.#report('S136', `run ${event.runId} expired before its summary was stored`);
+        this.#report(
+          'S136',
+          `run ${event.runId} expired before its summary was stored`,
+          firstThatApplies({
+            forced: !this.unforced.has(event.runId) && this.#isForced(event.runId),
+            'lost-segment': this.#isBlind,
+          }),
+        );
   }
 
   #recorded(cid: Cid, wanted: number): void {
     const holders = [...this.#nodes].filter(({ blobs }) => hasDurably(blobs, cid));
-    if (holders.length < wanted)
+    const copies = holders.filter(({ blobs }) => !isMissing(blobs, cid)).length;
+    if (copies < wanted)
       this.#report(
         'S135',
-        `segment ${cid} was recorded with ${holders.length} of ${wanted} copies`,
+        `segment ${cid} was recorded with ${copies} of ${wanted} copies`,
+        holders.length >= wanted ? 'damaged-copy' : undefined,
       );
     const intact = holders.find(({ blobs }) => !blobs.harmed.has(cid))?.blobs.whole.get(cid);
     this.#isBlind ||= intact === undefined;

@@ -14,6 +14,7 @@ import { decodeTree } from '../../../src/protocol/tree-codec.ts';
 import type { BlobDisk } from '../../ports/blob-store.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;
 
@@ -45,19 +46,25 @@ export class HousekeepingChecker implements Checker {
 
   removing(node: NodeView, cid: Cid): void {
     const { blobs } = node;
-    if (blobs.harmed.has(cid) || isCorruptBlob(blobs, cid)) return;
-    this.removed += 1;
+    const isDamaged = blobs.harmed.has(cid) || isCorruptBlob(blobs, cid);
+    if (!isDamaged) this.removed += 1;
     if (pinnedOn(blobs).has(cid))
-      this.#report('S32', `${node.name} deleted the pinned blob ${cid}`);
-    // A cell does not know the runs of other cells, so this check applies only if there is one
-    // cell.
+      return this.#report(
+        'S32',
+        `${node.name} deleted the pinned blob ${cid}`,
+        isDamaged ? 'damaged-copy' : undefined,
+      );
     const before = this.#needed.get(node)?.get(cid);
-    if (this.#newest.size > 1 || before === undefined) return;
+    if (before === undefined) return;
     const run = this.#neededOn(blobs)
       .get(cid)
       ?.find((each) => before.includes(each));
     if (run !== undefined)
-      this.#report('S32', `${node.name} deleted the blob ${cid}, which run ${run} needs`);
+      this.#report(
+        'S32',
+        `${node.name} deleted the blob ${cid}, which run ${run} needs`,
+        firstThatApplies({ 'damaged-copy': isDamaged, 'several-cells': this.#newest.size > 1 }),
+      );
   }
 
   /**

@@ -10,7 +10,7 @@ import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
-import { hasDurably } from './copies.ts';
+import { hasDurably, isMissing } from './copies.ts';
 
 type Entries = Readonly<Record<string, Outcome['values']>>;
 
@@ -54,8 +54,13 @@ export class PackChecker implements Checker {
 
   #recorded(cid: Cid, wanted: number): void {
     const holders = this.#holders(cid);
-    if (holders.length < wanted)
-      this.#report('S24', `pack ${cid} was recorded with ${holders.length} of ${wanted} copies`);
+    const copies = holders.filter(({ blobs }) => !isMissing(blobs, cid)).length;
+    if (copies < wanted)
+      this.#report(
+        'S24',
+        `pack ${cid} was recorded with ${copies} of ${wanted} copies`,
+        holders.length >= wanted ? 'damaged-copy' : undefined,
+      );
     const intact = holders.find(({ blobs }) => !blobs.harmed.has(cid))?.blobs.whole.get(cid);
     if (intact !== undefined)
       this.#packs.set(cid, JSON.parse(new TextDecoder().decode(intact.bytes)) as Entries);
@@ -86,9 +91,15 @@ export class PackChecker implements Checker {
       const what = same.length === 0 ? 'values' : 'log';
       this.#report('S24', `${moduleName(module)} of run ${run.runId} lost its ${what}`);
     }
-    for (const cid of used)
-      if (this.#holders(cid).length === 0)
-        this.#report('S24', `a run refers to pack ${cid}, which no node has`);
+    for (const cid of used) {
+      const holders = this.#holders(cid);
+      if (holders.every(({ blobs }) => isMissing(blobs, cid)))
+        this.#report(
+          'S24',
+          `a run refers to pack ${cid}, which no node has`,
+          holders.length > 0 ? 'damaged-copy' : undefined,
+        );
+    }
   }
 }
 

@@ -65,17 +65,24 @@ export class PinChecker implements Checker {
 
   #checkRun(state: CellState, run: RunRecord): void {
     const used = new Map<string, string>();
-    for (const module of run.modules) {
-      if (module.phase !== 'succeeded') continue;
+    const results = run.modules.filter(({ phase }) => phase === 'succeeded');
+    // Unused results come last, so that they are compared with all the others.
+    results.sort((a, b) => Number(isOnlyRecorded(a)) - Number(isOnlyRecorded(b)));
+    for (const module of results) {
       const own = this.#executedWith(module);
       const missing = unlisted(run, own ?? {});
       if (missing !== undefined) this.#report('S87', `${run.runId} does not list ${missing}`);
-      if (run.phase !== 'succeeded' || isOnlyRecorded(module)) continue;
+      if (run.phase !== 'succeeded') continue;
+      const isUnused = isOnlyRecorded(module);
       for (const [name, image] of Object.entries(own ?? this.#rerunWith(state, module))) {
         const other = used.get(name) ?? image;
-        used.set(name, image);
+        if (!isUnused) used.set(name, image);
         if (other !== image)
-          this.#report('S85', `${run.runId} succeeded with both ${other} and ${image} as ${name}`);
+          this.#report(
+            'S85',
+            `${run.runId} succeeded with both ${other} and ${image} as ${name}`,
+            isUnused ? 'unused-result' : undefined,
+          );
       }
     }
   }

@@ -34,15 +34,23 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
   const slow = [...core.broken].filter(([, how]) => how === 'slow').map(([node]) => node);
   const alive = [...core.nodes, ...slow];
   let problem = '';
+  /** Describes a file whose second copy counts only because its damage is undetected. */
+  let excused = '';
   const isRepaired = (): boolean => {
     const state = cluster.leader(alive)?.replica?.state;
     // Repair starts only after all members are upgraded, and some seeds end before that.
     if (state !== undefined && !supports(state.level, 'inventory')) return true;
-    problem = state === undefined ? 'there is no leader' : singleCopyIn(state, core.nodes, alive);
+    problem =
+      state === undefined
+        ? 'there is no leader'
+        : singleCopyIn(state, core.nodes, alive, countsAsCopy);
+    if (state !== undefined && problem === '')
+      excused = singleCopyIn(state, core.nodes, alive, isDurable);
     return problem === '';
   };
   if (!cluster.runUntil(isRepaired, REPAIRED_MS, STEP_MS) && cluster.violation === undefined)
     cluster.report('L13', `${REPAIRED_MS} ms after all runs ended, ${problem}`);
+  if (excused !== '') cluster.report('L13', excused, 'damaged-copy');
 }
 
 /** @returns a description of the first file with only one copy, or ''. */
@@ -50,6 +58,7 @@ function singleCopyIn(
   state: CellState,
   healthy: readonly SimNode[],
   alive: readonly SimNode[],
+  hasCopy: (node: SimNode, cid: Cid) => boolean,
 ): string {
   for (const { cid, kind, owner } of retainedIn(state))
     for (const source of healthy) {
@@ -57,7 +66,7 @@ function singleCopyIn(
       const listed = kind === 'tree' ? decodeTree(source.blobs.whole.get(cid)!.bytes) : [];
       const cids = [cid, ...listed.map((file) => file.cid)];
       if (!cids.every((one) => isSound(source, one))) continue;
-      if (!alive.some((other) => other !== source && cids.every((one) => countsAsCopy(other, one))))
+      if (!alive.some((other) => other !== source && cids.every((one) => hasCopy(other, one))))
         return `only ${source.name} has the ${kind} ${cid} of ${owner}`;
       break;
     }
@@ -68,12 +77,16 @@ function isSound({ blobs }: SimNode, cid: Cid): boolean {
   return blobs.whole.has(cid) && !isCorruptBlob(blobs, cid);
 }
 
+function isDurable(node: SimNode, cid: Cid): boolean {
+  return isSound(node, cid) && node.blobs.whole.get(cid)!.loose !== true;
+}
+
 /**
  * Whether the node counts as having a copy of the blob. A copy that a fault deleted or corrupted
  * still counts until the node detects the damage.
  */
 function countsAsCopy(node: SimNode, cid: Cid): boolean {
-  if (isSound(node, cid) && node.blobs.whole.get(cid)!.loose !== true) return true;
+  if (isDurable(node, cid)) return true;
   return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;
 }
 

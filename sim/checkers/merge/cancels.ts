@@ -47,16 +47,17 @@ export class CancelChecker implements Checker {
         .get(run.requestKey)
         ?.find((one) => this.#knowledge.knows(cell, one));
       if (cancel === undefined) continue;
-      if (continues(run) || (run.runId === cancel.runId && hasMerelyFailed(run)))
+      if (continues(run) || (run.runId === cancel.runId && hidesCancel(run)))
         this.#report(
           'S102',
           `run ${run.runId} is ${run.phase} although cell ${cancel.cell.slice(0, 8)} acknowledged a cancel of its request`,
+          !continues(run) && run.modules.some(isRejected) ? 'rejection' : undefined,
         );
     }
   }
 }
 
 /** An aborted run stays failed if it is cancelled during its clean-up, but records the cancel. */
-function hasMerelyFailed({ phase, cancelCode, modules }: RunRecord): boolean {
-  return phase === 'failed' && cancelCode === '' && !modules.some(isRejected);
+function hidesCancel({ phase, cancelCode }: RunRecord): boolean {
+  return phase === 'failed' && cancelCode === '';
 }

@@ -61,7 +61,6 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
       const { run } = module;
       const { trigger } = run.spec;
       if (trigger?.kind !== 'schedule' || !isFired(run) || !continues(run)) continue;
-      if (trigger.backfill === true) continue;
       const by = this.#withdrawals.find(
         (one) =>
           one.write.row === triggerIdOf(run) &&
@@ -72,6 +71,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
         this.#report(
           'S105',
           `${moduleName(module)} of ${run.runId} was claimed although trigger ${trigger.name} was ${by.write.action}d ${trigger.time - by.write.wall} ms before its time`,
+          trigger.backfill === true ? 'backfill' : undefined,
         );
     }
   }

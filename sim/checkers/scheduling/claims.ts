@@ -116,11 +116,6 @@ export class ClaimChecker implements Checker {
   hedges = 0;
   /** Number of results of `foreach` items. */
   items = 0;
-  /**
-   * Number of times that executions of an effectful module overlapped, but invariant S20 allowed it
-   * because of clock drift or a suspend.
-   */
-  overlapsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
     this.#conditions = conditions;
@@ -138,21 +133,15 @@ export class ClaimChecker implements Checker {
 
   #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
     const { clocks, marginMs } = this.#conditions;
-    if (
-      this.#conditions.excusesOverlap?.([first, second]) === true ||
-      !clocks.hold(
-        [...new Set([...this.#nodeOfSession.values(), first.node, second.node])],
-        first.startedAt,
-        this.#conditions.now(),
-        marginMs,
-      )
-    ) {
-      this.overlapsExcused += 1;
-      return;
-    }
+    const nodes = [...this.#nodeOfSession.values(), first.node, second.node];
+    const exemption =
+      this.#conditions.excusesOverlap?.([first, second]) === true
+        ? 'confirmed-off'
+        : clocks.breach(nodes, first.startedAt, this.#conditions.now(), marginMs);
     this.#report(
       'S20',
       `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`,
+      exemption,
     );
   }
 
@@ -498,7 +487,7 @@ export class ClaimChecker implements Checker {
     if (module.item !== -1) this.items += 1;
     const isKnown = module.item === -1 || spec.foreach !== undefined;
     // A rebuilt dependency may have different outputs. An effectful module that started before the
-    // rebuild keeps its result, so its output is not compared. A reused result may come from any
+    // rebuild keeps its result, so its output may differ. A reused result may come from any
     // generation.
     const isRemade =
       spec.effectful &&
@@ -506,12 +495,12 @@ export class ClaimChecker implements Checker {
     const generations = spec.env[VARIES_VARIABLE] === undefined ? [1] : GENERATIONS;
     if (
       isKnown &&
-      !isRemade &&
       !generations.some((generation) => recorded === outputOf(spec.name, needs, item, generation))
     )
       this.#report(
         'S19',
         `${name} recorded the output ${JSON.stringify(recorded)}, which does not match its inputs`,
+        isRemade ? 'rebuilt-input' : undefined,
       );
     if (module.reusedFrom !== 0) {
       this.reused += 1;

@@ -15,6 +15,7 @@ import type { CellId } from '../../../src/core/lib/ids.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 interface FollowedRun {
   readonly spec: RunSpec;
@@ -176,7 +177,7 @@ export class ConditionChecker implements Checker {
   #claimed(run: FollowedRun, module: number, runId: string): void {
     const position = run.templates.get(module) ?? module;
     run.hasBegun = true;
-    if (run.isDisturbed) return;
+    const exemption = run.isDisturbed ? 'disturbed-run' : undefined;
     this.executed += 1;
     const { name, needs } = run.spec.modules[position]!;
     const open = needs.filter((need) => !isOver(run.phases.get(need)));
@@ -184,9 +185,14 @@ export class ConditionChecker implements Checker {
       return this.#report(
         'S39',
         `${name} of ${runId} was claimed before its dependencies ${open.join()} had ended`,
+        exemption,
       );
     if (!this.#holds(run, position))
-      this.#report('S39', `${name} of ${runId} was claimed although its condition is false`);
+      this.#report(
+        'S39',
+        `${name} of ${runId} was claimed although its condition is false`,
+        exemption,
+      );
   }
 
   /**
@@ -195,12 +201,19 @@ export class ConditionChecker implements Checker {
    */
   #leftOut(run: FollowedRun, position: number, runId: string): void {
     const module = run.spec.modules[position];
-    if (module?.condition === undefined || run.cancels > 1 || run.isDisturbed) return;
-    if (run.spec.concurrency !== undefined && !run.hasBegun) return;
-    if (this.#isBoundToFailed(run, position)) return;
+    if (module?.condition === undefined) return;
     this.skipped += 1;
     if (this.#holds(run, position))
-      this.#report('S40', `${module.name} of ${runId} was skipped although its condition is true`);
+      this.#report(
+        'S40',
+        `${module.name} of ${runId} was skipped although its condition is true`,
+        firstThatApplies({
+          'disturbed-run': run.isDisturbed,
+          'no-clean-up': run.cancels > 1,
+          'never-began': run.spec.concurrency !== undefined && !run.hasBegun,
+          together: this.#isBoundToFailed(run, position),
+        }),
+      );
   }
 
   /** Whether a module in one of this module's `together` groups has failed. */

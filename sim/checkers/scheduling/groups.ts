@@ -12,6 +12,7 @@ interface Told {
   readonly runId: RunId;
   readonly module: number;
   readonly session: SessionId;
+  isSessionClosed?: boolean;
 }
 
 interface FollowedCell {
@@ -76,9 +77,8 @@ export class GroupChecker implements Checker {
         return;
       }
       case 'sessionClosed':
-        // Stop tracking the executions of a closed session, because the cluster cannot know whether
-        // they are still running.
-        for (const [fence, { session }] of told) if (session === event.session) told.delete(fence);
+        for (const one of told.values())
+          if (one.session === event.session) one.isSessionClosed = true;
         return;
       case 'runFinal':
         runs.delete(event.run);
@@ -109,6 +109,7 @@ export class GroupChecker implements Checker {
         this.#report(
           'S41',
           `${name} was claimed while module ${one.module} of run ${one.runId} in the same group ${one.group} was still running`,
+          one.isSessionClosed === true ? 'closed-session' : undefined,
         );
       else told.delete(fence);
     }

@@ -27,6 +27,7 @@ import { holderOf, isWorkerHolder } from '../../../src/core/lib/worker-ids.ts';
 import type { Claim, WorkerRegistration } from '../../../src/features/http-workers/runtime/api.ts';
 import type { Ledger } from '../../ledger.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
 
 /** The result of one execution by a worker. */
 export interface SentResult {
@@ -112,15 +113,21 @@ export class HttpWorkerChecker implements Checker {
     const before = result.reply;
     return (reply) => {
       if (reply !== 'CLAIM_STALE' && reply !== 'succeeded' && reply !== 'failed') return;
-      if (this.#isAmbiguous(result)) return;
+      const exemption = this.#isAmbiguous(result) ? 'unfenced' : undefined;
       const name = resultName(result);
-      if (reply === 'CLAIM_STALE' && result.reply === undefined) this.refused += 1;
+      if (reply === 'CLAIM_STALE' && result.reply === undefined && exemption === undefined)
+        this.refused += 1;
       result.reply ??= reply;
       if (reply !== 'CLAIM_STALE' && result.cells.size === 0)
-        this.#report('S93', `${name} was acknowledged as ${reply}, but is not in the log`);
-      if (reply === 'succeeded' && !result.ok) this.#report('S93', `${name} counts as a success`);
+        this.#report(
+          'S93',
+          `${name} was acknowledged as ${reply}, but is not in the log`,
+          exemption,
+        );
+      if (reply === 'succeeded' && !result.ok)
+        this.#report('S93', `${name} counts as a success`, exemption);
       if (before !== undefined && before !== reply && this.#isBinding(result))
-        this.#report('S93', `${name} got the reply ${before}, and later ${reply}`);
+        this.#report('S93', `${name} got the reply ${before}, and later ${reply}`, exemption);
     };
   }
 
@@ -235,21 +242,29 @@ export class HttpWorkerChecker implements Checker {
     // The polled node itself reports inputs that it cannot list.
     if (result === undefined && item.outcome.error?.code === 'INPUT_MISSING') return;
     if (result === undefined) return this.#report('S92', `no worker sent the result of ${name}`);
-    if (this.#isAmbiguous(result)) return;
+    const exemption = this.#isAmbiguous(result) ? 'unfenced' : undefined;
     const { claim, cells, ok, reply } = result;
     const isOwn = claim.execution.fence === item.fence && claim.module === moduleName(module);
     if (!isOwn || (item.outcome.ok && !ok))
-      this.#report('S92', `${resultName(result)} was recorded for ${name}`);
-    if (cells.has(cell)) this.#report('S92', `${resultName(result)} was recorded twice`);
+      this.#report('S92', `${resultName(result)} was recorded for ${name}`, exemption);
+    if (cells.has(cell)) this.#report('S92', `${resultName(result)} was recorded twice`, exemption);
     if (item.fence !== latest)
       this.#report(
         'S94',
         `${resultName(result)} was recorded after the claim with fence ${latest}`,
+        exemption,
       );
-    if (reply === 'CLAIM_STALE' && this.#isBinding(result))
-      this.#report('S94', `${resultName(result)} was refused as stale, and then recorded`);
+    if (reply === 'CLAIM_STALE')
+      this.#report(
+        'S94',
+        `${resultName(result)} was refused as stale, and then recorded`,
+        firstThatApplies({
+          unfenced: this.#isAmbiguous(result),
+          'changed-since': !this.#isBinding(result),
+        }),
+      );
     cells.add(cell);
-    this.recorded += 1;
+    if (exemption === undefined) this.recorded += 1;
   }
 
   /** @param state The state of the final cell. */

@@ -11,6 +11,7 @@ import type { NodeId, Term } from '../../../src/core/lib/ids.ts';
 import type { RaftEnvelope } from '../../../src/protocol/raft-codec.ts';
 import type { Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
+import type { ExemptionOf } from '../exemptions.ts';
 
 export class LeaseChecker implements Checker {
   readonly #report: Report;
@@ -25,8 +26,6 @@ export class LeaseChecker implements Checker {
   /** When the current process of each node was first seen. */
   readonly #boots = new Map<NodeId, { readonly boot: number; readonly at: number }>();
   readonly #judged = new Set<string>();
-  /** Number of overlaps tolerated because an assumption of the lease was broken. */
-  excused = 0;
 
   constructor(report: Report, conditions: Conditions) {
     this.#report = report;
@@ -66,20 +65,20 @@ export class LeaseChecker implements Checker {
     const key = `${one.cell} ${terms.join()}`;
     if (this.#judged.has(key)) return;
     this.#judged.add(key);
-    if (this.#isExcused(newer, terms[1])) this.excused += 1;
-    else
-      this.#report(
-        'S25',
-        `${older.name} (term ${terms[0]}) and ${newer.name} (term ${terms[1]}) hold the planner lease at the same time`,
-      );
+    this.#report(
+      'S25',
+      `${older.name} (term ${terms[0]}) and ${newer.name} (term ${terms[1]}) hold the planner lease at the same time`,
+      this.#exemption(newer, terms[1]),
+    );
   }
 
-  #isExcused(newer: NodeView, term: Term): boolean {
+  #exemption(newer: NodeView, term: Term): ExemptionOf<'S25'> | undefined {
     const { electionMs, clocks } = this.#conditions;
     const now = this.#conditions.now();
     const since = now - 2 * electionMs;
-    if (this.#lostLeader.has(`${newer.replica?.cell ?? ''} ${newer.id} ${term}`)) return true;
-    if ([...this.#boots.values()].some(({ at }) => at >= since)) return true;
-    return !clocks.hold([...this.#boots.keys()], since, now, 0);
+    if (this.#lostLeader.has(`${newer.replica?.cell ?? ''} ${newer.id} ${term}`))
+      return 'fast-failover';
+    if ([...this.#boots.values()].some(({ at }) => at >= since)) return 'restarted-voter';
+    return clocks.breach([...this.#boots.keys()], since, now, 0);
   }
 }

@@ -54,11 +54,6 @@ export class PolicyChecker implements Checker {
   readonly #nodes = new Set<NodeId>();
   /** Number of claims that were checked against the policies. */
   judged = 0;
-  /**
-   * Number of executions that exceeded a `limit` but were excused because of clock drift, a
-   * suspend, or the restart of a node that was confirmed to be off.
-   */
-  crowdsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
     this.#report = report;
@@ -77,22 +72,16 @@ export class PolicyChecker implements Checker {
   ): void {
     const { clocks, marginMs } = this.#conditions;
     const since = Math.min(execution.startedAt, ...before.map(({ startedAt }) => startedAt));
-    if (
-      this.#conditions.excusesOverlap?.([...before, execution]) === true ||
-      !clocks.hold(
-        [...new Set([...this.#nodes, execution.node, ...before.map(({ node }) => node)])],
-        since,
-        this.#conditions.now(),
-        marginMs,
-      )
-    ) {
-      this.crowdsExcused += 1;
-      return;
-    }
+    const nodes = [...this.#nodes, execution.node, ...before.map(({ node }) => node)];
+    const exemption =
+      this.#conditions.excusesOverlap?.([...before, execution]) === true
+        ? 'confirmed-off'
+        : clocks.breach(nodes, since, this.#conditions.now(), marginMs);
     const names = before.map(({ name, runId, node }) => `${name} of ${runId} on ${node}`);
     this.#report(
       'S28',
       `${execution.name} of ${execution.runId} is running on ${execution.node} although limit ${key} (max ${max}) is held by ${names.join(', ')}`,
+      exemption,
     );
   }
 

@@ -93,15 +93,21 @@ export class QueueChecker implements Checker {
     this.#live.set(key, claim);
     this.#onNodes.set(`${module.nodeId} ${fence}`, claim);
     const problem = problemOf(module);
-    if (problem !== '') this.#report('S121', `${name} was claimed ahead, although ${problem}`);
+    if (problem !== '')
+      return this.#report('S121', `${name} was claimed ahead, although ${problem}`);
+    const spec = specOf(module);
+    const { durationMs } = behaviourOf(behaviourText(spec));
+    if (durationMs > LONG_MS)
+      this.#report(
+        'S121',
+        `${name} was claimed ahead, although it takes ${durationMs} ms`,
+        spec.checkpoint === undefined ? undefined : 'checkpoint',
+      );
   }
 }
 
 function problemOf(module: ModuleRecord): string {
   const spec = specOf(module);
   if (spec.effectful || (spec.policy?.limits.length ?? 0) > 0) return 'it is exclusive';
-  if (module.past.length + module.earlier.length > 0) return 'it may have run before';
-  const { durationMs } = behaviourOf(behaviourText(spec));
-  // A module that resumes from a checkpoint is measured as shorter than it is.
-  return durationMs > LONG_MS && spec.checkpoint === undefined ? `it takes ${durationMs} ms` : '';
+  return module.past.length + module.earlier.length > 0 ? 'it may have run before' : '';
 }

@@ -33,7 +33,8 @@ export class UserChecker implements Checker {
       this.#releasedAt = state.now;
     if (command?.type !== 'claimBatch' || reply?.type !== 'claims') return;
     const held = this.#slotsHeld(state);
-    const waiting = state.now > this.#releasedAt + PLAN_AGE_MS ? this.#waiting(state) : [];
+    const waiting = this.#waiting(state);
+    const exemption = state.now <= this.#releasedAt + PLAN_AGE_MS ? 'stale-plan' : undefined;
     for (const [position, { run }] of command.claims.entries()) {
       const actor = reply.fences[position] ? this.#actorOf(state.runs.get(run)!) : undefined;
       if (actor === undefined) continue;
@@ -44,7 +45,11 @@ export class UserChecker implements Checker {
       for (const other of waiting) {
         const theirs = held.get(other.name) ?? 0;
         if (own > theirs + 1 && theirs < (other.cap?.slots ?? Infinity))
-          this.#report('S171', `${name} got slot ${own} while ${other.name} waits with ${theirs}`);
+          this.#report(
+            'S171',
+            `${name} got slot ${own} while ${other.name} waits with ${theirs}`,
+            exemption,
+          );
       }
     }
   }

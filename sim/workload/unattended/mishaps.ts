@@ -154,6 +154,9 @@ export class Mishaps {
       });
       endings = this.#workload.finish(dueBy, withinMs);
     }
+    for (const exemption of ['repeated', 'occasional'] as const)
+      for (let left = endings[exemption] ?? 0; left > 0; left--)
+        this.#cluster.report('L27', 'an occasion has ended without a notification', exemption);
     return endings;
   }
 

@@ -400,10 +400,11 @@ test('S20: executions may overlap if clock drift or a system suspend is the caus
       clocks.wokeUp(nodeId('a'), 9500);
     }),
   ];
-  for (const { reports, claims } of excused) {
-    reports.none();
-    assert.equal(claims.overlapsExcused, 1);
-  }
+  for (const { reports } of excused) reports.none();
+  assert.deepEqual(
+    excused.flatMap(({ reports }) => reports.excused),
+    ['S20/clock-drift', 'S20/clock-drift', 'S20/suspend', 'S20/suspend'],
+  );
   story(({ clocks }) => clocks.rateChanged(nodeId('a'), 0.95, 0)).reports.only('S20');
   story(({ clocks }) => {
     clocks.rateChanged(nodeId('a'), 0.5, 0);

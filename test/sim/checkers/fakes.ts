@@ -23,6 +23,7 @@ import { BlobDisk } from '../../../sim/ports/blob-store.ts';
 import { ClockRecord, type Conditions } from '../../../sim/checkers/clocks.ts';
 import type { NodeView, RaftView, ReplicaView, Report } from '../../../sim/checkers/checker.ts';
 import type { SyncedLog } from '../../../sim/synced-log.ts';
+import { exemptionId } from '../../../sim/checkers/exemptions.ts';
 
 export const CELL = cellId('c'.repeat(32));
 
@@ -163,7 +164,12 @@ export class FakeWorld implements Conditions {
 /** Collects what checkers report. */
 export class Reports {
   readonly all: string[] = [];
-  readonly report: Report = (invariant, message) => void this.all.push(`${invariant}: ${message}`);
+  /** The exemptions that excused a violation, in the order of their use. */
+  readonly excused: string[] = [];
+  readonly report: Report = (invariant, message, exemption) => {
+    if (exemption === undefined) this.all.push(`${invariant}: ${message}`);
+    else this.excused.push(exemptionId(invariant, exemption));
+  };
 
   none(): void {
     assert.deepEqual(this.all, []);

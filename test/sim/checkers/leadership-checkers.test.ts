@@ -93,7 +93,7 @@ function leases(
     old: FakeNode;
     young: FakeNode;
   }) => void,
-): { reports: Reports; excused: number } {
+): { reports: Reports } {
   const reports = new Reports();
   const world = new FakeWorld();
   const checker = new LeaseChecker(reports.report, world);
@@ -108,7 +108,7 @@ function leases(
   change({ world, checker, old, young });
   checker.stepped(old);
   checker.stepped(young);
-  return { reports, excused: checker.excused };
+  return { reports };
 }
 
 test('S25: reports two leaders that hold the planner lease at the same time', () => {
@@ -132,10 +132,11 @@ test('S25: allows leader leases to overlap after a fast failover, a voter restar
     leases(({ world, old }) => world.clocks.rateChanged(old.id, 0.8, 0)),
     leases(({ world, old }) => world.clocks.fellAsleep(old.id, world.at - 100)),
   ];
-  for (const { reports, excused: count } of excused) {
-    reports.none();
-    assert.equal(count, 1);
-  }
+  for (const { reports } of excused) reports.none();
+  assert.deepEqual(
+    excused.flatMap(({ reports }) => reports.excused),
+    ['S25/fast-failover', 'S25/restarted-voter', 'S25/clock-drift', 'S25/suspend'],
+  );
   const silent = leases(({ checker, young }) =>
     checker.raftSent(young, {
       cell: CELL,

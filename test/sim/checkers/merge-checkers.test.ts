@@ -1,4 +1,5 @@
 /** Shows the merge checkers two sides of a partition, and a faulty merge that imports nothing. */
+import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Applied, Checker } from '../../../sim/checkers/checker.ts';
 import { CancelChecker } from '../../../sim/checkers/merge/cancels.ts';
@@ -202,6 +203,7 @@ test('S43: a module may run twice if its node was confirmed to be off, but not a
     laptop.execute();
     if (isBack) reports.only('S43');
     else reports.none();
+    assert.deepEqual(reports.excused, isBack ? [] : ['S43/confirmed-off']);
   }
 });
 

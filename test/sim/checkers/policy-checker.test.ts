@@ -145,7 +145,7 @@ test('S28: reports too many concurrent executions unless they span cells or cloc
   drifting.execution(0, 'a', PRINTER);
   drifting.execution(1, 'b', PRINTER, 2);
   drifting.reports.none();
-  assert.equal(drifting.checker.crowdsExcused, 1);
+  assert.deepEqual(drifting.reports.excused, ['S28/clock-drift']);
 });
 
 test('S28: a module with a higher concurrency limit may start before one that was assigned earlier', () => {

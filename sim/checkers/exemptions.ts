@@ -1,0 +1,168 @@
+/**
+ * The cases that violate an invariant but are not failures, each with its reason. A checker uses
+ * one by passing its name to `report`, which counts the violation instead of ending the simulation.
+ * docs/internals/invariants.md repeats this table.
+ */
+export const exemptions = {
+  any: {
+    'disk-rollback':
+      'A disk that was restored from a backup may have lost committed entries, so the seed ends at its first safety or liveness violation.',
+  },
+  S5: {
+    'closed-cell': 'Members that applied the close of a cell have moved to the merge target.',
+    'lost-disk': 'A fault destroyed entries that the member had synced.',
+  },
+  S6: { 'lost-disk': 'A fault destroyed the term or the vote that the member had synced.' },
+  S9: {
+    'closed-cell': 'The promoted member has moved to the merge target, and no longer has this log.',
+    'lost-disk': 'A fault destroyed the log of the promoted member.',
+  },
+  S11: { 'lost-disk': 'A fault destroyed synced data while the member was down.' },
+  S19: { 'rebuilt-input': 'An effectful module keeps its result when a dependency is rebuilt.' },
+  S20: {
+    'confirmed-off':
+      'Different cells granted the executions, and a node that was confirmed to be off has restarted.',
+    suspend: 'A node concerned was suspended for longer than the margin of the lease.',
+    'clock-drift': 'The clock rates of the nodes concerned differed by more than 10 %.',
+  },
+  S24: {
+    'damaged-copy': 'A fault deleted or corrupted the copy, and its node may not have noticed.',
+    'expired-copy': 'The retention of a copy that the node stored for another node has passed.',
+    'reused-effect': 'The result of an effectful module is reused even if its files are lost.',
+    'undetected-rot':
+      'A node cannot detect a flipped bit that leaves the modification time as it was.',
+  },
+  S25: {
+    'fast-failover':
+      'The voters found the process of the leader dead, and did not wait for its lease.',
+    'restarted-voter': 'A voter that has just started does not remember its previous leader.',
+    suspend: 'One of the leaders or their voters was suspended.',
+    'clock-drift': 'The clock rates of the leaders and their voters differed by more than 10 %.',
+  },
+  S28: {
+    'confirmed-off':
+      'Different cells granted the executions, and a node that was confirmed to be off has restarted.',
+    suspend: 'A node concerned was suspended for longer than the margin of the lease.',
+    'clock-drift': 'The clock rates of the nodes concerned differed by more than 10 %.',
+  },
+  S32: {
+    'damaged-copy': 'A node may delete a blob that a fault has damaged.',
+    'several-cells':
+      'The seed has had several cells, and a cell does not know the runs of another.',
+  },
+  S35: {
+    forced: 'The simulator ended the retention of the run early.',
+    'over-limit': 'The number or the size of the finished runs is at its limit.',
+  },
+  S37: {
+    'partial-log': 'A joining node had only part of the log, and its cell has a successor.',
+    'long-wait': 'The node kept its previous log for a minute without getting the new one.',
+  },
+  S39: { 'disturbed-run': 'The checker does not model a run after a rebuild or its deadline.' },
+  S40: {
+    'disturbed-run': 'The checker does not model a run after a rebuild or its deadline.',
+    'no-clean-up': 'The run was cancelled twice, or gave way to a duplicate and owes no clean-up.',
+    'never-began': 'A run that never left the queue of its group has nothing to clean up.',
+    together: 'Another module of the same `together` group has failed.',
+  },
+  S41: { 'closed-session': 'The cell cannot know whether a node without a session has stopped.' },
+  S42: { 'confirmed-off': 'A node that was confirmed to be off has restarted.' },
+  S43: {
+    'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',
+  },
+  S47: {
+    'resent-pause': 'The pause was also applied in a second cell, where no resume has seen it.',
+    'node-left': 'A node that leaves gracefully clears its drain.',
+  },
+  S48: {
+    removed: 'A record that had the success was deleted or has expired.',
+    'missing-run': 'The final cell lacks the run, which S44 reports unless some cell removed it.',
+    rejection: 'A rejection on one side outranks an approval on the other.',
+    wait: 'The answer to a `wait` module is not imported if it was rejected or had other inputs.',
+    'resized-list': 'The items of a `foreach` list cannot be matched once its length has changed.',
+    rebuilt: 'The module had to run again, because its files or those of a dependency were lost.',
+  },
+  S51: { 'older-node': 'A node of an older version computes the key in the old way.' },
+  S61: {
+    'partitioned-success': 'The cell that recorded the success was waiting for another cell.',
+    'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',
+  },
+  S62: {
+    'wrong-clock': 'A clock that was wrong by over 11 hours can reset the progress of a trigger.',
+  },
+  S64: { 'full-history': 'The history is bounded, and has dropped its oldest entries.' },
+  S85: { 'unused-result': 'The result came from another cell after the module had ended.' },
+  S92: {
+    unfenced: 'A worker without fences has claimed the module twice, so its results look alike.',
+  },
+  S93: {
+    unfenced: 'A worker without fences has claimed the module twice, so its results look alike.',
+  },
+  S94: {
+    unfenced: 'A worker without fences has claimed the module twice, so its results look alike.',
+    'changed-since':
+      'The seed has had several cells, the module was rebuilt, or the registration changed.',
+  },
+  S99: {
+    'lost-disk': 'A lost disk can take the second copy away after the leader has decided.',
+    'damaged-copy':
+      'A fault deleted or corrupted the other copy, and its node may not have noticed.',
+  },
+  S102: { rejection: 'A run whose approval was rejected stays failed.' },
+  S105: { backfill: 'A user has requested this time in a backfill.' },
+  S121: {
+    checkpoint: 'A module that resumes from a checkpoint is measured as shorter than it is.',
+  },
+  S135: {
+    'damaged-copy': 'A fault deleted or corrupted the copy, and its node may not have noticed.',
+  },
+  S136: {
+    forced: 'The simulator retired the run without asking the leader.',
+    'lost-segment': 'A fault destroyed a segment before the checker could read its runs.',
+  },
+  S171: { 'stale-plan': 'Claims have just ended, which the planner could not know.' },
+  L1: {
+    'membership-change': 'The leader may transfer its role when the membership changes.',
+    'slow-leader': 'The leader is a slow node, which is expected to give up its role.',
+  },
+  L5: {
+    'founded-alone':
+      'An isolated node had no cell, had lost its data, or timed out waiting for its cell.',
+  },
+  L13: {
+    'damaged-copy': 'A fault deleted or corrupted the second copy, and its node has not noticed.',
+  },
+  L20: {
+    'full-history': 'The history is bounded, and has dropped its oldest entries.',
+    'wrong-clock': 'A clock that was wrong by over 11 hours can reset the progress of a trigger.',
+  },
+  L24: {
+    'removed-receiver': 'A user has removed the receiver.',
+    'unreadable-address':
+      'A notification to this receiver was given up because its address was unreadable.',
+  },
+  L27: {
+    repeated: 'The same trouble with the same work was notified less than 12 hours earlier.',
+    occasional: '`overlap` dropped only a few occasions in a row.',
+  },
+} as const satisfies Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/** The names of the exemptions of an invariant. */
+export type ExemptionOf<Id> = Id extends keyof typeof exemptions
+  ? keyof (typeof exemptions)[Id] & string
+  : never;
+
+/** The number of uses of each exemption, by `exemptionId`. Unused exemptions have no entry. */
+export type ExemptionCounts = Readonly<Record<string, number>>;
+
+/** Returns the full name of an exemption, such as `S20/suspend`. */
+export function exemptionId(invariant: string, name: string): string {
+  return `${invariant}/${name}`;
+}
+
+/** Returns the name of the first exemption whose condition is true, so that a use counts once. */
+export function firstThatApplies<Name extends string>(
+  conditions: Readonly<Record<Name, boolean>>,
+): Name | undefined {
+  return (Object.keys(conditions) as Name[]).find((name) => conditions[name]);
+}
