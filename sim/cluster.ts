@@ -166,6 +166,7 @@ export class Cluster {
       {
         now: () => this.kernel.now,
         electionMs: init.timing.electionMs,
+        sessionTtlMs: init.timing.sessionTtlMs,
         marginMs: init.timing.sessionTtlMs - init.timing.selfFenceMs,
         clocks: this.clocks,
         excusesOverlap: (executions) => this.checkers.confirmations.excusesOverlap(executions),

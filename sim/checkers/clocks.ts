@@ -1,7 +1,7 @@
 /**
  * Records the drift and suspends of each node's clocks. Invariants S20 and S25 rely on leases, so
- * they hold only under two assumptions: any two clock rates are within 10 % of each other, and no
- * node is suspended for longer than `Conditions.marginMs`.
+ * they hold only under two assumptions about the nodes concerned: their clock rates are within 10 %
+ * of each other, and none is suspended for longer than the margin of the lease.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { ExecutionRecord } from '../ledger.ts';
@@ -20,6 +20,7 @@ export interface Conditions {
   /** Returns the virtual time in ms. */
   now(): number;
   readonly electionMs: number;
+  readonly sessionTtlMs: number;
   /**
    * The session TTL minus the time after which a disconnected worker kills its own exclusive
    * modules.

@@ -33,6 +33,7 @@ import { cidsOf, listedCid } from '../../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
+import { OverlapExemptions } from './overlaps.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
@@ -91,7 +92,7 @@ function isDeferred({ run, template, item }: ModuleRecord): boolean {
 export class ClaimChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
-  readonly #conditions: Conditions;
+  readonly #overlaps: OverlapExemptions;
   readonly #modules = new Map<string, Followed>();
   /** The node that may execute under each fence, by cell and fence. */
   readonly #issued = new Map<string, NodeId>();
@@ -118,7 +119,7 @@ export class ClaimChecker implements Checker {
   items = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
-    this.#conditions = conditions;
+    this.#overlaps = new OverlapExemptions(conditions);
     this.#report = report;
     this.#ledger = ledger;
     // S20: executions of an effectful module never overlap.
@@ -132,17 +133,19 @@ export class ClaimChecker implements Checker {
   }
 
   #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
-    const { clocks, marginMs } = this.#conditions;
-    const nodes = [...this.#nodeOfSession.values(), first.node, second.node];
-    const exemption =
-      this.#conditions.excusesOverlap?.([first, second]) === true
-        ? 'confirmed-off'
-        : clocks.breach(nodes, first.startedAt, this.#conditions.now(), marginMs);
     this.#report(
       'S20',
       `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`,
-      exemption,
+      this.#overlaps.find([first, second]),
     );
+  }
+
+  stepped(node: NodeView): void {
+    this.#overlaps.stepped(node);
+  }
+
+  crashed(node: NodeView): void {
+    this.#overlaps.crashed(node);
   }
 
   applied(applied: Applied): void {

@@ -1,13 +1,14 @@
 /**
  * S25: the planner leases of two leaders of one cell do not overlap. The lease is only an
  * optimisation (the log decides), so an overlap causes rejected claims but no inconsistency.
- * Overlaps are counted instead of reported when an assumption of the lease is broken:
+ * An overlap is excused if one of the leaders or their voters breaks an assumption of the lease:
  *
  * - Clocks drift more than the lease allows, or a machine was suspended (`clocks.ts`).
  * - The fast path was used: voters drop a leader whose process they found dead.
  * - A voter started within the last election timeout and does not remember its previous leader.
  */
-import type { NodeId, Term } from '../../../src/core/lib/ids.ts';
+import { nodeOfMember, type NodeId, type Term } from '../../../src/core/lib/ids.ts';
+import { votersOf } from '../../../src/core/raft/config.ts';
 import type { RaftEnvelope } from '../../../src/protocol/raft-codec.ts';
 import type { Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
@@ -68,17 +69,22 @@ export class LeaseChecker implements Checker {
     this.#report(
       'S25',
       `${older.name} (term ${terms[0]}) and ${newer.name} (term ${terms[1]}) hold the planner lease at the same time`,
-      this.#exemption(newer, terms[1]),
+      this.#exemption(older, newer, terms[1]),
     );
   }
 
-  #exemption(newer: NodeView, term: Term): ExemptionOf<'S25'> | undefined {
+  #exemption(older: NodeView, newer: NodeView, term: Term): ExemptionOf<'S25'> | undefined {
     const { electionMs, clocks } = this.#conditions;
     const now = this.#conditions.now();
     const since = now - 2 * electionMs;
     if (this.#lostLeader.has(`${newer.replica?.cell ?? ''} ${newer.id} ${term}`))
       return 'fast-failover';
-    if ([...this.#boots.values()].some(({ at }) => at >= since)) return 'restarted-voter';
-    return clocks.breach([...this.#boots.keys()], since, now, 0);
+    const nodes = [older, newer].flatMap(({ id, replica }) => [
+      id,
+      ...votersOf(replica!.raft.config).map(nodeOfMember),
+    ]);
+    if (nodes.some((id) => (this.#boots.get(id)?.at ?? -Infinity) >= since))
+      return 'restarted-voter';
+    return clocks.breach(nodes, since, now, 0);
   }
 }

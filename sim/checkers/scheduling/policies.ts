@@ -16,10 +16,11 @@ import type {
   ModuleSpec,
   RunSpec,
 } from '../../../src/core/cell/spec/types.ts';
-import type { CellId, Fence, NodeId } from '../../../src/core/lib/ids.ts';
+import type { CellId, Fence } from '../../../src/core/lib/ids.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
-import type { Applied, Checker, Report } from '../checker.ts';
+import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
+import { OverlapExemptions } from './overlaps.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 
@@ -49,15 +50,14 @@ interface FollowedCell {
 
 export class PolicyChecker implements Checker {
   readonly #report: Report;
-  readonly #conditions: Conditions;
+  readonly #overlaps: OverlapExemptions;
   readonly #cells = new Map<CellId, FollowedCell>();
-  readonly #nodes = new Set<NodeId>();
   /** Number of claims that were checked against the policies. */
   judged = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
     this.#report = report;
-    this.#conditions = conditions;
+    this.#overlaps = new OverlapExemptions(conditions);
     ledger.onLimitExceeded = (limit, before, execution) => this.#crowd(limit, before, execution);
   }
 
@@ -70,19 +70,20 @@ export class PolicyChecker implements Checker {
     before: readonly ExecutionRecord[],
     execution: ExecutionRecord,
   ): void {
-    const { clocks, marginMs } = this.#conditions;
-    const since = Math.min(execution.startedAt, ...before.map(({ startedAt }) => startedAt));
-    const nodes = [...this.#nodes, execution.node, ...before.map(({ node }) => node)];
-    const exemption =
-      this.#conditions.excusesOverlap?.([...before, execution]) === true
-        ? 'confirmed-off'
-        : clocks.breach(nodes, since, this.#conditions.now(), marginMs);
     const names = before.map(({ name, runId, node }) => `${name} of ${runId} on ${node}`);
     this.#report(
       'S28',
       `${execution.name} of ${execution.runId} is running on ${execution.node} although limit ${key} (max ${max}) is held by ${names.join(', ')}`,
-      exemption,
+      this.#overlaps.find([...before, execution]),
     );
+  }
+
+  stepped(node: NodeView): void {
+    this.#overlaps.stepped(node);
+  }
+
+  crashed(node: NodeView): void {
+    this.#overlaps.crashed(node);
   }
 
   applied(applied: Applied): void {
@@ -123,9 +124,6 @@ export class PolicyChecker implements Checker {
   #event(applied: Applied, event: CellEvent): void {
     const cell = this.#cell(applied.cell);
     switch (event.type) {
-      case 'sessionOpened':
-        this.#nodes.add(event.node);
-        return;
       case 'queuePaused':
         cell.queuePaused = event.on;
         return;

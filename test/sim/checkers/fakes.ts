@@ -153,6 +153,7 @@ export class FakeNode implements NodeView {
 export class FakeWorld implements Conditions {
   at = 10_000;
   readonly electionMs = 1000;
+  readonly sessionTtlMs = 5000;
   readonly marginMs = 1000;
   readonly clocks = new ClockRecord();
 

@@ -98,6 +98,8 @@ function leases(
   const world = new FakeWorld();
   const checker = new LeaseChecker(reports.report, world);
   const [old, young] = [new FakeNode('a'), new FakeNode('b')];
+  for (const node of [old, young])
+    node.raft.log = [entry(1, 1, 'config', '', config(['a', 'b', 'c']))];
   checker.stepped(old);
   checker.stepped(young);
   world.at += 5000;
@@ -146,6 +148,18 @@ test('S25: allows leader leases to overlap after a fast failover, a voter restar
     }),
   );
   silent.reports.only('S25');
+});
+
+test('S25: a restart, a suspend or clock drift excuses an overlap only if the node is a voter', () => {
+  const faults: readonly ((world: FakeWorld, checker: LeaseChecker, node: FakeNode) => void)[] = [
+    (_, checker, node) => checker.stepped(node),
+    ({ clocks, at }, _, { id }) => clocks.fellAsleep(id, at - 100),
+    ({ clocks }, _, { id }) => clocks.rateChanged(id, 0.8, 0),
+  ];
+  for (const fault of faults) {
+    leases(({ world, checker }) => fault(world, checker, new FakeNode('c'))).reports.none();
+    leases(({ world, checker }) => fault(world, checker, new FakeNode('d'))).reports.only('S25');
+  }
 });
 
 test('L8, L10: the stability checker reports an unexpected election or membership change', () => {
