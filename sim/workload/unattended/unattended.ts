@@ -198,6 +198,11 @@ export class Unattended {
       return this.#cluster.report('S125', `run ${runId} is for ${id}, which was never due`);
     if ((occasion.runId ?? runId) !== runId)
       return this.#cluster.report('S125', `${id} started both run ${occasion.runId} and ${runId}`);
+    // The reply for a second run replaces `runId`, so the earlier execution is compared too.
+    const { ledger } = this.#cluster;
+    const earlier = occasion.execution?.runId ?? runId;
+    if (ledger.canonicalId(earlier) !== ledger.canonicalId(runId))
+      return this.#cluster.report('S125', `${id} started both run ${earlier} and ${runId}`);
     occasion.startedAt ??= execution.startedAt;
     Object.assign(occasion, { runId, execution, timeoutMs: spec.timeoutMs || Infinity });
   }
