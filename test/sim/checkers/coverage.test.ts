@@ -1,0 +1,33 @@
+/** A checker that has never failed may be unable to, so every invariant needs a way to fail. */
+import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+import { hunts } from '../../../sim/mutants/hunts.ts';
+import { scenarios } from '../../../sim/scenarios/list.ts';
+
+function read(file: string): string {
+  return readFileSync(path.join(import.meta.dirname, file), 'utf8');
+}
+
+/** Returns the IDs of invariants that the first group of a pattern matches. */
+function idsIn(text: string, pattern: RegExp): string[] {
+  return [...text.matchAll(pattern)].flatMap(([, ids = '']) => ids.split(', '));
+}
+
+test('every invariant has a mutant, or a test here whose title starts with its ID', () => {
+  const page = read('../../../docs/internals/invariants.md');
+  const invariants = idsIn(page, /^\| ((?:[SLT]\d+(?:, )?)+) \|/gm);
+  const covered = new Set([
+    ...hunts.flatMap((hunt) => hunt.invariants),
+    ...scenarios.flatMap(({ proof }) => ('invariants' in proof ? proof.invariants : [])),
+    ...globSync('**/*.test.ts', { cwd: import.meta.dirname }).flatMap((file) =>
+      idsIn(read(file), /^test\('((?:[SLT]\d+(?:, )?)+)/gm),
+    ),
+  ]);
+  assert.ok(invariants.length > 100);
+  assert.deepEqual(
+    invariants.filter((id) => !covered.has(id)),
+    [],
+  );
+});

@@ -1,0 +1,213 @@
+/**
+ * Tests the checks that need a whole cluster and have no mutant. Each script must pass as it is, and
+ * fail once it plants the effect that a bug would have.
+ */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { TriggerChecker } from '../../../sim/checkers/automation/triggers.ts';
+import { Logs } from '../../../sim/checkers/consensus/logs.ts';
+import {
+  ScriptedWorker,
+  SILENCE_MS,
+  workerModules,
+} from '../../../sim/http-workers/scripted-worker.ts';
+import { every } from '../../../sim/ports/schedule.ts';
+import type { StageSetup } from '../../../sim/runner/stage.ts';
+import { chain, send } from '../../../sim/scenarios/apart.ts';
+import { Backfills, days } from '../../../sim/scenarios/automation/backfills.ts';
+import { longApproval } from '../../../sim/scenarios/automation/long-approval.ts';
+import {
+  complete,
+  demandHistory,
+  demandPurged,
+  expire,
+} from '../../../sim/scenarios/history/script.ts';
+import { filesApart } from '../../../sim/scenarios/merged-runs/files-apart.ts';
+import { playScenario } from '../../../sim/scenarios/play.ts';
+import type { Scene } from '../../../sim/scenarios/scene.ts';
+import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';
+import { deliver } from '../../../sim/workload/unattended/deliveries.ts';
+import { fire, runOf } from '../../../sim/workload/unattended/jobs.ts';
+import { Unattended } from '../../../sim/workload/unattended/unattended.ts';
+import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
+import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
+import { succeeded } from '../../core/cell/support/cells.ts';
+import { entry } from './fakes.ts';
+
+const ONE_NODE: StageSetup = { nodes: 1 };
+
+/** @param expected Matches the violation, as `ID: message`. */
+function assertDetects(
+  expected: RegExp,
+  scenery: StageSetup,
+  script: (scene: Scene, isPlanted: boolean) => void,
+): void {
+  const violationOf = (isPlanted: boolean): string => {
+    const play = (scene: Scene): void => script(scene, isPlanted);
+    const scenario = { name: 'planted', description: '', proof: { argument: '' }, scenery, play };
+    const { violation } = playScenario(scenario, { seed: '1', mutants: new Set() });
+    return violation === undefined ? 'none' : `${violation.invariant}: ${violation.message}`;
+  };
+  assert.equal(violationOf(false), 'none');
+  assert.match(violationOf(true), expected);
+}
+
+test('S81: reports more runs than there are files [full]', () => {
+  assertDetects(/^S81: 42 files have these runs/, filesApart.scenery, (scene, isPlanted) => {
+    if (isPlanted) scene.submit(chain(10));
+    filesApart.play(scene);
+  });
+});
+
+test('S94: reports a result that is recorded after a newer claim', () => {
+  assertDetects(/^S94: .* was recorded after the claim/, ONE_NODE, (scene, isPlanted) => {
+    const { leader } = scene;
+    const silent = new ScriptedWorker(scene, leader, { id: 'silent' });
+    const other = new ScriptedWorker(scene, leader, { id: 'other' });
+    const key = scene.submit(workerModules(1));
+    const lost = silent.claim(leader);
+    scene.run(SILENCE_MS + 1000);
+    const latest = other.claim(leader);
+    const { claim, ticket } = isPlanted
+      ? silent.client.finish(lost, true)
+      : other.client.finish(latest, true);
+    const place = { run: scene.runOf(key)!.number, module: 0, generation: 1, inputsHash: '' };
+    const item = {
+      ...place,
+      fence: claim.execution.fence,
+      outcome: { ...succeeded(), tail: ticket },
+    };
+    const { cell, nextIndex } = scene.replica(leader);
+    scene.cluster.checkers.httpWorkers.applied({
+      node: leader,
+      cell,
+      entry: entry(nextIndex, 1),
+      command: { type: 'results', now: 0, jitter: 0, items: [item] },
+      reply: { type: 'results', verdicts: ['accepted'] },
+      events: [],
+      first: true,
+    });
+  });
+});
+
+test('S125: reports a run for a delivery that nobody sent, and a second run for one delivery', () => {
+  const mix = {
+    schedules: [],
+    webhook: { overlap: 'allow', runsMax: 100 },
+    files: { overlap: 'allow' },
+  } as const;
+  const play = (scene: Scene, change: (workload: Unattended) => void): void => {
+    const { cluster, leader } = scene;
+    const workload = new Unattended(cluster, mix, cluster.random.fork('unattended'));
+    deliver(cluster, leader, workload.webhook, { branch: 'main', job: 'quick' });
+    change(workload);
+    scene.run(2000);
+  };
+  assertDetects(/^S125: .* was never due/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, ({ webhook }) => {
+      if (isPlanted) webhook.occasions.pop();
+    }),
+  );
+  assertDetects(/^S125: 1 started both run/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, ({ webhook }) => {
+      const first = webhook.occasions[0]!;
+      scene.until('the first run to start', () => first.execution !== undefined);
+      // Under another ID, the cluster does not recognise the delivery that is sent again.
+      const again = {
+        occasion: isPlanted ? 'another' : first.id,
+        spec: encodeStoredRun(runOf(webhook.name, 'quick', first.id)),
+      };
+      scene.call(scene.leader, () =>
+        fire(scene.cluster, scene.leader, webhook, first, again, () => undefined),
+      );
+    }),
+  );
+});
+
+test('S137: reports a run that is missing from the history', () => {
+  assertDetects(/^S137: n1 lists kept instead of kept,lost/, ONE_NODE, (scene, isPlanted) => {
+    for (const mark of ['kept', 'lost']) complete(scene, mark);
+    if (isPlanted)
+      send(scene, scene.leader, { type: 'removeRun', run: scene.runOf('lost')!.number });
+    demandHistory(scene, scene.leader, ['kept', 'lost']);
+  });
+});
+
+test('S138: reports a summary that stays in a segment [full]', () => {
+  assertDetects(/^S138: /, ONE_NODE, (scene, isPlanted) => {
+    for (const mark of ['secret', 'newer']) complete(scene, mark);
+    expire(scene, 'secret');
+    const { keys, submittedAt } = demandHistory(scene, scene.leader, ['secret', 'newer']).get(
+      'secret',
+    )!;
+    if (!isPlanted) send(scene, scene.leader, { type: 'forgetSummary', keys, submittedAt });
+    demandPurged(scene, 'secret');
+  });
+});
+
+test('S140: reports a time of a backfill without a run, and one effect too many', () => {
+  const play = (scene: Scene, times: readonly number[], hasExtraEffect: boolean): void => {
+    const backfills = new Backfills(scene, scene.leader, 10);
+    backfills.start(scene.leader, 'first', times);
+    backfills.finish('first');
+    if (hasExtraEffect) scene.demandSuccess(scene.submitRun(scheduledRun(10)), 5000);
+    backfills.demandOnce(days(0, 3));
+  };
+  assertDetects(/^S140: time \d+ has 0 runs/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, days(0, isPlanted ? 2 : 3), false),
+  );
+  assertDetects(/^S140: 3 times have had 4 effects/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, days(0, 3), isPlanted),
+  );
+});
+
+test('L6: reports a replica that stays behind [full]', () => {
+  assertDetects(/^L6: the replicas have applied different/, { nodes: 3 }, (scene, isPlanted) => {
+    const [, follower] = scene.three();
+    const replica = scene.replica(follower);
+    const { appliedIndex, cell, self, raft, state } = replica;
+    // Only the checkers see this view. The node itself keeps its real replica.
+    const behind = { appliedIndex, cell, self, raft, state, mayPlan: () => replica.mayPlan() };
+    if (isPlanted) Object.defineProperty(follower, 'replica', { value: behind });
+    scene.demandProgress(new Map());
+  });
+});
+
+test('L20: reports a scheduled time that the history does not account for', () => {
+  assertDetects(/^L20: .* neither fired nor has a reason/, ONE_NODE, (scene, isPlanted) => {
+    const { cluster, leader } = scene;
+    const report = cluster.report.bind(cluster);
+    const now = (): number => cluster.kernel.now;
+    const checker = new TriggerChecker(
+      report,
+      new Logs(report),
+      now,
+      cluster.checkers.confirmations,
+    );
+    // This checker sees no time fire. Otherwise it would report the missing entry as S64.
+    cluster.checkers.watch({
+      applied(applied) {
+        if (applied.command?.type === 'trigger') checker.applied(applied);
+      },
+    });
+    new TriggerClient().put(leader, 'steady', { schedule: [every(4000)] }, scheduledRun(10));
+    const { state } = scene.replica(leader);
+    const history = (): readonly unknown[] =>
+      progressOf(state, state.tables.triggers.rows.get('steady')?.[0]?.id ?? '').history;
+    scene.until('three times to fire', () => history().length === 3, 30_000, 100);
+    if (isPlanted) (history() as unknown[]).splice(1, 1);
+    checker.finish(state);
+  });
+});
+
+test('L26: reports an approval that can no longer be answered [full]', () => {
+  assertDetects(/^L26: the approval is cancelled/, longApproval.scenery, (scene, isPlanted) => {
+    const { process, runtime } = scene.leader.incarnation!;
+    const cancel = (): void => {
+      const [run] = scene.replica(scene.leader).state.runs.keys();
+      runtime.write({ type: 'cancel', run: run!, reason: 'planted' }, () => undefined);
+    };
+    if (isPlanted) process.setTimer(2000, cancel);
+    longApproval.play(scene);
+  });
+});
