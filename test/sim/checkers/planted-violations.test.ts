@@ -29,7 +29,7 @@ import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts
 import { deliver } from '../../../sim/workload/unattended/deliveries.ts';
 import { fire, runOf } from '../../../sim/workload/unattended/jobs.ts';
 import { Unattended } from '../../../sim/workload/unattended/unattended.ts';
-import { progressOf } from '../../../src/core/cell/occasions/progress.ts';
+import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 import { entry } from './fakes.ts';

@@ -41,7 +41,7 @@ export function isQueued({ spec }: RunRecord): boolean {
 }
 
 /**
- * Whether a run was created paused after a restore (`triggers/holds.ts`), and has not been resumed.
+ * Whether a run was created paused after a restore (`src/features/triggers/core/holds.ts`), and has not been resumed.
  * It may be a repetition, so no other run waits for it, and a cancel skips its clean-up.
  */
 export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
