@@ -22,7 +22,7 @@ export function valueOf<Name extends Written | 'receivers'>(table: Name, row: Ro
   return decoded.get(row) as ValueOf<Name>;
 }
 
-/** Returns the value of a key. If a merge left several rows, the newest is used. */
+/** Returns the value of a key. If a merge left several rows, the one created last is used. */
 export function read<Name extends Written>(
   state: CellState,
   table: Name,

@@ -6,13 +6,11 @@ import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
 import { StatusDelivery } from './status-delivery.ts';
 import { summaryTimer } from './summary-timer.ts';
-import { TriggerWatch } from './trigger-watch.ts';
 import { deliveryProblems } from './views.ts';
 
 export function notificationDuties(leadership: Leadership): Record<string, Duty> {
   return {
     alerts: new Alerts(leadership),
-    triggerWatch: new TriggerWatch(leadership),
     summaries: summaryTimer(leadership),
     delivery: new Delivery(leadership),
     statusDelivery: new StatusDelivery(leadership),

@@ -7,6 +7,7 @@ import { BackfillDriver } from './backfill-driver.ts';
 import { Compilations } from './compilations.ts';
 import { listProblems } from './problem-views.ts';
 import { Scheduler } from './scheduler.ts';
+import { TriggerWatch } from './trigger-watch.ts';
 import { watchRevision } from './watch-queries.ts';
 
 export function triggerDuties(leadership: Leadership): Record<string, Duty> {
@@ -25,6 +26,7 @@ export function triggerDuties(leadership: Leadership): Record<string, Duty> {
     scheduler,
     abandonedDeliveries: new AbandonedDeliveries({ ...leadership, wall, isClockSettled }),
     backfills: new BackfillDriver({ ...leadership, compilations }),
+    triggerWatch: new TriggerWatch(leadership),
     triggerReports: triggerReports(leadership),
   };
 }

@@ -4,8 +4,8 @@
  */
 import { supports } from '../../../core/cell/spec/level.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
-import { dueNotification, openAlertsOf, putOffAlertsOf } from '../../triggers/core/alerts.ts';
-import { triggerProblems, type Problem } from '../../triggers/core/trigger-problems.ts';
+import { dueNotification, openAlertsOf, putOffAlertsOf } from '../core/alerts.ts';
+import { triggerProblems, type Problem } from '../core/trigger-problems.ts';
 import type { ProblemCode } from '../../../records/automation/trigger-problems.ts';
 import { baseStalledMs } from '../../../runtime/init.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
