@@ -1,0 +1,42 @@
+import { cachesStep } from './caches.ts';
+import { checkpointStep } from './checkpoint.ts';
+import { fileContentsStep } from './file-contents.ts';
+import { fileListsStep } from './file-lists.ts';
+import { inputsStep } from './inputs.ts';
+import { installStep } from './install.ts';
+import { itemFileStep } from './item-file.ts';
+import { pinsStep } from './pins.ts';
+import { publishStep } from './publish.ts';
+import { shareCheckStep } from './share-check.ts';
+import { sharePathsStep } from './share-paths.ts';
+import type { PreparationStep } from './step.ts';
+
+/**
+ * All preparation steps, in the order in which they run.
+ *
+ * - `fileListsStep` is first, because the next four steps work on its lists. It also always waits,
+ *   so that no failure is reported before `InputGate.start` has returned.
+ * - The steps up to `inputsStep` decide which files the module gets. They precede `pinsStep`,
+ *   because the name of an image may depend on the item's file.
+ * - `pinsStep` precedes the large transfers, because the leader may answer with a reusable result,
+ *   which needs none of them.
+ * - `cachesStep` follows `pinsStep`, because the pinned packages are part of a cache's scope.
+ * - `shareCheckStep` is last, so that it sees the shares as they are when the module starts. It may
+ *   also discard the checkpoint that `checkpointStep` has fetched.
+ *
+ * The outcome passes through the steps' wrappers in reverse order. The check of the shares thus
+ * decides whether the module has succeeded before any other step sees the outcome.
+ */
+export const preparationSteps: readonly PreparationStep[] = [
+  fileListsStep,
+  publishStep,
+  itemFileStep,
+  sharePathsStep,
+  inputsStep,
+  pinsStep,
+  fileContentsStep,
+  checkpointStep,
+  installStep,
+  cachesStep,
+  shareCheckStep,
+];
