@@ -59,6 +59,8 @@ interface Pending {
   readonly startedWall: number;
   readonly startedAt: number;
   timeout: Timer | undefined;
+  /** Whether it has been cancelled. Its outcome is reported a turn later. */
+  isCancelled: boolean;
   /** Abandons the latest request of a step. */
   abandon: (() => void) | undefined;
   /** The functions that release what the steps hold. */
@@ -119,6 +121,7 @@ export class InputGate {
       startedWall: this.#context.ports.clock.wall(),
       startedAt: this.#context.now(),
       timeout: undefined,
+      isCancelled: false,
       abandon: undefined,
       releases: [],
     };
@@ -146,11 +149,11 @@ export class InputGate {
   cancel(fence: Fence, mode: 'grace' | 'now', code: Parameters<Executor['cancel']>[2]): void {
     this.#tools.shares.cancel(fence, code);
     const pending = this.#pending.get(fence);
-    if (pending === undefined) this.#context.ports.executor.cancel(fence, mode, code);
-    else
-      this.#context.defer(() =>
-        this.#stop(pending, code, 'stopped while its inputs were being fetched'),
-      );
+    if (pending === undefined) return this.#context.ports.executor.cancel(fence, mode, code);
+    pending.isCancelled = true;
+    this.#context.defer(() =>
+      this.#stop(pending, code, 'stopped while its inputs were being fetched'),
+    );
   }
 
   /**
@@ -176,6 +179,7 @@ export class InputGate {
       execution = result.execution;
       if (result.wrap !== undefined) wrappers.push(result.wrap);
     }
+    if (pending.isCancelled) return;
     if (!pending.callbacks.mayBegin()) return this.#fence(pending);
     this.#executePrepared(pending, execution, wrappers);
   }

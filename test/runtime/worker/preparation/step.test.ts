@@ -192,3 +192,27 @@ test('a wrapper can withhold checkpoints', (t) => {
     assert.deepEqual(checkpoints, withholds ? [] : [saved]);
   }
 });
+
+test('an execution that is cancelled in the turn in which its last step ends does not start', (t) => {
+  let finishStep = (): void => {};
+  const last: PreparationStep = {
+    applies: () => true,
+    *prepare(execution) {
+      yield* wait((done) => (finishStep = done));
+      return { execution };
+    },
+  };
+  const { lab, node, gate, start, started, outcomes } = gateBench(t, { steps: [last] });
+  const execution = command('true');
+  start(execution);
+  node.incarnation!.process.run(() => {
+    gate.cancel(execution.fence, 'now', 'MODULE_CANCELLED');
+    finishStep();
+  });
+  lab.run(STEP_MS);
+  assert.deepEqual(started, []);
+  assert.deepEqual(
+    outcomes.map(({ error }) => error?.code),
+    ['MODULE_CANCELLED'],
+  );
+});
