@@ -1,4 +1,7 @@
-/** The log command `build`, which decides what becomes of a queued revision or a manual request. */
+/**
+ * Applies the log command `build`, which settles a queued revision or a manual request.
+ * `build-or-skip-commit.ts` and `deleted-ref.ts` decide what becomes of a reported revision.
+ */
 import {
   buildFields,
   OPEN_APPROVALS_MAX,
@@ -11,6 +14,7 @@ import { struct } from '../../../records/shape.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { oweSkippedStatus } from '../../notifications/core/statuses.ts';
+import { decideCommit, isNextCommit, type CommitFacts } from './build-or-skip-commit.ts';
 import {
   enqueue,
   hasRun,
@@ -19,6 +23,7 @@ import {
   repositoryStateOf,
   updateRepository,
 } from './build-queue.ts';
+import { decideDeletion, type DeletionFacts } from './deleted-ref.ts';
 import { followedWork, isPullRef, knownRef, moveRef, repositoryOf } from './known-refs.ts';
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../../../core/cell/occasions/rows.ts';
@@ -42,6 +47,8 @@ type Settle = CommandOf<'build'>;
 
 const fits = fitOf(struct(buildFields));
 const REF_LENGTH_SHOWN = 100;
+const COMMIT_LENGTH_SHOWN = 12;
+const FIRST_ROUND = 0;
 
 /** Returns a test for whether an entry can be settled now. The others stay in the queue. */
 export function admissionOf(state: CellState, row: Row): (entry: QueuedBuild) => boolean {
@@ -75,13 +82,10 @@ export function settleBuild(state: CellState, command: Settle): Applied {
   if (entry === undefined)
     return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
   if (entry.event === 'schedule') return settleTime(state, row, command, entry);
-  const applied = (entry.occasion === '' ? settleReported : settleApproved)(
-    state,
-    row,
-    command,
-    entry,
-    known,
-  );
+  const applied =
+    entry.occasion === ''
+      ? settleReported(state, row, command, entry, known)
+      : settleApproved(state, row, command, entry);
   // The latest commit may never be reported, if its delivery is lost and polling is off.
   if (
     head !== undefined &&
@@ -151,67 +155,119 @@ function settleReported(
   entry: QueuedBuild,
   known: KnownRef,
 ): Applied {
-  const { revision, head, outcome, detail } = command;
-  const { ref, commit, pullRequest } = revision;
-  const fail = (id: string): Applied =>
-    skip(state, fireOf(command, 'webhook', id), 'failed', { detail });
-  if (commit === '') {
-    if ((head?.commit ?? '') !== '') return dropped();
-    // The delivery may have left out the commit of a new ref.
-    if (head === undefined && known.commit === '' && !isPullRef(ref))
-      return fail(occasionOf(revision, 0));
-    if (known.commit !== '') moveRef(state, row, known, '', head !== undefined);
-    return { reply: ok, events: cancelApprovals(state, row.id, 'pullRequestClosed', ref) };
-  }
-  const isHead = head?.commit === commit;
-  let round = 0;
+  const { revision } = command;
+  if (revision.commit === '') return settleDeletion(state, row, command, known);
+  let round = FIRST_ROUND;
   while (isUsed(state, row, occasionOf(revision, round))) round++;
   const id = occasionOf(revision, round);
-  const wasSeen = round > 0 || known.earlier.includes(commit);
-  const isHandled = known.commit === commit && known.at > 0;
-  // Without the server, a redelivery looks like a force-push. The commit keeps its status.
-  if ((isHandled || wasSeen) && head === undefined && outcome === 'problem') return fail(id);
-  if (isHandled && isHead && known.unordered.length > 0) moveRef(state, row, known, commit);
-  if (isHandled && !mutant(state.hooks, 'handled-commit-rebuilt')) return dropped();
-  // The ref of a pull request outlasts it, so a late delivery looks like a reopening.
-  const isReopened = known.commit === '' && pullRequest?.isFork === false && wasSeen;
-  if (isReopened || known.unordered.includes(commit)) {
-    if (isHead) moveRef(state, row, known, commit);
-    return dropped();
+  const facts = commitFacts(state, row, command, entry, known, round);
+  const build = (isNewer: boolean): Applied => {
+    moveRef(state, row, known, revision.commit, isNewer);
+    return buildOnce(state, row, command, entry, id);
+  };
+  switch (decideCommit(facts)) {
+    case 'build':
+      return build(true);
+    case 'buildUnordered':
+      return build(false);
+    case 'supersede':
+      if (mutant(state.hooks, 'superseded-commit-runs')) return build(isNextCommit(facts));
+      return supersede(state, command, id);
+    case 'recordFailure':
+      return recordFailure(state, command, id);
+    case 'confirmHead':
+      moveRef(state, row, known, revision.commit);
+      return dropped();
+    case 'ignore':
+      return dropped();
   }
-  if (wasSeen && !isHead) return dropped();
-  const follows = entry.before?.commit === known.commit && known.unordered.length === 0;
-  const isLate =
-    head !== undefined && !isHead && !(follows && isInTime(state, row, command, known));
-  if (isLate && !mutant(state.hooks, 'superseded-commit-runs'))
-    return supersede(state, command, id);
-  moveRef(state, row, known, commit, isHead || follows);
-  if (leaveToEqualTrigger(state, row, command.name, entry, id))
-    return skip(state, fireOf(command, 'webhook', id), 'duplicate');
-  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
+}
+
+/** @param round The first round in which the commit has no run for this ref. */
+function commitFacts(
+  state: CellState,
+  row: Row,
+  command: Settle,
+  entry: QueuedBuild,
+  known: KnownRef,
+  round: number,
+): CommitFacts {
+  const { commit, pullRequest } = command.revision;
+  return {
+    head: compareHead(command),
+    hasProblem: command.outcome === 'problem',
+    isLastHandled:
+      known.commit === commit && known.at > 0 && !mutant(state.hooks, 'handled-commit-rebuilt'),
+    wasSeen: round > FIRST_ROUND || known.earlier.includes(commit),
+    unordered: findUnordered(known, commit),
+    isClosedPullRequest: known.commit === '' && pullRequest?.isFork === false,
+    replacesLast: entry.before?.commit === known.commit,
+    leadsToUnbuiltHead: () => leadsToUnbuiltHead(state, row, command, known),
+  };
+}
+
+function compareHead({ head, revision }: Settle): CommitFacts['head'] {
+  if (head === undefined) return 'unknown';
+  return head.commit === revision.commit ? 'same' : 'other';
+}
+
+function findUnordered({ unordered }: KnownRef, commit: string): CommitFacts['unordered'] {
+  if (unordered.length === 0) return 'none';
+  return unordered.includes(commit) ? 'thisCommit' : 'others';
+}
+
+function settleDeletion(state: CellState, row: Row, command: Settle, known: KnownRef): Applied {
+  const { revision } = command;
+  const facts: DeletionFacts = {
+    onServer: refOnServer(command),
+    isRecorded: known.commit !== '',
+    isPullRequest: isPullRef(revision.ref),
+  };
+  const endApprovals = (): Applied => ({
+    reply: ok,
+    events: cancelApprovals(state, row.id, 'pullRequestClosed', revision.ref),
+  });
+  switch (decideDeletion(facts)) {
+    case 'delete':
+      moveRef(state, row, known, '', facts.onServer === 'deleted');
+      return endApprovals();
+    case 'cancelApprovals':
+      return endApprovals();
+    case 'recordFailure':
+      return recordFailure(state, command, occasionOf(revision, FIRST_ROUND));
+    case 'ignore':
+      return dropped();
+  }
+}
+
+function refOnServer({ head }: Settle): DeletionFacts['onServer'] {
+  if (head === undefined) return 'unknown';
+  return head.commit === '' ? 'deleted' : 'exists';
 }
 
 /**
- * Of the equal triggers that a merge has left under one name, the oldest that is not paused builds.
- * @returns Whether another one has built this commit, or has now got it in its queue.
+ * Builds a commit, unless another trigger has built it or will. Of the equal triggers that a merge
+ * has left under one name, the oldest that is not paused builds.
  */
-function leaveToEqualTrigger(
+function buildOnce(
   state: CellState,
   row: Row,
-  name: string,
+  command: Settle,
   entry: QueuedBuild,
   id: string,
-): boolean {
+): Applied {
   const equal = state.tables.triggers.rows
-    .get(name)!
+    .get(command.name)!
     .filter((one) => followedWork(one) === followedWork(row));
-  const first = equal.find((one) => !isTriggerPaused(state, one.id))!;
-  if (first !== row) enqueue(state, first, entry);
-  return first !== row || equal.some((one) => hasRun(state, one, 'webhook', id));
+  const builder = equal.find((one) => !isTriggerPaused(state, one.id))!;
+  if (builder !== row) enqueue(state, builder, entry);
+  const isDuplicate = builder !== row || equal.some((one) => hasRun(state, one, 'webhook', id));
+  if (isDuplicate) return skip(state, fireOf(command, 'webhook', id), 'duplicate');
+  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
 }
 
 /** Whether a commit that is no longer the latest of its ref can still run before that one. */
-function isInTime(
+function leadsToUnbuiltHead(
   state: CellState,
   row: Row,
   { revision, head, outcome }: Settle,
@@ -241,16 +297,21 @@ function isInTime(
 /** Both sides of a partition get the same ID. A ref that returns to a commit begins a new round. */
 function occasionOf({ ref, commit }: Revision, round: number): string {
   const name = ref.length > REF_LENGTH_SHOWN ? new Hasher().text(ref).hex() : ref;
-  return `${name}@${commit}${round === 0 ? '' : `#${round + 1}`}`;
+  return `${name}@${commit}${round === FIRST_ROUND ? '' : `#${round + 1}`}`;
 }
 
 function isUsed(state: CellState, row: Row, id: string): boolean {
   return [id, problemOccasion(id)].some((one) => hasRun(state, row, 'webhook', one));
 }
 
+function recordFailure(state: CellState, command: Settle, id: string): Applied {
+  return skip(state, fireOf(command, 'webhook', id), 'failed', { detail: command.detail });
+}
+
 function supersede(state: CellState, command: Settle, id: string): Applied {
   const { commit } = command.head!;
   const gone = command.revision.pullRequest ? 'the pull request was closed' : 'the ref was deleted';
-  const detail = commit === '' ? gone : `superseded by commit ${commit.slice(0, 12)}`;
+  const detail =
+    commit === '' ? gone : `superseded by commit ${commit.slice(0, COMMIT_LENGTH_SHOWN)}`;
   return skip(state, fireOf(command, 'webhook', id), 'ignored', { detail });
 }
