@@ -2,6 +2,7 @@
  * The outbox of commit statuses. A forge shows only the latest status, so each commit and context has
  * one row, which a newer status replaces. The row outlasts its delivery, so that neither an older run
  * nor a merge can bring back an older status. The receiver's ID is that of the trigger.
+ * The decisions are in the files `status-*.ts`. This file gathers their facts and applies them.
  */
 import type { QueuedBuild } from '../../../records/automation/build-queue.ts';
 import {
@@ -33,15 +34,25 @@ import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import { countDrop, countFailure, parseKey, recordProblem, type Problem } from './outbox.ts';
 import { displayAddress } from './receivers.ts';
 import { erase, read } from './rows.ts';
+import { decideMerge, type Lead } from './status-after-merge.ts';
+import { decideNewRun } from './status-of-new-run.ts';
+import { decideResult } from './status-of-result.ts';
+import { byPrecedence } from './status-precedence.ts';
+import { decideDeliveryProblem } from './status-problem.ts';
+import { decideAttempt } from './status-retry.ts';
 
 type RunStatus = CommitStatus['others'][number];
 type Context = Pick<CommitStatus, 'trigger' | 'event' | 'target'>;
 
-/** Each ref may run other modules of a commit, so one's success must not hide another's failure. */
-const PRECEDENCE: readonly StatusState[] = ['succeeded', 'running', 'failed'];
+/** The roles of runs, in the order of how far their commit got. */
+const ROLES_BY_PROGRESS: readonly Build['role'][] = ['approval', 'problem', 'pipeline'];
 
-/** A side of a partition that could not fetch a commit must not outrank the side that ran it. */
-const ROLE_RANKS = { approval: 0, problem: 1, pipeline: 2 } as const;
+/** The value of `rounds` while a status is owed. */
+const NO_ROUNDS = 0;
+/** The value of `rounds` after the delivery and all checks, when nothing is due any more. */
+const ALL_ROUNDS = 1 + STATUS_CHECKS_MS.length;
+
+const REQUEST_DIGEST_LENGTH = 16;
 
 export function statusAt(state: CellState, key: string): CommitStatus | undefined {
   return copiesAt(state, 'commitStatuses', key)[0];
@@ -65,7 +76,7 @@ function statusTarget(
   return { forge, tokenSecret, webUrl, isTrusted: trustedName(state, name, row!) !== undefined };
 }
 
-function keyOf(
+function statusKey(
   trigger: string,
   { event, revision }: Pick<Build, 'event' | 'revision'>,
   isGitLab: boolean,
@@ -74,8 +85,8 @@ function keyOf(
   return `${trigger} ${new Hasher().text(revision.commit).text(event).text(ref).hex()}`;
 }
 
-function requestOf({ requestKey }: RunRecord): string {
-  return new Hasher().text(requestKey).hex().slice(0, 16);
+function requestDigest({ requestKey }: RunRecord): string {
+  return new Hasher().text(requestKey).hex().slice(0, REQUEST_DIGEST_LENGTH);
 }
 
 /** Returns the latest run of each ref, starting with the one that is shown. */
@@ -87,13 +98,12 @@ function runsIn(status: CommitStatus): RunStatus[] {
   ];
 }
 
-/** A stranger can propose any commit, so an approval comes after every other run. */
-function rankOf({ role, state }: RunStatus): number {
-  return role === 'approval' ? Number(isPending(state)) - 3 : PRECEDENCE.indexOf(state);
+function isOwed({ rounds }: CommitStatus): boolean {
+  return rounds === NO_ROUNDS;
 }
 
 /** @param sent The row as it was. If the new one shows the same, it is not owed again. */
-function store(
+function storeStatus(
   state: CellState,
   key: string,
   { trigger, event, target }: Context,
@@ -106,10 +116,10 @@ function store(
     .map((run) =>
       isFollowed || run.state !== 'approved' ? run : skipped(run, sentence('repositoryUnfollowed')),
     )
-    .sort((a, b) => (isRanked && rankOf(b) - rankOf(a)) || b.submittedAt - a.submittedAt);
+    .sort((a, b) => (isRanked && byPrecedence(a, b)) || b.submittedAt - a.submittedAt);
   const shown = ranked[0]!;
   const isSame = sent?.runId === shown.runId && sent.state === shown.state;
-  const { rounds, at } = isSame ? sent : { rounds: 0, at: state.now };
+  const { rounds, at } = isSame ? sent : { rounds: NO_ROUNDS, at: state.now };
   const others = ranked.slice(1, 1 + OTHER_REFS_MAX);
   storeCombined(state, 'commitStatuses', key, {
     trigger,
@@ -132,7 +142,7 @@ function pendingOf(run: RunRecord): RunStatus {
   const state = role === 'approval' ? 'waiting' : 'running';
   return {
     revision,
-    request: requestOf(run),
+    request: requestDigest(run),
     role,
     runId,
     shortId,
@@ -153,42 +163,62 @@ export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = fal
   const { event, revision, role, hasOwnParams } = occasion.build;
   const target = statusTarget(state, trigger.name, occasion.trigger);
   if (target === undefined || revision.commit === '' || hasOwnParams === true) return;
-  const key = keyOf(occasion.trigger, occasion.build, target.forge.kind === 'gitlab');
+  const key = statusKey(occasion.trigger, occasion.build, target.forge.kind === 'gitlab');
   const row = statusAt(state, key);
   const runs = row ? runsIn(row) : [];
   const before = runs.find((one) => one.revision.ref === revision.ref);
-  if (role === 'approval' && before !== undefined && before.role !== 'approval') return;
-  if (wasHeld && before) {
-    const isOlder = before.role === 'pipeline' && run.submittedAt < before.submittedAt;
-    if (isOlder || [before.request, ...before.earlier].includes(requestOf(run))) return;
+  const outcome = decideNewRun({
+    role,
+    previousRole: before?.role ?? 'none',
+    wasHeld,
+    isOlder: before !== undefined && run.submittedAt < before.submittedAt,
+    hasReported: () => requestsOf(before!).includes(requestDigest(run)),
+  });
+  const put = (earlier: readonly string[]): void => {
+    const own = { ...pendingOf(run), earlier };
+    const context = { trigger: trigger.name, event, target };
+    storeStatus(state, key, context, [own, ...runs.filter((one) => one !== before)], row);
+    dropStatusesOfRemoved(state, trigger.name, key);
+    while (state.tables.commitStatuses.rows.size > COMMIT_STATUSES_MAX) evict(state);
+  };
+  switch (outcome) {
+    case 'add':
+      return put([]);
+    case 'replace':
+      return put(requestsOf(before!).slice(-EARLIER_REQUESTS_MAX));
+    case 'keepPrevious':
+      return;
   }
-  const earlier = before ? [...before.earlier, before.request].slice(-EARLIER_REQUESTS_MAX) : [];
-  const own = { ...pendingOf(run), earlier };
-  const context = { trigger: trigger.name, event, target };
-  store(state, key, context, [own, ...runs.filter((one) => one !== before)], row);
+}
+
+/** Returns the requests whose runs have set the status for one ref, oldest first. */
+function requestsOf({ earlier, request }: RunStatus): string[] {
+  return [...earlier, request];
+}
+
+/** A removed trigger of this name would overwrite the status of `key` on the forge. */
+function dropStatusesOfRemoved(state: CellState, name: string, key: string): void {
   const { rows } = state.tables.commitStatuses;
-  // A removed trigger of this name would overwrite the same status on the forge.
   const { id } = parseKey(key);
   for (const other of rows.keys())
     if (
       other.endsWith(id) &&
-      statusAt(state, other)!.trigger === trigger.name &&
-      triggerRow(state, trigger.name, parseKey(other).receiver) === undefined
+      statusAt(state, other)!.trigger === name &&
+      triggerRow(state, name, parseKey(other).receiver) === undefined
     )
       rows.delete(other);
-  while (rows.size > COMMIT_STATUSES_MAX) evict(state);
 }
 
 /** Changes the runs of a commit. It tries both keys, because the trigger may be gone or edited. */
-function update(
+function updateRuns(
   state: CellState,
   trigger: string,
   build: Pick<Build, 'event' | 'revision'>,
   change: (runs: RunStatus[]) => RunStatus[],
 ): void {
-  for (const key of [keyOf(trigger, build, false), keyOf(trigger, build, true)]) {
+  for (const key of [statusKey(trigger, build, false), statusKey(trigger, build, true)]) {
     const row = statusAt(state, key);
-    if (row !== undefined) store(state, key, row, change(runsIn(row)), row);
+    if (row !== undefined) storeStatus(state, key, row, change(runsIn(row)), row);
   }
 }
 
@@ -196,7 +226,7 @@ function update(
 export function oweFinalStatus(state: CellState, run: RunRecord): void {
   const { trigger = '', build } = run.spec.occasion ?? {};
   if (build === undefined || build.hasOwnParams === true) return;
-  update(state, trigger, build, (runs) => [
+  updateRuns(state, trigger, build, (runs) => [
     ...runs.map((one) => withResult(state, one, run)),
     ...(runs.length > OTHER_REFS_MAX ? runsLeftOut(state, trigger, build, runs) : []),
   ]);
@@ -233,35 +263,46 @@ export function oweSkippedStatus(
   reason: string,
 ): void {
   // The entry's occasion has the digest of the approval's request key.
-  update(state, trigger, entry, (runs) =>
+  updateRuns(state, trigger, entry, (runs) =>
     runs.map((one) => (entry.occasion.includes(one.request) ? skipped(one, reason) : one)),
   );
 }
 
 function withResult(state: CellState, status: RunStatus, run: RunRecord): RunStatus {
-  if (status.request !== requestOf(run) || status.state === 'skipped') return status;
+  if (status.request !== requestDigest(run) || status.state === 'skipped') return status;
   const runs = [run, ...runsOfKey(state, run.requestKey)];
   const result = resultOf(runs);
-  // The other side of a partition may still be asking, for any length of time.
-  const asking =
-    result === undefined &&
-    status.role === 'approval' &&
-    runs.find(({ phase }) => !isRunFinal(phase));
-  if (asking && !isPending(status.state)) return { ...pendingOf(asking), earlier: status.earlier };
-  const next = result === 'succeeded' && status.role === 'approval' ? 'approved' : result;
-  if (next === undefined || next === status.state) return status;
-  const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
-  const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
-  return {
-    ...status,
-    runId,
-    shortId,
-    state: next,
-    reason: clip(why, NOTIFICATION_TEXT_LENGTH_MAX),
+  const unfinished =
+    result === undefined ? runs.find(({ phase }) => !isRunFinal(phase)) : undefined;
+  const outcome = decideResult({
+    current: status.state,
+    isApproval: status.role === 'approval',
+    result: result ?? (unfinished === undefined ? 'none' : 'unfinished'),
+  });
+  const show = (next: StatusState): RunStatus => {
+    const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
+    const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
+    return {
+      ...status,
+      runId,
+      shortId,
+      state: next,
+      reason: clip(why, NOTIFICATION_TEXT_LENGTH_MAX),
+    };
   };
+  switch (outcome) {
+    case 'showResult':
+      return show(result!);
+    case 'showApproved':
+      return show('approved');
+    case 'waitAgain':
+      return { ...pendingOf(unfinished!), earlier: status.earlier };
+    case 'keep':
+      return status;
+  }
 }
 
-function oldest(
+function oldestKey(
   state: CellState,
   test: (status: CommitStatus, key: string) => boolean,
 ): string | undefined {
@@ -272,9 +313,9 @@ function oldest(
 
 function evict(state: CellState): void {
   const spare =
-    oldest(state, (one) => one.rounds > 0 && !runsIn(one).some((run) => isPending(run.state))) ??
-    oldest(state, (one) => one.role === 'approval');
-  const key = spare ?? oldest(state, () => true)!;
+    oldestKey(state, (one) => !isOwed(one) && !runsIn(one).some((run) => isPending(run.state))) ??
+    oldestKey(state, (one) => one.role === 'approval');
+  const key = spare ?? oldestKey(state, () => true)!;
   if (spare === undefined) recordProblem(state, problemOf(state, key), countDrop);
   state.tables.commitStatuses.rows.delete(key);
 }
@@ -296,23 +337,57 @@ export function statusNotified(
   const status = statusAt(state, key);
   if (status === undefined) return undefined;
   const applied = { reply: ok, events: [] };
-  if (command.key !== deliveryKey(state, key)) return applied;
-  // The status was delivered, and only its check has to wait.
-  if (command.result === 'retrying' && status.rounds > 0) return applied;
-  const isDelivered = command.result === 'delivered';
-  const rounds = (isDelivered ? status.rounds : STATUS_CHECKS_MS.length) + 1;
-  if (command.result !== 'retrying')
+  const outcome = decideAttempt({
+    isCurrent: command.key === deliveryKey(state, key),
+    isCheck: !isOwed(status),
+    result: command.result,
+  });
+  const setRounds = (rounds: number): void =>
     storeCombined(state, 'commitStatuses', key, { ...status, rounds, at: state.now });
-  // Nothing could end the problem of a removed trigger.
-  if (statusTarget(state, status.trigger, receiver) === undefined) return applied;
-  if (!isDelivered) recordProblem(state, problemOf(state, key), countFailure(command));
-  const problem = read(state, 'undelivered', receiver);
-  // The check of an old status says nothing about a newer one that was refused.
-  if (!isDelivered || problem === undefined || (problem.isFinal && status.rounds > 0))
-    return applied;
-  if (oldest(state, (one, at) => one.rounds === 0 && at.startsWith(receiver)) === undefined)
-    erase(state, 'undelivered', receiver);
+  switch (outcome) {
+    case 'completeRound':
+      setRounds(status.rounds + 1);
+      break;
+    case 'giveUp':
+      setRounds(ALL_ROUNDS);
+      break;
+    case 'retry':
+      break;
+    case 'ignore':
+      return applied;
+  }
+  updateDeliveryProblem(state, command, key, status);
   return applied;
+}
+
+/** @param sent The row as it was before the attempt was recorded. */
+function updateDeliveryProblem(
+  state: CellState,
+  command: CommandOf<'notified'>,
+  key: string,
+  sent: CommitStatus,
+): void {
+  const { receiver } = parseKey(command.key);
+  const outcome = decideDeliveryProblem({
+    sendsStatuses: statusTarget(state, sent.trigger, receiver) !== undefined,
+    isDelivered: command.result === 'delivered',
+    isCheck: !isOwed(sent),
+    recorded: () => {
+      const problem = read(state, 'undelivered', receiver);
+      if (problem === undefined) return 'none';
+      return problem.isFinal ? 'final' : 'temporary';
+    },
+    owesMore: () =>
+      oldestKey(state, (one, at) => isOwed(one) && at.startsWith(receiver)) !== undefined,
+  });
+  switch (outcome) {
+    case 'record':
+      return recordProblem(state, problemOf(state, key), countFailure(command));
+    case 'clear':
+      return erase(state, 'undelivered', receiver);
+    case 'keep':
+      return;
+  }
 }
 
 /** Combines the copies that a merge has left, and follows the edits and removals of triggers. */
@@ -322,7 +397,7 @@ export function settleStatuses(state: CellState): void {
   // A cancel may have won over this failure, and a merge does not send an unchanged run again.
   const verified = (status: RunStatus): RunStatus => {
     if (status.state !== 'failed') return status;
-    byRequest ??= new Map(Array.from(state.runs.values(), (run) => [requestOf(run), run]));
+    byRequest ??= new Map(Array.from(state.runs.values(), (run) => [requestDigest(run), run]));
     const run = byRequest.get(status.request);
     return run !== undefined && isRunFinal(run.phase) ? withResult(state, status, run) : status;
   };
@@ -335,9 +410,9 @@ export function settleStatuses(state: CellState): void {
     if (copies.length === 1 && !isOrphan && JSON.stringify(target) === JSON.stringify(row.target))
       continue;
     const refs = Map.groupBy(copies.flatMap(runsIn), ({ revision }) => revision.ref);
-    const runs = Array.from(refs.values(), (ofRef) => verified(ofRef.reduce(newer)));
+    const runs = Array.from(refs.values(), (ofRef) => verified(ofRef.reduce(keptByMerge)));
     // Either cell may have written to the forge last, so a combined status is owed again.
-    store(state, key, { ...row, target }, runs, copies.length > 1 ? undefined : row);
+    storeStatus(state, key, { ...row, target }, runs, copies.length > 1 ? undefined : row);
   }
   for (const id of undelivered.rows.keys()) {
     const { trigger } = read(state, 'undelivered', id)!;
@@ -346,19 +421,26 @@ export function settleStatuses(state: CellState): void {
   }
 }
 
-/** Clocks decide only between runs that did not know of each other. */
-function newer(a: RunStatus, b: RunStatus): RunStatus {
-  const lead =
-    a.request === b.request
-      ? statusStates.indexOf(a.state) - statusStates.indexOf(b.state)
-      : Number(a.earlier.includes(b.request)) - Number(b.earlier.includes(a.request)) ||
-        ROLE_RANKS[a.role] - ROLE_RANKS[b.role] ||
-        a.submittedAt - b.submittedAt;
-  return lead >= 0 ? a : b;
+/** Returns the one of two statuses for the same ref that a merge keeps. */
+function keptByMerge(a: RunStatus, b: RunStatus): RunStatus {
+  const winner = decideMerge({
+    isSameRequest: a.request === b.request,
+    byState: leadOf(statusStates.indexOf(a.state), statusStates.indexOf(b.state)),
+    bySuccession: leadOf(a.earlier.includes(b.request), b.earlier.includes(a.request)),
+    byRole: leadOf(ROLES_BY_PROGRESS.indexOf(a.role), ROLES_BY_PROGRESS.indexOf(b.role)),
+    byClock: leadOf(a.submittedAt, b.submittedAt),
+  });
+  return winner === 'first' ? a : b;
+}
+
+/** Returns which value is greater. True is greater than false. */
+function leadOf<Value extends number | boolean>(first: Value, second: Value): Lead {
+  if (first === second) return 'tie';
+  return first > second ? 'first' : 'second';
 }
 
 /** Returns the log time from which a status must be sent or checked, or Infinity. */
 export function statusDueAt({ rounds, at }: CommitStatus): number {
-  if (rounds === 0) return 0;
+  if (rounds === NO_ROUNDS) return 0;
   return at + (STATUS_CHECKS_MS[rounds - 1] ?? Infinity);
 }
