@@ -1,7 +1,7 @@
 /**
  * Notifies the receivers of the occasions of a trigger that will have no result: they were missed,
  * skipped or refused, or their runs are replaced each time or by other work. All of them are the
- * event `failure`.
+ * event `failure`. `notify-skipped-occasion.ts` and `notify-replaced-run.ts` decide which are sent.
  */
 import type { UnstartedCause } from '../../../records/automation/notifications.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
@@ -30,6 +30,8 @@ import {
   workOfOccasion,
   type Work,
 } from '../../triggers/core/occasions/subject.ts';
+import { decideReplacedRun } from './notify-replaced-run.ts';
+import { decideSkippedOccasion } from './notify-skipped-occasion.ts';
 import { describe } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { receiversOf, type Subject } from './receivers.ts';
@@ -52,6 +54,8 @@ const fates: Readonly<Record<UnstartedCause, string>> = {
   full: 'skipped',
   replaced: 'replaced',
 };
+
+type Fire = CommandOf<'fire'> & { readonly isBackfill?: boolean };
 
 /** One occasion without a result, or several scheduled times. */
 interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Work {
@@ -76,28 +80,55 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
  */
 export function notifySkipped(
   state: CellState,
-  command: CommandOf<'fire'> & { readonly isBackfill?: boolean },
+  command: Fire,
   entry: Occasion,
   before: readonly Occasion[],
 ): void {
-  const { name: trigger, row: triggerId } = command;
-  const { kind, id, outcome } = entry;
+  const { kind, outcome } = entry;
   const fault = faults[outcome];
-  if (fault === undefined || isMuted(state, fault)) return;
-  if (fault !== 'failed' && !supports(state.level, 'triggerResults')) return;
-  // A watcher offers a file again, and a user sees the answer to a manual request.
-  if (fault === 'blocked' && (kind === 'files' || kind === 'manual')) return;
-  const earlier = before.filter((one) => one.kind === kind && one.id === id);
-  if (earlier.some((one) => faults[one.outcome] === fault)) return;
-  const isTime = outcome === 'overlap' && kind === 'schedule';
-  const lost = isTime ? blockedOccasions(progressOf(state, triggerId).history, kind) : [entry];
-  if (lost.length === 0) return;
+  if (fault !== undefined && isMuted(state, fault)) return;
+  let blocked: Occasion[] | undefined;
+  const blockedTimes = (): Occasion[] =>
+    (blocked ??= blockedOccasions(progressOf(state, command.row).history, kind));
+  const decision = decideSkippedOccasion({
+    kind,
+    outcome,
+    reportsAllFaults: supports(state.level, 'triggerResults'),
+    isRepeat: () =>
+      before.some((one) => isSameOccasion(one, entry) && faults[one.outcome] === fault),
+    isScheduleBlocked: () => blockedTimes().length > 0,
+  });
+  switch (decision) {
+    case 'reportOccasion':
+      return reportSkipped(state, command, entry, before, [entry]);
+    case 'reportBlockedTimes':
+      return reportSkipped(state, command, entry, before, blockedTimes());
+    case 'silent':
+      return;
+  }
+}
+
+function isSameOccasion(a: Occasion, b: Occasion): boolean {
+  return a.kind === b.kind && a.id === b.id;
+}
+
+/** @param lost The occasions that the notification stands for, newest first. */
+function reportSkipped(
+  state: CellState,
+  command: Fire,
+  entry: Occasion,
+  before: readonly Occasion[],
+  lost: readonly Occasion[],
+): void {
+  const { name: trigger, row: triggerId } = command;
   const text = triggerValueOf(triggerRow(state, trigger, triggerId)!.versions[0]).spec;
   const stored = decodeStoredRun(text);
   const given = command.spec === '' ? stored : decodeStoredRun(command.spec);
   const isValid = stored !== undefined && specProblem(stored) === undefined;
-  const cause = outcome as UnstartedCause;
-  const fetchedAt = earlier.find((one) => one.outcome === 'fetching')?.time;
+  const cause = entry.outcome as UnstartedCause;
+  const fetchedAt = before.find(
+    (one) => isSameOccasion(one, entry) && one.outcome === 'fetching',
+  )?.time;
   report(
     state,
     { spec: isValid ? stored : { name: '' } },
@@ -132,7 +163,7 @@ function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): stri
 
 /**
  * Reports a run that a newer one has replaced, if no newer run does its work, or if the runs before
- * it were replaced too. To supersede a run by the same work now and then is what the user asked for.
+ * it were replaced too.
  */
 export function notifyLostRun(state: CellState, run: RunRecord): void {
   if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
@@ -141,31 +172,48 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
   // The history may have dropped the entry while the run cleaned up.
   const entry = entryOfRun(state, run);
   const id = run.spec.occasion?.id ?? entry?.id;
-  if (id === undefined || kind === 'manual') return;
+  if (id === undefined) return;
   const triggerId = triggerIdOf(run);
+  const { history } = progressOf(state, triggerId);
+  let blocked: Occasion[] | undefined;
+  const lostInRow = (): Occasion[] => (blocked ??= blockedOccasions(history, kind));
+  const outcome = decideReplacedRun({
+    kind,
+    replacesOnOverlap: () => replacesOnOverlap(state, run),
+    isFollowedByOtherWork: () => isFollowedByOtherWork(state, run, history),
+    isRepeatedlyReplaced: () => entry !== undefined && lostInRow().includes(entry),
+  });
+  if (outcome === 'silent') return;
   const occasion = { trigger, triggerId, kind, id, time, since: time };
   const what = { ...occasion, ...workOf(run.spec), cause: 'replaced' } as const;
-  const { history } = progressOf(state, triggerId);
-  if (isDisplaced(state, run, history)) {
-    const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
-    return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
+  switch (outcome) {
+    case 'reportDisplaced': {
+      const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
+      return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
+    }
+    case 'reportRepeated': {
+      const lost = lostInRow();
+      const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
+      return report(state, run, { ...what, since: lost.at(-1)!.since, reason, commit: '' });
+    }
   }
-  const lost = blockedOccasions(history, kind);
-  if (entry === undefined || !lost.includes(entry)) return;
-  const reason = `newer runs have replaced ${formatCount(lost.length, 'unfinished run')} in a row, most recently run ${run.shortId}`;
-  report(state, run, { ...what, since: lost.at(-1)!.since, reason, commit: '' });
 }
 
-/**
- * Whether `overlap: replace` has cancelled the run of a delivery or a file, and no later run does
- * the same work. A concurrency group is the user's own definition of the same work.
- */
-function isDisplaced(state: CellState, run: RunRecord, history: readonly Occasion[]): boolean {
-  const { name, kind, time } = run.spec.trigger!;
+/** Whether the trigger of a run still exists, and has `overlap: replace` for runs of its kind. */
+function replacesOnOverlap(state: CellState, run: RunRecord): boolean {
+  const { name, kind } = run.spec.trigger!;
+  const row = triggerRow(state, name, triggerIdOf(run));
+  return row !== undefined && overlapOf(triggerValueOf(row.versions[0]).on, kind) === 'replace';
+}
+
+/** Whether the trigger of a run has later runs, and none of them does the same work. */
+function isFollowedByOtherWork(
+  state: CellState,
+  run: RunRecord,
+  history: readonly Occasion[],
+): boolean {
+  const { time } = run.spec.trigger!;
   const id = triggerIdOf(run);
-  const row = triggerRow(state, name, id);
-  if (kind === 'schedule' || row === undefined) return false;
-  if (overlapOf(triggerValueOf(row.versions[0]).on, kind) !== 'replace') return false;
   const fired = history
     .filter((entry) => entry.outcome === 'fired' && entry.time >= time)
     .flatMap((entry) => runsOfKey(state, occasionKey(id, entry.kind, entry.id)));

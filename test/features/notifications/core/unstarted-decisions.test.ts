@@ -1,0 +1,72 @@
+/** Tests which occasions without a result are reported, for every combination of facts. */
+import test from 'node:test';
+import { decideReplacedRun } from '../../../../src/features/notifications/core/notify-replaced-run.ts';
+import { decideSkippedOccasion } from '../../../../src/features/notifications/core/notify-skipped-occasion.ts';
+import { skipReasons } from '../../../../src/records/automation/trigger.ts';
+import { BOOLEANS, checkDecision, expensive } from '../../../support/decision-table.ts';
+
+const kinds = ['schedule', 'webhook', 'files', 'manual'] as const;
+
+test('a skipped occasion is reported once, unless it was chosen or will be tried again', () => {
+  const failed = { outcome: ['refused', 'failed'] } as const;
+  const late = { reportsAllFaults: true, outcome: 'late' } as const;
+  const blocked = { reportsAllFaults: true, outcome: ['overlap', 'full'] } as const;
+  const fullSchedule = { reportsAllFaults: true, kind: 'schedule', outcome: 'full' } as const;
+  const overlappingTime = { reportsAllFaults: true, kind: 'schedule', outcome: 'overlap' } as const;
+  checkDecision(decideSkippedOccasion, {
+    facts: {
+      kind: kinds,
+      outcome: ['fired', ...skipReasons],
+      reportsAllFaults: BOOLEANS,
+      isRepeat: expensive(BOOLEANS),
+      isScheduleBlocked: expensive(BOOLEANS),
+    },
+    combinations: 352,
+    rules: {
+      reportOccasion: [
+        { ...failed, isRepeat: false },
+        { ...late, isRepeat: false },
+        { ...blocked, kind: 'webhook', isRepeat: false },
+        { ...fullSchedule, isRepeat: false },
+      ],
+      reportBlockedTimes: [{ ...overlappingTime, isRepeat: false, isScheduleBlocked: true }],
+      silent: [
+        { outcome: ['fired', 'paused', 'elsewhere', 'duplicate', 'fetching', 'ignored'] },
+        { reportsAllFaults: false, outcome: ['late', 'overlap', 'full'] },
+        { ...blocked, kind: ['files', 'manual'] },
+        { ...overlappingTime, isRepeat: false, isScheduleBlocked: false },
+        { ...failed, isRepeat: true },
+        { ...late, isRepeat: true },
+        { ...blocked, kind: ['schedule', 'webhook'], isRepeat: true },
+      ],
+    },
+  });
+});
+
+test('a replaced run is reported if its work is lost, or if no run finishes any more', () => {
+  const byGroup = { kind: ['webhook', 'files'], replacesOnOverlap: false } as const;
+  const byOverlap = { kind: ['webhook', 'files'], replacesOnOverlap: true } as const;
+  checkDecision(decideReplacedRun, {
+    facts: {
+      kind: kinds,
+      replacesOnOverlap: expensive(BOOLEANS),
+      isFollowedByOtherWork: expensive(BOOLEANS),
+      isRepeatedlyReplaced: expensive(BOOLEANS),
+    },
+    combinations: 32,
+    rules: {
+      reportDisplaced: [{ ...byOverlap, isFollowedByOtherWork: true }],
+      reportRepeated: [
+        { kind: 'schedule', isRepeatedlyReplaced: true },
+        { ...byGroup, isRepeatedlyReplaced: true },
+        { ...byOverlap, isFollowedByOtherWork: false, isRepeatedlyReplaced: true },
+      ],
+      silent: [
+        { kind: 'manual' },
+        { kind: 'schedule', isRepeatedlyReplaced: false },
+        { ...byGroup, isRepeatedlyReplaced: false },
+        { ...byOverlap, isFollowedByOtherWork: false, isRepeatedlyReplaced: false },
+      ],
+    },
+  });
+});
