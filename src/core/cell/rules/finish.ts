@@ -1,7 +1,8 @@
 /**
  * Ends modules and runs. A success unblocks the module's dependants, a failure skips them, and the
  * last module to end finishes the run. In a run with conditions, any ending unblocks the
- * dependants, and `conditions.ts` decides whether they run.
+ * dependants, and `conditions.ts` decides whether they run. The decisions on how a module or a run
+ * ends are in `endings/`.
  */
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
@@ -16,6 +17,7 @@ import {
 } from '../spec/limits.ts';
 import {
   CANCELLED,
+  conditionText,
   countingNeeds,
   countUnmet,
   hasFault,
@@ -34,6 +36,9 @@ import { leaveGroup, waitsForTurn } from '../state/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
 import { claimEnded } from './claim-ended.ts';
+import { decideCleanUp } from './endings/clean-up.ts';
+import { decideRunResult } from './endings/run-result.ts';
+import { decideSkipReason, type SkipFacts } from './endings/skip-reason.ts';
 import { recordDeferred } from './foreign-results.ts';
 import { ownFailure } from './outcome.ts';
 import { titleInLog } from '../state/item-names.ts';
@@ -53,7 +58,14 @@ import {
 } from '../state/state.ts';
 import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
-import type { CellEvent, Decision, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
+import type {
+  CellEvent,
+  Condition,
+  Decision,
+  ModulePhase,
+  Outcome,
+  RunPhase,
+} from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
@@ -232,33 +244,35 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
 /** Returns the final phase and the note for a module that will not run. */
 function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', Note] {
   const { run } = module;
-  const { ending, statuses: standings } = run.flow!;
+  const { ending, statuses } = run.flow!;
   if (ending !== null) return ['cancelled', endingNote(ending)];
   const spec = specOf(module);
   const { condition } = spec;
   const lacks = unplaceableLacks(run.spec, spec.name);
   if (lacks !== undefined) return ['skipped', sentence('unplaceable', { lacks })];
   const needs = countingNeeds(spec);
-  const lacking = needs.find((at) => standings[at] !== SUCCESS);
-  // If a whole reusable pipeline was skipped, the note names the dependency instead of the module's
-  // own condition.
-  const isLeftOut =
-    condition?.written !== undefined &&
-    lacking !== undefined &&
-    (condition.written === '' || needs.every((at) => run.modules[at]!.phase === 'skipped'));
-  // The condition may well be true, and only the `success()` that it implies false.
-  const isStopped =
-    supports(state.level, 'dependencyNotes') &&
-    condition?.under === SUCCESS &&
-    lacking !== undefined;
-  if (condition !== undefined && !isLeftOut && !isStopped)
-    return [
-      'skipped',
-      conditionFalse(
-        sentence('conditionFalseWithText', { condition: condition.written ?? condition.text }),
-      ),
-    ];
-  return ['skipped', dependencyNote(run.modules[lacking!]!)];
+  const unsuccessful = needs.find((at) => statuses[at] !== SUCCESS);
+  const reason = decideSkipReason({
+    condition: sourceOfCondition(condition),
+    requiresSuccess: condition?.under === SUCCESS,
+    hasDependencyNotes: supports(state.level, 'dependencyNotes'),
+    hasUnsuccessfulDependency: unsuccessful !== undefined,
+    areAllDependenciesSkipped: () => needs.every((at) => run.modules[at]!.phase === 'skipped'),
+  });
+  switch (reason) {
+    case 'condition': {
+      const note = sentence('conditionFalseWithText', { condition: conditionText(spec) });
+      return ['skipped', conditionFalse(note)];
+    }
+    case 'dependency':
+      return ['skipped', dependencyNote(run.modules[unsuccessful!]!)];
+  }
+}
+
+function sourceOfCondition(condition: Condition | undefined): SkipFacts['condition'] {
+  if (condition === undefined) return 'none';
+  if (condition.written === undefined) return 'own';
+  return condition.written === '' ? 'inherited' : 'extended';
 }
 
 function conditionFalse(note: string): Note {
@@ -692,17 +706,31 @@ function skipDescendants(state: CellState, failed: ModuleRecord, events: CellEve
  * run's remaining work.
  */
 export function maybeEndRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  if (isRunFinal(run.phase) || !isDone(run)) return;
+  // This check runs after every module, so it allocates nothing.
+  if (!isRunFinal(run.phase) && isDone(run)) endDoneRun(state, run, events);
+}
+
+function endDoneRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const ending = run.flow?.ending ?? null;
-  if (ending !== null) return endRun(state, run, ending.phase, ending.reason, events);
-  if (!hasFault(run)) return endRun(state, run, 'succeeded', '', events);
+  switch (decideRunResult({ wasStopped: ending !== null, hasFault: () => hasFault(run) })) {
+    case 'stopped':
+      return endRun(state, run, ending!.phase, ending!.reason, events);
+    case 'failed':
+      return endRun(state, run, 'failed', faultsText(state, run), events);
+    case 'succeeded':
+      return endRun(state, run, 'succeeded', '', events);
+  }
+}
+
+/** Describes the failures that have failed a run. */
+function faultsText(state: CellState, run: RunRecord): string {
   // If a `foreach` module has failed items, count only the items and not the module itself.
   const all = run.modules.filter(
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
   );
   const [first] = all;
   assert(first !== undefined, 'a failed run must have a failed module or item');
-  endRun(state, run, 'failed', failuresText(state, first, all.length), events);
+  return failuresText(state, first, all.length);
 }
 
 function endRun(
@@ -763,21 +791,34 @@ export function cancelRun(
 ): void {
   const { flow } = run;
   if (supports(state.level, 'mergeFacts')) editRun(state, run).cancelCode ||= code;
-  const hasTurn = cleansUp && mayCleanUp(state, run);
-  const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
-  if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
-    const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
-    const kept = before === '' ? NO_REASON : clip(before, REASON_LENGTH_MAX);
-    return cleanUp(state, run, { phase, reason: kept, cancelled: true }, events);
+  const outcome = decideCleanUp({
+    hasConditions: flow !== null,
+    isAllowed: cleansUp && mayCleanUp(state, run),
+    isSecondCancel:
+      flow?.ending?.cancelled === true || mutant(state.hooks, 'clean-up-cancelled') === true,
+  });
+  // A run that is already cleaning up keeps the phase and the reason that it was stopped with.
+  const { phase, reason: given } = flow?.ending ?? { phase: 'cancelled', reason };
+  const runReason = given === '' ? NO_REASON : given;
+  switch (outcome) {
+    case 'none':
+      cancelModules(state, run, cancelNote(reason), events);
+      return endRun(state, run, phase, runReason, events);
+    case 'run': {
+      const ending = { phase, reason: clip(runReason, REASON_LENGTH_MAX), cancelled: true };
+      return cleanUp(state, run, ending, events);
+    }
+    case 'skip':
+      endOpen(state, run, cancelNote(reason), events);
+      return endRun(state, run, phase, runReason, events);
+    case 'interrupt':
+      endOpen(state, run, sentence('runCancelledAgain'), events);
+      return endRun(state, run, phase, runReason, events);
   }
-  const note = reason === '' ? sentence('runCancelled') : sentence('runCancelledFor', { reason });
-  if (flow !== null) {
-    const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
-    endOpen(state, run, hasTurn ? sentence('runCancelledAgain') : note, events);
-    return endRun(state, run, phase, before === '' ? NO_REASON : before, events);
-  }
-  cancelModules(state, run, note, events);
-  endRun(state, run, 'cancelled', reason === '' ? NO_REASON : reason, events);
+}
+
+function cancelNote(reason: string): string {
+  return reason === '' ? sentence('runCancelled') : sentence('runCancelledFor', { reason });
 }
 
 /** Whether a run has had its turn, so that its clean-up modules may start. */
@@ -800,17 +841,23 @@ export function failRun(
   events: CellEvent[],
   cleansUp = true,
 ): void {
-  if (run.flow !== null && !cleansUp) {
-    const ending = run.flow.ending ?? { phase: 'failed', reason };
-    endOpen(state, run, sentence('runFailed', { reason }), events);
-    return endRun(state, run, ending.phase, ending.reason, events);
+  const { flow } = run;
+  const facts = { hasConditions: flow !== null, isAllowed: cleansUp, isSecondCancel: false };
+  switch (decideCleanUp(facts)) {
+    case 'none':
+      cancelModules(state, run, sentence('runFailed', { reason }), events);
+      return endRun(state, run, 'failed', reason, events);
+    case 'run': {
+      const kept = clip(reason, REASON_LENGTH_MAX);
+      return cleanUp(state, run, { phase: 'failed', reason: kept, cancelled: false }, events);
+    }
+    case 'skip':
+    case 'interrupt': {
+      const ending = flow!.ending ?? { phase: 'failed', reason };
+      endOpen(state, run, sentence('runFailed', { reason }), events);
+      return endRun(state, run, ending.phase, ending.reason, events);
+    }
   }
-  if (run.flow !== null) {
-    const kept = clip(reason, REASON_LENGTH_MAX);
-    return cleanUp(state, run, { phase: 'failed', reason: kept, cancelled: false }, events);
-  }
-  cancelModules(state, run, sentence('runFailed', { reason }), events);
-  endRun(state, run, 'failed', reason, events);
 }
 
 /**
