@@ -16,11 +16,11 @@ import { keyAdvice } from '../../../core/text/health.ts';
 import type { EventName } from '../../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { isRoaming } from '../../../runtime/cluster/roaming.ts';
-import { baseStalledMs } from '../../../runtime/init.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
 import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership, Unstamped } from '../../../runtime/leader/duties/leadership.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
+import { checkIntervalMs, isGraceOver } from './grace-period.ts';
 import { OWED_MS_MAX } from './limits.ts';
 import { refusingNodes } from './refusing-nodes.ts';
 import { yieldsToPredecessor } from './yielding.ts';
@@ -33,10 +33,15 @@ interface Sighting {
   readonly alert: () => Partial<Alert> & Pick<Alert, 'event'>;
 }
 
-/** How long a condition must last, in multiples of `baseStalledMs`, which is 15 s by default. */
-const DELAYS = { offline: 4, 'disk-full': 0, unplaceable: 8 } as const;
-/** The number of checks per `baseStalledMs`. */
-const CHECKS = 3;
+/** The number of consecutive checks that found each condition, until it is reported. */
+type Seen = Map<string, number | 'reported'>;
+
+/** How long a condition must last with the default timing profile. Other profiles scale it. */
+const GRACE_MS: Readonly<Record<Alert['event'], number>> = {
+  offline: 60_000,
+  'disk-full': 0,
+  unplaceable: 120_000,
+};
 /** Shortages of disk space that begin within the same period of this length are reported once. */
 const DISK_PERIOD_MS = 600_000;
 
@@ -47,8 +52,7 @@ export class Alerts implements Duty {
   readonly #leadership: Leadership;
   readonly #context: NodeContext;
   readonly #replica: Replica;
-  /** The number of consecutive checks that found each condition, or -1 once it is reported. */
-  #seen = new Map<string, number>();
+  #seen: Seen = new Map();
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
@@ -68,21 +72,23 @@ export class Alerts implements Duty {
     if (seesAll && this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
     if (this.#isWanted('disk-full')) this.#count(before, 'disk-full', this.#fullDisks());
     if (seesAll && state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
-    return baseStalledMs(this.#context.timing) / CHECKS;
+    return checkIntervalMs(this.#context.timing);
   }
 
   #isWanted(event: EventName, run?: RunRecord): boolean {
     return receiversOf(this.#replica.state, run).some(({ on }) => on.includes(event));
   }
 
-  #count(before: Map<string, number>, event: Alert['event'], found: Iterable<Sighting>): void {
-    const delay = mutant(this.#context.init, 'alert-at-once') ? 0 : DELAYS[event];
+  #count(before: Seen, event: Alert['event'], found: Iterable<Sighting>): void {
+    const graceMs = mutant(this.#context.init, 'alert-at-once') ? 0 : GRACE_MS[event];
     for (const sighting of found) {
       const key = `${event} ${sighting.key}`;
       const checks = before.get(key) ?? 0;
-      const isDue = checks >= delay * CHECKS;
-      this.#seen.set(key, isDue || checks === -1 ? -1 : checks + 1);
-      if (isDue) this.#report(key, sighting);
+      if (checks === 'reported') this.#seen.set(key, 'reported');
+      else if (isGraceOver(checks, graceMs)) {
+        this.#seen.set(key, 'reported');
+        this.#report(key, sighting);
+      } else this.#seen.set(key, checks + 1);
     }
   }
 

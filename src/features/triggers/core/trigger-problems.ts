@@ -45,9 +45,21 @@ export interface Problem {
   readonly code: ProblemCode;
   /** Says what is wrong and what to do, without a full stop. */
   readonly message: string;
-  /** How long the cause must last, in multiples of the profile's quorum timeout (15 s by default). */
-  readonly delay: number;
+  /** How long the cause must last with the default timing profile. Other profiles scale it. */
+  readonly graceMs: number;
 }
+
+const NO_GRACE_MS = 0;
+/** Queued commits are not lost, so a burst of them may take an hour. */
+const QUEUED_COMMITS_GRACE_MS = 3_600_000;
+const UNPLACEABLE_GRACE_MS = 120_000;
+/** Every run is idle for a moment between two modules. */
+const STUCK_GRACE_MS = 60_000;
+const WATCH_FAILED_GRACE_MS = 15_000;
+const POLL_FAILED_GRACE_MS = 120_000;
+const UNWATCHED_GRACE_MS = 60_000;
+/** This leaves another node time to encrypt a secret again after a key rotation. */
+const SECRET_GRACE_MS = 15_000;
 
 export interface ProblemFacts {
   /** The time on the log's clock. */
@@ -125,8 +137,8 @@ export function triggerProblems(state: CellState, facts: ProblemFacts): Problems
   );
 }
 
-function problem(code: ProblemCode, message: string, delay = 0): Problem {
-  return { code, message: clip(message.toWellFormed(), NOTIFICATION_TEXT_LENGTH_MAX), delay };
+function problem(code: ProblemCode, message: string, graceMs = NO_GRACE_MS): Problem {
+  return { code, message: clip(message.toWellFormed(), NOTIFICATION_TEXT_LENGTH_MAX), graceMs };
 }
 
 /** The side of a partition that yields cannot judge the other's work, so it keeps what is recorded. */
@@ -187,8 +199,7 @@ function blocked({ state, row, on, history, runs }: Subject): Problem | undefine
   return problem(
     'blocked',
     `it starts no runs, because it has reached its limit of ${runsMax} unfinished ones`,
-    // Queued commits are not lost, so a burst of them may take an hour.
-    hasQueue ? 240 : 0,
+    hasQueue ? QUEUED_COMMITS_GRACE_MS : NO_GRACE_MS,
   );
 }
 
@@ -213,23 +224,22 @@ function waitingRuns(subject: Subject): Problem | undefined {
     const module = run.paused === null ? placement.unplaceableOf(run) : undefined;
     if (module === undefined) continue;
     const message = `no node can take run ${run.shortId}: ${placement.reasonFor(module)}`;
-    return problem('unplaceable', message, 8);
+    return problem('unplaceable', message, UNPLACEABLE_GRACE_MS);
   }
   const reason = whyStuck(state, subject, now);
-  // Every run is idle for a moment between two modules.
-  return reason === undefined ? undefined : problem('stuck', reason, 4);
+  return reason === undefined ? undefined : problem('stuck', reason, STUCK_GRACE_MS);
 }
 
 function watchFailed({ state, row, on: { files } }: Subject): Problem | undefined {
   const [first] = files === undefined ? [] : watchersOf(state, row.id, files).failures;
-  return first === undefined ? undefined : problem('watch-failed', first, 1);
+  return first === undefined ? undefined : problem('watch-failed', first, WATCH_FAILED_GRACE_MS);
 }
 
 function pollFailed({ state, row, on: { repository } }: Subject): Problem | undefined {
   const reason = repository?.pollMs ? repositoryStateOf(state, row).pollProblem : '';
   return reason === ''
     ? undefined
-    : problem('poll-failed', `its repository cannot be polled: ${reason}`, 8);
+    : problem('poll-failed', `its repository cannot be polled: ${reason}`, POLL_FAILED_GRACE_MS);
 }
 
 function unwatched({ state, row, on: { files } }: Subject): Problem | undefined {
@@ -241,7 +251,11 @@ function unwatched({ state, row, on: { files } }: Subject): Problem | undefined 
   const absent = node && !state.sessionOfNode.has(node) ? joinedNode(state, node) : undefined;
   if (absent?.asleep === true || absent?.roaming === true) return undefined;
   const hasLeft = node !== undefined && isUnlisted(state, node);
-  return problem('unwatched', `${files.path} is not watched: ${absences[0]}`, hasLeft ? 0 : 4);
+  return problem(
+    'unwatched',
+    `${files.path} is not watched: ${absences[0]}`,
+    hasLeft ? NO_GRACE_MS : UNWATCHED_GRACE_MS,
+  );
 }
 
 function badSignatures({ state, row, on, quoted }: Subject): Problem | undefined {
@@ -254,7 +268,6 @@ function badSignatures({ state, row, on, quoted }: Subject): Problem | undefined
   );
 }
 
-/** The delay leaves another node time to encrypt a secret again after a key rotation. */
 function secretUnavailable({
   state,
   name: trigger,
@@ -264,12 +277,12 @@ function secretUnavailable({
   for (const [name, isRequired] of outlineOf(row).secrets) {
     const count = state.tables.secrets.rows.get(name)?.length ?? 0;
     if (count > 1 || (count === 0 && isRequired))
-      return problem('secret-unavailable', describeUnusable({ name, count }), 1);
+      return problem('secret-unavailable', describeUnusable({ name, count }), SECRET_GRACE_MS);
     if (isWithheld(state, name, trustedName(state, trigger, row)))
-      return problem('secret-unavailable', describeLimit(state, name), 1);
+      return problem('secret-unavailable', describeLimit(state, name), SECRET_GRACE_MS);
     if (!unreadableSecrets.has(name)) continue;
     const message = `the secret ${name} is encrypted with another cluster key; start a node that had that key, or run \`skein secret set ${name}\``;
-    return problem('secret-unavailable', message, 1);
+    return problem('secret-unavailable', message, SECRET_GRACE_MS);
   }
   return undefined;
 }

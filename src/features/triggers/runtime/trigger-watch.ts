@@ -7,15 +7,13 @@ import type { Row } from '../../../core/cell/tables/table.ts';
 import { dueNotification, openAlertsOf, putOffAlertsOf } from '../core/alerts.ts';
 import { triggerProblems, type Problem } from '../core/trigger-problems.ts';
 import type { ProblemCode } from '../../../records/automation/trigger-problems.ts';
-import { baseStalledMs } from '../../../runtime/init.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
 import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
 import { unreadableSecrets } from '../../../runtime/secrets/sealed-rows.ts';
+import { checkIntervalMs, isGraceOver } from './grace-period.ts';
 
-/** The number of checks per `baseStalledMs`. */
-const CHECKS = 3;
 /** A check proposes at most this many commands, and leaves the rest to the next one. */
 const PROPOSALS_MAX = 100;
 
@@ -51,7 +49,7 @@ export class TriggerWatch implements Duty {
     const before = this.#seen;
     this.#seen = new Map();
     for (const { name, row, problems } of found) this.#compare(name, row, problems, before);
-    return baseStalledMs(this.#context.timing) / CHECKS;
+    return checkIntervalMs(this.#context.timing);
   }
 
   #compare(
@@ -66,13 +64,13 @@ export class TriggerWatch implements Duty {
       if (problems.every((problem) => problem.code !== code)) this.#propose(name, row, code, '');
     for (const alert of putOffAlertsOf(state, row.id))
       if (dueNotification(state, row, alert, wall)) this.#propose(name, row, alert.code, '');
-    for (const { code, message, delay } of problems) {
+    for (const { code, message, graceMs } of problems) {
       const alert = recorded.find((one) => one.code === code);
       if (alert === undefined) {
         const key = `${row.id} ${code}`;
         const checks = before.get(key) ?? 0;
         this.#seen.set(key, checks + 1);
-        if (checks >= delay * CHECKS) this.#propose(name, row, code, message);
+        if (isGraceOver(checks, graceMs)) this.#propose(name, row, code, message);
       } else if (alert.message !== message || dueNotification(state, row, alert, wall))
         this.#propose(name, row, code, message);
     }

@@ -228,10 +228,10 @@ test('a failing, drained, offline or removed watcher is a problem', () => {
   assert.equal(bench.codes, 'unwatched');
   cell.apply({ type: 'sessionExpire', session: bench.session, reason: 'silent' });
   assert.match(bench.problems[0]!.message, /is offline/);
-  assert.ok(bench.problems[0]!.delay > 0);
+  assert.ok(bench.problems[0]!.graceMs > 0);
   cell.apply({ type: 'delete', table: 'nodes', key: node, row: '' });
   assert.match(bench.problems[0]!.message, /has left the cluster/);
-  assert.equal(bench.problems[0]!.delay, 0);
+  assert.equal(bench.problems[0]!.graceMs, 0);
 });
 
 test('three bad signatures are a problem, and further ones store nothing', () => {
