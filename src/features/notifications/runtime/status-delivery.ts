@@ -33,6 +33,30 @@ interface Lane extends Backoff {
   abort?: (() => void) | undefined;
 }
 
+/** What an attempt can send, most urgent first. A check repeats a status that was delivered. */
+const PURPOSES = ['result', 'pending', 'check'] as const;
+type Purpose = (typeof PURPOSES)[number];
+
+/** A status that is due. */
+interface Candidate {
+  readonly key: string;
+  readonly failures: number;
+  readonly purpose: Purpose;
+}
+
+const COMMIT_LENGTH_SHOWN = 7;
+
+function purposeOf({ rounds, state }: CommitStatus): Purpose {
+  if (rounds > 0) return 'check';
+  return isPending(state) ? 'pending' : 'result';
+}
+
+/** The status that has failed less often goes first, so that a failing one holds up no other. */
+function goesBefore(a: Candidate, b: Candidate): boolean {
+  if (a.failures !== b.failures) return a.failures < b.failures;
+  return PURPOSES.indexOf(a.purpose) < PURPOSES.indexOf(b.purpose);
+}
+
 export class StatusDelivery implements Duty {
   readonly holds: Holds = {
     rehearsal: 'The statuses on the forge belong to the real cluster.',
@@ -83,21 +107,21 @@ export class StatusDelivery implements Duty {
     const { state } = this.#replica;
     const stamp = this.#replica.stamp();
     const yields = leavesSchedules(state);
-    let best: { key: string; rank: number } | undefined;
+    let best: Candidate | undefined;
     for (const key of keys) {
       const status = statusAt(state, key)!;
       const { failures = 0, notBefore = 0 } = this.#retries.get(status) ?? {};
-      const turn = status.rounds > 0 ? 2 : Number(isPending(status.state));
+      const purpose = purposeOf(status);
       // The other side of the partition may have a result that this side knows nothing about.
-      const heldMs = yields && turn > 0 ? FORGE_BACKOFF_MS_MAX : 0;
+      const heldMs = yields && purpose !== 'result' ? FORGE_BACKOFF_MS_MAX : 0;
       const dueAt = Math.max(
         now + Math.max(statusDueAt(status) - stamp, heldMs),
         notBefore,
         lane.notBefore,
       );
-      const rank = 3 * failures + turn;
+      const candidate = { key, failures, purpose };
       if (dueAt > now) this.#dueAt = Math.min(this.#dueAt, dueAt);
-      else if (best === undefined || rank < best.rank) best = { key, rank };
+      else if (best === undefined || goesBefore(candidate, best)) best = candidate;
     }
     return best?.key;
   }
@@ -130,7 +154,7 @@ export class StatusDelivery implements Duty {
     const text =
       sent.type === 'delivered'
         ? ''
-        : `commit ${status.revision.commit.slice(0, 7)}: ${sent.error}`;
+        : `commit ${status.revision.commit.slice(0, COMMIT_LENGTH_SHOWN)}: ${sent.error}`;
     const error = clip(text, NOTIFICATION_TEXT_LENGTH_MAX);
     lane.failures = sent.type === 'retry' ? lane.failures + 1 : 0;
     if (sent.type === 'retry') {
