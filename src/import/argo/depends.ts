@@ -26,6 +26,10 @@ export function readDepends(text: string): Depends | undefined {
     return tokens.length === 0 || parser.parse();
   };
   const names = new Set<string>();
-  const isValid = attempt(() => evaluate((name) => names.add(name).size > 0)) !== undefined;
+  const collectName = (name: string): Condition => {
+    names.add(name);
+    return true;
+  };
+  const isValid = attempt(() => evaluate(collectName)) !== undefined;
   return isValid ? { names: [...names], isPlain: !/[.|!]/.test(text), evaluate } : undefined;
 }
