@@ -351,7 +351,7 @@ export const hunts: readonly Hunt[] = [
     mutant: 'handled-commit-rebuilt',
     invariants: ['S190'],
     drill: 'followedRepository',
-    seed: '4',
+    seed: '10',
   },
   { mutant: 'unapproved-fork-runs', invariants: ['S191'], drill: 'followedRepository', seed: '1' },
   { mutant: 'fork-gets-secrets', invariants: ['S191'], drill: 'followedRepository', seed: '4' },
