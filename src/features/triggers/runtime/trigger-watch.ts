@@ -12,7 +12,7 @@ import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts'
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
 import { unreadableSecrets } from '../../../runtime/secrets/sealed-rows.ts';
-import { checkIntervalMs, isGraceOver } from './grace-period.ts';
+import { checkIntervalMs, isGraceOver } from '../../notifications/runtime/grace-period.ts';
 
 /** A check proposes at most this many commands, and leaves the rest to the next one. */
 const PROPOSALS_MAX = 100;
