@@ -1,7 +1,8 @@
 /**
- * Delivers the outbox while this node leads. Each receiver gets its notifications one at a time and
- * in order, independently of all other receivers. A notification leaves the outbox only when its
- * result is committed, so the next leader sends it again if this one dies in between.
+ * Delivers the outbox while this node leads, and retries what fails. Each receiver gets its
+ * notifications one at a time and in order, independently of all other receivers. A notification
+ * leaves the outbox only when its result is committed, so the next leader sends it again if this
+ * one dies in between.
  */
 import { parseKey } from '../core/outbox.ts';
 import { receiverRow } from '../core/receivers.ts';
@@ -37,7 +38,7 @@ interface Lane {
 }
 
 export class Delivery implements Duty {
-  /** It continues after a restart, because what the outbox says has happened all the same. */
+  /** It has no hold for `restart`, because the events in an old outbox have really happened. */
   readonly holds: Holds = {
     rehearsal: 'The receivers belong to the real cluster.',
     closed: 'The result of a delivery cannot be recorded, and the merge target has the outbox.',
@@ -94,7 +95,7 @@ export class Delivery implements Duty {
       this.#leadership.propose({ type: 'notified', key, result: 'delivered', error: '' });
     const notification = { ...shown(owed.occurrence), id: parseKey(key).id };
     lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
-      this.#record(lane, owed, result),
+      this.#finishOrRetry(lane, owed, result),
     );
   }
 
@@ -119,11 +120,12 @@ export class Delivery implements Duty {
       : clusterTarget(sealer, name, valueOf('receivers', row));
   }
 
-  #record(lane: Lane, { name, occurrence }: Owed, sent: SendResult): void {
+  /** Records the result of an attempt. A temporary failure is retried later, up to the limits. */
+  #finishOrRetry(lane: Lane, { name, occurrence }: Owed, sent: SendResult): void {
     const now = this.#replica.stamp();
     const isLast = lane.attempts >= DELIVERY_ATTEMPTS_MAX || now - occurrence.at > OWED_MS_MAX;
-    const failed = sent.type === 'retry' && !isLast ? 'retrying' : 'failed';
-    const result = sent.type === 'delivered' ? sent.type : failed;
+    const willRetry = sent.type === 'retry' && !isLast;
+    const result = sent.type === 'delivered' ? 'delivered' : willRetry ? 'retrying' : 'failed';
     const error = sent.type === 'delivered' ? '' : clip(sent.error, NOTIFICATION_TEXT_LENGTH_MAX);
     lane.failures = sent.type === 'retry' ? lane.failures + 1 : 0;
     if (sent.type === 'retry') {

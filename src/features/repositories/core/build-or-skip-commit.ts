@@ -1,7 +1,8 @@
 /**
  * Decides whether a reported commit is built, skipped or superseded. A report is only a hint,
- * because it may be late or repeated. The head, which is the commit that the server has for the
- * ref, counts for more. `settle.ts` gathers the facts and applies the outcome.
+ * because it may be late or repeated. The head, which is the commit that the Git server has for
+ * the ref, counts for more. `settle.ts` gathers the facts and applies the outcome. A commit that is
+ * to be built is still skipped if `io/git/prepare.ts` has found `[skip ci]` or a filter excludes it.
  */
 
 export interface CommitFacts {
@@ -9,7 +10,7 @@ export interface CommitFacts {
   readonly head: 'same' | 'other' | 'unknown';
   /** Whether the commit could not be fetched, or its pipeline file is invalid. */
   readonly hasProblem: boolean;
-  /** Whether it is the last commit that was handled for its ref. A baseline handles none. */
+  /** Whether it is the last commit that was handled for its ref. The first listing handles no commit. */
   readonly isLastHandled: boolean;
   /** Whether it has had a run for this ref, or is among the ref's earlier commits. */
   readonly wasSeen: boolean;
@@ -44,7 +45,8 @@ export function decideCommit(facts: CommitFacts): CommitOutcome {
   const { head, hasProblem, isLastHandled, wasSeen, unordered } = facts;
   const isHead = head === 'same';
 
-  // Without the server, a redelivery looks like a force-push. The commit keeps its status.
+  // If the Git server cannot be reached, a redelivery looks like a force-push. The commit
+  // keeps its status.
   if ((isLastHandled || wasSeen) && head === 'unknown' && hasProblem) return 'recordFailure';
   if (isLastHandled) return isHead && unordered !== 'none' ? 'confirmHead' : 'ignore';
   if (unordered === 'thisCommit') return isHead ? 'confirmHead' : 'ignore';

@@ -1,6 +1,6 @@
 /**
  * A duty is background work that a node does only while it leads. It declares when it must not act,
- * and `DutyRunner` applies that. `src/runtime/duties.ts` lists the duties of the features.
+ * and `DutyRunner` applies that. `src/runtime/duties.ts` lists the duties.
  */
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import type { RunRecord } from '../../../core/cell/state/state.ts';
@@ -38,7 +38,10 @@ export interface KeepaliveReceiver {
 
 export type KeepaliveFields = Partial<Extract<WorkMessage, { type: 'keepaliveReply' }>>;
 
-/** Holds apply only to `tick`. The other methods are called at all times. */
+/**
+ * A hold keeps `tick` from being called. It does not interrupt a flow that has begun, so a flow with
+ * several steps asks `Leadership.isHeld` between them. The other methods are called at all times.
+ */
 export interface Duty {
   readonly holds: Holds;
   /**

@@ -1,4 +1,7 @@
-/** Decides whether a commit starts a run. The rules are those of GitHub Actions. */
+/**
+ * Matches a commit against the skip markers and the filters of its pipeline. The rules are those of
+ * GitHub Actions. Whether it is superseded is decided in `core/build-or-skip-commit.ts`.
+ */
 import { isSelected } from '../../../../core/patterns/ref-patterns.ts';
 import { tryOr } from '../../../../errors.ts';
 import { readdirSync } from '../../../../pipeline/disk.ts';
