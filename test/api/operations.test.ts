@@ -43,11 +43,11 @@ function filesWith(glob: string, pattern: RegExp): string[] {
 }
 
 test('no API handler registers its own route or reads the request key header', () => {
-  assert.deepEqual(filesWith('http/**/*.ts', /\b(?:app|scope)\.(?:route|get|post|put|delete)\b/), [
-    'route.ts',
-    'web-files.ts',
-  ]);
-  assert.deepEqual(filesWith('http/**/*.ts', /'idempotency-key'/i), [
+  assert.deepEqual(
+    filesWith('{http,features/*/http}/**/*.ts', /\b(?:app|scope)\.(?:route|get|post|put|delete)\b/),
+    ['route.ts', 'web-files.ts'],
+  );
+  assert.deepEqual(filesWith('{http,features/*/http}/**/*.ts', /'idempotency-key'/i), [
     'audit-hook.ts',
     'operation.ts',
     'route.ts',
@@ -56,7 +56,10 @@ test('no API handler registers its own route or reads the request key header', (
 
 test('API clients import only types from the API definition', () => {
   assert.deepEqual(
-    filesWith('{cli,web}/**/*.{ts,tsx}', /^import (?!type )[^;]*http\/operations\.ts'/m),
+    filesWith(
+      '{cli,web,features/*/cli}/**/*.{ts,tsx}',
+      /^import (?!type )[^;]*http\/operations\.ts'/m,
+    ),
     [],
   );
 });

@@ -12,7 +12,7 @@ import { TestBed } from './harness.ts';
 const root = join(import.meta.dirname, '../../src/cli');
 
 function filesWith(pattern: RegExp): string[] {
-  return globSync('**/*.ts', { cwd: root })
+  return globSync(['**/*.ts', '../features/*/cli/**/*.ts'], { cwd: root })
     .filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')))
     .map((file) => file.replaceAll('\\', '/'));
 }
