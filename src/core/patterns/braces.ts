@@ -56,11 +56,13 @@ function* joined(starts: readonly string[], ends: readonly string[]): Generator<
 
 function distinct(texts: Iterable<string>, pattern: string): string[] {
   const found = new Set<string>();
-  for (const text of texts)
-    if (found.add(text).size > EXPANSIONS_MAX)
+  for (const text of texts) {
+    found.add(text);
+    if (found.size > EXPANSIONS_MAX)
       throw new SkeinError(
         'REQUEST_INVALID',
         `the braces in ${JSON.stringify(pattern.slice(0, 200))} stand for more than ${EXPANSIONS_MAX} patterns; use a wildcard instead`,
       );
+  }
   return [...found];
 }

@@ -152,7 +152,8 @@ class Bundler {
   }
 
   #add(file: string): void {
-    if (this.#wanted.add(file).size > PYTHON_FILES_MAX)
+    this.#wanted.add(file);
+    if (this.#wanted.size > PYTHON_FILES_MAX)
       throw this.#tooLarge(`more than ${grouped(PYTHON_FILES_MAX)} files`);
   }
 

@@ -287,7 +287,8 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
       foreachProblem(spec, module) ||
       shareInputsProblem(spec, module);
     if (wrong !== '') throw new Problem('PIPELINE_INVALID', wrong);
-    if (names.add(module.name).size <= index)
+    names.add(module.name);
+    if (names.size <= index)
       throw new Problem('PIPELINE_INVALID', `two modules are named ${module.name}`);
     if (slice.spent(MODULE_STEPS + (check.length - before) / TEXT_PER_STEP)) yield undefined;
   }
