@@ -37,7 +37,10 @@ interface Watched {
 }
 
 export class UploadWatch implements Duty {
-  /** It has no holds, because a merge or a partition stops the timer of each run by itself. */
+  /**
+   * It has no holds. A merge or a partition stops the timer of each run by itself, and a new leader
+   * starts the timers again.
+   */
   readonly holds: Holds = {};
   readonly #init: UploadWatchInit;
   readonly #runs = new Map<RunNumber, Watched>();

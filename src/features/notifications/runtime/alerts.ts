@@ -46,6 +46,7 @@ const GRACE_MS: Readonly<Record<Alert['event'], number>> = {
 const DISK_PERIOD_MS = 600_000;
 
 export class Alerts implements Duty {
+  /** It has no hold for `restart`, because a node that cannot be found is worth a report. */
   readonly holds: Holds = {
     rehearsal: 'The nodes of the real cluster would all seem to be offline.',
   };

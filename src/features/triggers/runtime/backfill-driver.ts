@@ -10,7 +10,7 @@ import type { Compilations } from './compilations.ts';
 /** How long a backfill waits after the cluster has refused its next run. */
 const RETRY_MS = 15_000;
 
-export interface BackfillDriverInit extends Pick<Leadership, 'state' | 'propose' | 'isHeld'> {
+export interface BackfillDriverInit extends Pick<Leadership, 'state' | 'propose' | 'holdOf'> {
   readonly context: Pick<Leadership['context'], 'now'>;
   readonly compilations: Compilations;
 }
@@ -50,7 +50,7 @@ export class BackfillDriver implements Duty {
       const after = backfillOf(this.#init.state(), id);
       this.#waitsUntil.delete(id);
       if (after?.problem) this.#waitsUntil.set(id, this.#init.context.now() + RETRY_MS);
-      else if (after !== before && !this.#init.isHeld(this)) this.#step(id);
+      else if (after !== before && this.#init.holdOf(this) === undefined) this.#step(id);
     });
   }
 }

@@ -13,7 +13,7 @@ import type { nextTime } from '../../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../core/due.ts';
 import type { ClientRequest } from '../../../protocol/messages.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
-import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
+import type { Duty, Hold, Holds } from '../../../runtime/leader/duties/duty.ts';
 import { triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
 import { periodsOver } from '../core/withdrawals.ts';
 import type { Compilations } from './compilations.ts';
@@ -37,6 +37,7 @@ export interface SchedulerInit {
   wall(): number;
   propose(command: ScheduledFire, done: () => void): void;
   tickNow(duty: Duty): void;
+  holdOf(duty: Duty): Hold | undefined;
 }
 
 /** The next time of one version of a trigger. */
@@ -57,8 +58,9 @@ interface Plan {
 export class Scheduler implements Duty {
   readonly holds: Holds = {
     rehearsal: 'A rehearsal starts no run by itself.',
-    restart: 'The cell that took over may have fired the times that would be reported as missed.',
     merge: 'The cell refuses new runs. The times stay due, and the merge target fires them.',
+    // It is last, so that `holdOf` returns it only if no other hold applies.
+    restart: 'The cell that took over may have fired the times that would be reported as missed.',
   };
   readonly #init: SchedulerInit;
   #plans = new Map<string, Plan>();
@@ -76,10 +78,15 @@ export class Scheduler implements Duty {
   /** The monotonic time at which this leader was elected or its wall clock last jumped. */
   #unsureSince: number;
   #isClockSettled = false;
+  /** The monotonic time at which this leader was elected. */
+  readonly #electedAt: number;
+  /** How long the hold `restart` has lasted, and the wall time at which it last applied. */
+  #restartWait = { ms: 0, until: -Infinity };
 
   constructor(init: SchedulerInit) {
     this.#init = init;
-    this.#unsureSince = init.context.now();
+    this.#electedAt = init.context.now();
+    this.#unsureSince = this.#electedAt;
     this.#offset = init.wall() - this.#unsureSince;
   }
 
@@ -92,13 +99,20 @@ export class Scheduler implements Duty {
     return this.#isClockSettled;
   }
 
-  held(): void {
-    this.#plans.clear();
+  held(hold: Hold): void {
+    if (hold !== 'restart') return this.#plans.clear();
+    this.#restartWait = {
+      ms: this.#init.context.now() - this.#electedAt,
+      until: this.#init.wall(),
+    };
   }
 
-  beforeRequest({ type }: ClientRequest): void {
+  beforeRequest(request: ClientRequest): void {
+    const { type } = request;
     // Times that are due must be in the log before a write that changes their trigger.
     if (type === 'trigger') this.#init.tickNow(this);
+    if ((type === 'trigger' || type === 'fire') && this.#init.holdOf(this) === 'restart')
+      this.#fireDespiteRestart(request.name);
     // The end of a merge releases the imported runs, so withdrawals must precede it in the log.
     if (type === 'closed') this.withdrawUnscheduled();
   }
@@ -116,6 +130,29 @@ export class Scheduler implements Duty {
     this.#revision = state.sharedRevision;
     this.#isYielding = isYielding;
     this.#scan(state, wall);
+  }
+
+  /**
+   * Fires the due time of a trigger that a request is about to change or run. If the request went
+   * first, the time would be dropped, skipped for the newer run, or would replace that run.
+   */
+  #fireDespiteRestart(name: string): void {
+    const state = this.#init.state();
+    const wall = this.#init.wall();
+    if (!this.#checkClock(state, wall)) return;
+    this.held('restart');
+    this.#forgetProposals();
+    for (const row of state.tables.triggers.rows.get(name) ?? []) {
+      if (this.#proposed.has(row.id)) continue;
+      const after = openAfter(progressOf(state, row.id), leavesSchedules(state), wall);
+      const plan = this.#plan(name, row, after, wall);
+      if (plan.next <= wall) this.#plans.set(row.id, this.#fire(name, row, plan, wall));
+    }
+  }
+
+  #forgetProposals(): void {
+    const now = this.#init.context.now();
+    for (const [id, until] of this.#proposed) if (until <= now) this.#proposed.delete(id);
   }
 
   /**
@@ -162,8 +199,7 @@ export class Scheduler implements Duty {
   }
 
   #scan(state: CellState, wall: number): void {
-    const now = this.#init.context.now();
-    for (const [id, until] of this.#proposed) if (until <= now) this.#proposed.delete(id);
+    this.#forgetProposals();
     const plans = new Map<string, Plan>();
     let budget = TRIGGERS_PER_TICK_MAX;
     this.#earliest = Infinity;
@@ -218,10 +254,13 @@ export class Scheduler implements Duty {
       occasion: String(time),
       ...(missed && { missed }),
     } as const;
+    // The wait after a restart must not use up the catch-up window.
+    const { ms, until } = this.#restartWait;
+    const foundAt = time <= until ? Math.max(time, wall - ms) : wall;
     const proposed = this.#propose(
       row,
       plan,
-      { type: 'fire', wall, ...trigger, ...occasion },
+      { type: 'fire', wall: foundAt, ...trigger, ...occasion },
       wall,
     );
     if (proposed.pending === undefined) return proposed;

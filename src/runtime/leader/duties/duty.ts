@@ -13,6 +13,7 @@ import type { Flow } from '../../flow.ts';
  * A situation in which a duty may have to pause.
  * - `rehearsal`: the node rehearses a restore, and must not act for the real cluster.
  * - `restart`: the only voter has restarted, and does not know yet whether it has been replaced.
+ *   It gives up waiting after the quorum timeout.
  * - `yielding`: the cell is a minority, and leaves the triggers to the cell that it split from.
  * - `merge`: the cell is merging into another one, or has closed.
  * - `closed`: the cell has closed, so it can record nothing.
@@ -40,7 +41,7 @@ export type KeepaliveFields = Partial<Extract<WorkMessage, { type: 'keepaliveRep
 
 /**
  * A hold keeps `tick` from being called. It does not interrupt a flow that has begun, so a flow with
- * several steps asks `Leadership.isHeld` between them. The other methods are called at all times.
+ * several steps asks `Leadership.holdOf` between them. The other methods are called at all times.
  */
 export interface Duty {
   readonly holds: Holds;
@@ -50,7 +51,7 @@ export interface Duty {
    */
   tick?(now: number): Pause;
   /** Called instead of `tick` during a hold, to drop what will be out of date after it. */
-  held?(): void;
+  held?(hold: Hold): void;
   /** Called with the events of each applied entry that has any. */
   applied?(events: readonly CellEvent[]): void;
   /** Called when the node steps down. The runner abandons the duty's flow by itself. */

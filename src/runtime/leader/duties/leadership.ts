@@ -12,7 +12,7 @@ import type { NodeContext } from '../../context.ts';
 import type { ProposalDone } from '../../member/proposals.ts';
 import type { Replica } from '../../member/replica.ts';
 import type { LeaderSessions } from '../leader-sessions.ts';
-import type { Duty } from './duty.ts';
+import type { Duty, Hold } from './duty.ts';
 
 type Without<Type, Key extends string> = Type extends unknown ? Omit<Type, Key> : never;
 
@@ -31,8 +31,8 @@ export interface Leadership {
   readonly propose: (command: Unstamped, done?: ProposalDone) => void;
   /** Ticks a duty out of turn, unless it is held. The leader's lease may have expired. */
   readonly tickNow: (duty: Duty) => void;
-  /** Whether a duty is held. Work that outlasts its tick asks this before each further step. */
-  readonly isHeld: (duty: Duty) => boolean;
+  /** Returns the first of a duty's holds that applies. Long work asks this before each step. */
+  readonly holdOf: (duty: Duty) => Hold | undefined;
   /** Returns the sessions that can be assigned work now. */
   readonly plannable: () => readonly PlannableSession[];
   readonly planSoon: () => void;

@@ -65,8 +65,9 @@ export class DutyRunner<Named extends Readonly<Record<string, Duty>>> {
     this.#tick(this.#entries.get(duty)!, this.#init.now());
   }
 
-  isHeld(duty: Duty): boolean {
-    return this.#isHeld(this.#entries.get(duty)!);
+  /** Returns the first of a duty's holds that applies. */
+  holdOf(duty: Duty): Hold | undefined {
+    return this.#holdOf(this.#entries.get(duty)!);
   }
 
   stop(): void {
@@ -74,14 +75,15 @@ export class DutyRunner<Named extends Readonly<Record<string, Duty>>> {
     for (const duty of this.#all) duty.stop?.();
   }
 
-  #isHeld({ holds }: Entry): boolean {
-    for (const hold of holds) if (APPLIES[hold](this.#init)) return true;
-    return false;
+  #holdOf({ holds }: Entry): Hold | undefined {
+    for (const hold of holds) if (APPLIES[hold](this.#init)) return hold;
+    return undefined;
   }
 
   #tick(entry: Entry, now: number): void {
     if (this.#isStopped || entry.hasFlow) return;
-    if (this.#isHeld(entry)) return entry.duty.held?.();
+    const hold = this.#holdOf(entry);
+    if (hold !== undefined) return entry.duty.held?.(hold);
     const pause = entry.duty.tick?.(now);
     if (pause === undefined) return;
     if (typeof pause === 'number') {

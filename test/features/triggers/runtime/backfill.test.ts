@@ -62,7 +62,7 @@ class Backfills extends Schedules {
     const driver = new BackfillDriver({
       compilations: this.compilations,
       context: { now: () => 0 },
-      isHeld: () => false,
+      holdOf: () => undefined,
       state: () => this.cell.state,
       propose: (step, done) => {
         const reply = this.cell.apply(step as never);

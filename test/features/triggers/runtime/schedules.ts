@@ -42,6 +42,8 @@ export class Schedules {
   computed = 0;
   /** Whether a run ends as soon as it has started. */
   endsRuns = true;
+  /** Whether the leader waits after a restart. */
+  isRestarting = false;
   nextTime = nextTime;
   /** The callbacks of the runs that are being compiled. */
   readonly compiling = new Set<(result: RunSpec | Error) => void>();
@@ -69,6 +71,7 @@ export class Schedules {
       return () => void this.compiling.delete(done);
     });
     const scheduler = new Scheduler({
+      holdOf: (duty) => this.#runner.holdOf(duty),
       tickNow: (duty) => this.#runner.tickNow(duty),
       compilations: this.compilations,
       context,
@@ -97,7 +100,12 @@ export class Schedules {
       propose: (command) => void this.cell.apply(command),
     });
     const duties = { compilations: this.compilations, scheduler, abandoned };
-    this.#runner = runnerOf(state, () => this.#monotonic, duties);
+    this.#runner = runnerOf(
+      state,
+      () => this.#monotonic,
+      duties,
+      () => this.isRestarting,
+    );
   }
 
   /** Lets time pass, with a tick after every `stepMs`. */
@@ -107,6 +115,11 @@ export class Schedules {
       this.#monotonic += stepMs;
       this.#runner.tick();
     }
+  }
+
+  /** Does what the leader does before it proposes a client's request about a trigger. */
+  expectRequest(type: 'trigger' | 'fire', name = 't'): void {
+    this.#runner.beforeRequest({ type, name } as never);
   }
 
   /** Moves only the wall clock, as sleep or an administrator does. */

@@ -55,7 +55,7 @@ for (const [situation, change, expected] of situations)
     for (const [, duty] of duties) bed.runner.tickNow(duty);
     assert.deepEqual(held, [...expected, ...expected], 'a tick out of turn is held too');
     assert.deepEqual(
-      duties.filter(([, duty]) => bed.runner.isHeld(duty)).map(([hold]) => hold),
+      duties.filter(([, duty]) => bed.runner.holdOf(duty)).map(([hold]) => hold),
       expected,
     );
   });

@@ -9,6 +9,7 @@ export function runnerOf(
   state: () => CellState,
   now: () => number,
   duties: Record<string, Duty>,
+  isRestarting = (): boolean => false,
 ): Runner {
-  return new DutyRunner({ state, now, isRehearsal: false, isRestarting: () => false }, duties);
+  return new DutyRunner({ state, now, isRehearsal: false, isRestarting }, duties);
 }
