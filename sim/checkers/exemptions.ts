@@ -68,6 +68,7 @@ export const exemptions = {
   S41: { 'closed-session': 'The cell cannot know whether a node without a session has stopped.' },
   S42: { 'confirmed-off': 'A node that was confirmed to be off has restarted.' },
   S43: {
+    'partitioned-success': 'The cell that recorded the success was waiting for another cell.',
     'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',
   },
   S47: {
@@ -144,6 +145,9 @@ export const exemptions = {
   L27: {
     repeated: 'The same trouble with the same work was notified less than 12 hours earlier.',
     occasional: '`overlap` dropped only a few occasions in a row.',
+  },
+  L40: {
+    'superseded-fork': 'A newer commit of a fork takes the place of one that is still queued.',
   },
 } as const satisfies Readonly<Record<string, Readonly<Record<string, string>>>>;
 

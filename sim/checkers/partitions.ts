@@ -10,6 +10,7 @@ import type { CellId, Fence, RunId } from '../../src/core/lib/ids.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';
+import { firstThatApplies } from './exemptions.ts';
 import type { Confirmations, Success } from './merge/confirmations.ts';
 import { positionOf, type Knowledge } from './merge/knowledge.ts';
 import { continues, idsOf, newClaims, waitsForAnotherCell } from './observed.ts';
@@ -19,6 +20,11 @@ interface Components {
   readonly knowledge: Knowledge;
   readonly confirmations: Confirmations;
   readonly conditions: Conditions;
+}
+
+interface RecordedSuccess extends Success {
+  /** Whether the cell was waiting for another cell, which cannot see the success. */
+  readonly isPartitioned: boolean;
 }
 
 interface FollowedCell {
@@ -40,7 +46,7 @@ export class PartitionChecker implements Checker {
   /** The cells that have committed `close`. */
   readonly #closed = new Set<CellId>();
   /** The recorded successes, by run and module. */
-  readonly #successes = new Map<string, Success[]>();
+  readonly #successes = new Map<string, RecordedSuccess[]>();
 
   constructor(report: Report, components: Components) {
     this.#report = report;
@@ -83,11 +89,10 @@ export class PartitionChecker implements Checker {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined) continue;
       this.#learnName(state, module.run);
-      // Ignore a success during a partition, because the other side cannot see it and treats the
-      // module as lost.
-      if (event.phase !== 'succeeded' || waitsForAnotherCell(state)) continue;
+      if (event.phase !== 'succeeded') continue;
       const key = this.#workKey(event.runId, moduleName(module));
-      const success = { ...positionOf(applied), at: conditions.now() };
+      const isPartitioned = waitsForAnotherCell(state);
+      const success = { ...positionOf(applied), at: conditions.now(), isPartitioned };
       this.#successes.set(key, [...(this.#successes.get(key) ?? []), success]);
     }
     for (const module of newClaims(state, applied)) {
@@ -106,12 +111,14 @@ export class PartitionChecker implements Checker {
     const successes = this.#successes.get(this.#workKey(runId, name)) ?? [];
     if (successes.length === 0) return;
     const cell = confirmations.cellOf(execution);
+    const binding = successes.filter(({ isPartitioned }) => !isPartitioned);
     this.#report(
       'S43',
       `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
-      successes.every((one) => confirmations.excusesRepeat(cell, one))
-        ? 'confirmed-off'
-        : undefined,
+      firstThatApplies({
+        'partitioned-success': binding.length === 0,
+        'confirmed-off': binding.every((one) => confirmations.excusesRepeat(cell, one)),
+      }),
     );
   }
 

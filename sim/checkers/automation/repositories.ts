@@ -100,11 +100,14 @@ export class RepositoryChecker implements Checker {
       if (commit === '' || built.has(nameOf(revision))) continue;
       const isExplained = this.#explained.has(nameOf(revision));
       const isHead = this.#forge.heads.get(ref) === revision;
-      // A fork's newer commit takes the place of one that is still queued.
-      const isExcused = isHead
-        ? isExplained && this.#forge.commits.get(commit)!.kind === 'filtered'
-        : isExplained || pullRequest?.isFork === true;
-      if (!isExcused) this.#report('L40', `${nameOf(revision)} has neither a run nor a reason`);
+      // The only valid reason not to run the head of a ref is that its pipeline filters it out.
+      if (isExplained && (!isHead || this.#forge.commits.get(commit)!.kind === 'filtered'))
+        continue;
+      this.#report(
+        'L40',
+        `${nameOf(revision)} has neither a run nor a reason`,
+        !isHead && pullRequest?.isFork === true ? 'superseded-fork' : undefined,
+      );
     }
   }
 

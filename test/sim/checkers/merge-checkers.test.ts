@@ -207,6 +207,18 @@ test('S43: a module may run twice if its node was confirmed to be off, but not a
   }
 });
 
+test('S43: counts a repeat of a success that was recorded during a partition as an exemption', () => {
+  const { server, laptop, reports } = partition(true);
+  const fence = server.claim(server.run, 0, server.open('server'));
+  // The server learns of the partition while the module is running.
+  const diverged = laptop.state.lineage.divergedCells.get(server.id)!;
+  server.state.lineage.divergedCells.set(laptop.id, { ...diverged, cell: laptop.id });
+  server.result(server.run, 0, fence, succeeded());
+  laptop.execute();
+  reports.none();
+  assert.deepEqual(reports.excused, ['S43/partitioned-success']);
+});
+
 test('S42 reports a cell that stops tracking its still-active predecessor', () => {
   const { server, laptop, reports } = partition(true);
   server.open('server');
