@@ -15,12 +15,15 @@ function idsIn(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].flatMap(([, ids = '']) => ids.split(', '));
 }
 
-test('every invariant has a mutant, or a test here whose title starts with its ID', () => {
+test('every invariant has a mutant that only it may catch, or a test here whose title starts with its ID', () => {
   const page = read('../../../docs/internals/invariants.md');
   const invariants = idsIn(page, /^\| ((?:[SLT]\d+(?:, )?)+) \|/gm);
+  const proofs = [...hunts, ...scenarios.map(({ proof }) => proof)];
   const covered = new Set([
-    ...hunts.flatMap((hunt) => hunt.invariants),
-    ...scenarios.flatMap(({ proof }) => ('invariants' in proof ? proof.invariants : [])),
+    // The entries of a list are alternatives, so a longer list does not show that any one can fail.
+    ...proofs.flatMap((proof) =>
+      'invariants' in proof && proof.invariants.length === 1 ? proof.invariants : [],
+    ),
     ...globSync('**/*.test.ts', { cwd: import.meta.dirname }).flatMap((file) =>
       idsIn(read(file), /^test\('((?:[SLT]\d+(?:, )?)+)/gm),
     ),

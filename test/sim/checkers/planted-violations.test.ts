@@ -4,18 +4,23 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { RepositoryChecker } from '../../../sim/checkers/automation/repositories.ts';
 import { TriggerChecker } from '../../../sim/checkers/automation/triggers.ts';
+import type { Applied } from '../../../sim/checkers/checker.ts';
 import { Logs } from '../../../sim/checkers/consensus/logs.ts';
+import { WriteChecker } from '../../../sim/checkers/writes.ts';
 import {
   ScriptedWorker,
   SILENCE_MS,
   workerModules,
 } from '../../../sim/http-workers/scripted-worker.ts';
 import { every } from '../../../sim/ports/schedule.ts';
+import { SimForge } from '../../../sim/repositories/forge.ts';
 import type { StageSetup } from '../../../sim/runner/stage.ts';
 import { chain, send } from '../../../sim/scenarios/apart.ts';
 import { Backfills, days } from '../../../sim/scenarios/automation/backfills.ts';
 import { longApproval } from '../../../sim/scenarios/automation/long-approval.ts';
+import { secretLimitsApart } from '../../../sim/scenarios/automation/secret-limits-apart.ts';
 import {
   complete,
   demandHistory,
@@ -31,6 +36,7 @@ import { fire, runOf } from '../../../sim/workload/unattended/jobs.ts';
 import { Unattended } from '../../../sim/workload/unattended/unattended.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
+import type { Revision } from '../../../src/records/automation/repository.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 import { entry } from './fakes.ts';
 
@@ -51,6 +57,30 @@ function assertDetects(
   assert.equal(violationOf(false), 'none');
   assert.match(violationOf(true), expected);
 }
+
+test('S46: reports a resent write that has an effect or gets another reply', () => {
+  const play = (scene: Scene, change: Partial<Applied>): void => {
+    const { checkers } = scene.cluster;
+    const checker = new WriteChecker(scene.cluster.report.bind(scene.cluster));
+    const key = scene.submit(chain(50_000));
+    scene.run(200);
+    checkers.watch({
+      applied(applied) {
+        if (applied.command?.type !== 'cancel') return;
+        checker.applied(applied);
+        checker.applied({ ...applied, events: [], ...change });
+      },
+    });
+    send(scene, scene.leader, { type: 'cancel', run: scene.runOf(key)!.number, reason: '' });
+    scene.run(200);
+  };
+  assertDetects(/^S46: .* caused 1 events/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, isPlanted ? { events: [{ type: 'runAdopted', run: 1 }] } : {}),
+  );
+  assertDetects(/^S46: .* caused 0 events/, ONE_NODE, (scene, isPlanted) =>
+    play(scene, isPlanted ? { reply: { type: 'results', verdicts: [] } } : {}),
+  );
+});
 
 test('S81: reports more runs than there are files [full]', () => {
   assertDetects(/^S81: 42 files have these runs/, filesApart.scenery, (scene, isPlanted) => {
@@ -161,6 +191,30 @@ test('S140: reports a time of a backfill without a run, and one effect too many'
   );
 });
 
+test('S166: reports a trigger that loses its secret during a partition [full]', () => {
+  assertDetects(
+    /^S166: a trigger lost its secret/,
+    secretLimitsApart.scenery,
+    (scene, isPlanted) => {
+      const { process, runtime } = scene.leader.incarnation!;
+      const reassign = (): void => {
+        runtime.write(
+          { type: 'limitSecret', key: 'A', row: '', value: '', triggers: ['report'] },
+          () => undefined,
+        );
+      };
+      scene.cluster.checkers.watch({
+        applied({ command, first }) {
+          // The scenario limits secret C while the nodes are partitioned.
+          if (isPlanted && first && command?.type === 'limitSecret' && command.key === 'C')
+            process.setTimer(1, reassign);
+        },
+      });
+      secretLimitsApart.play(scene);
+    },
+  );
+});
+
 test('L6: reports a replica that stays behind [full]', () => {
   assertDetects(/^L6: the replicas have applied different/, { nodes: 3 }, (scene, isPlanted) => {
     const [, follower] = scene.three();
@@ -210,4 +264,26 @@ test('L26: reports an approval that can no longer be answered [full]', () => {
     if (isPlanted) process.setTimer(2000, cancel);
     longApproval.play(scene);
   });
+});
+
+test('L40: reports a delivered commit without a run, unless a newer commit of its fork replaced it', () => {
+  const play = (scene: Scene, isFork: boolean, isHead: boolean): void => {
+    const { cluster, leader } = scene;
+    const forge = new SimForge(cluster);
+    const checker = new RepositoryChecker(cluster.report.bind(cluster), cluster.ledger, forge);
+    const push = (): Revision => {
+      const commit = forge.commit({ kind: 'passes', durationMs: 10, overlap: 'queue' });
+      const pullRequest = { number: 1, head: 'fix', base: 'main', isFork };
+      const revision = { ref: 'refs/pull/1/head', commit, pullRequest };
+      forge.push(revision);
+      return revision;
+    };
+    checker.delivered.add(push());
+    if (!isHead) push();
+    checker.demandBuilds(scene.replica(leader).state, false);
+    assert.equal(cluster.exemptions['L40/superseded-fork'], isFork && !isHead ? 1 : undefined);
+  };
+  const expected = /^L40: .*@c0 has neither a run nor a reason/;
+  assertDetects(expected, ONE_NODE, (scene, isPlanted) => play(scene, !isPlanted, false));
+  assertDetects(expected, ONE_NODE, (scene, isPlanted) => play(scene, true, isPlanted));
 });
