@@ -30,14 +30,17 @@ interface Success extends Position {
   readonly items?: number | undefined;
   readonly isWait?: boolean;
   /** Whether a cell that the success had reached has removed its record of the run. */
-  isRemoved?: boolean;
+  readonly isRemoved?: boolean;
 }
 
 export class MergeChecker implements Checker {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
   readonly #ledger: Ledger;
-  readonly #successes: Success[] = [];
+  /** The successes whose record has not been removed. */
+  #successes: Success[] = [];
+  /** The other successes. They are stored separately so that each removal does not scan them again. */
+  readonly #removedSuccesses: Success[] = [];
   /**
    * Modules that had to run again because their files were lost, as request key and module name.
    */
@@ -87,9 +90,12 @@ export class MergeChecker implements Checker {
   /** A removed record takes its successes with it. Those that only another copy has still count. */
   removed(cell: CellId, runId: RunId): void {
     const id = this.#ledger.canonicalId(runId);
+    const remaining: Success[] = [];
     for (const one of this.#successes)
       if (this.#ledger.canonicalId(one.runId) === id && this.#knowledge.knows(cell, one))
-        one.isRemoved = true;
+        this.#removedSuccesses.push({ ...one, isRemoved: true });
+      else remaining.push(one);
+    this.#successes = remaining;
   }
 
   #claimed(state: CellState, run: RunRecord): void {
@@ -133,7 +139,8 @@ export class MergeChecker implements Checker {
 
   /** @param state The state of the final merged cell after all runs have ended. */
   finish(state: CellState): void {
-    const byRun = Map.groupBy(this.#successes, (one) => `${one.requestKey} ${one.runId}`);
+    const successes = [...this.#removedSuccesses, ...this.#successes];
+    const byRun = Map.groupBy(successes, (one) => `${one.requestKey} ${one.runId}`);
     for (const all of byRun.values()) {
       const { runId, requestKey } = all[0]!;
       const run = findRun(state, runId);
