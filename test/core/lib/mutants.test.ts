@@ -28,7 +28,7 @@ test('every injectable bug in the source is described exactly once in the simula
 });
 
 test('every injectable reducer bug is referenced by a test', () => {
-  const tests = globSync('test/core/cell/**/*.test.ts')
+  const tests = globSync('test/{core/cell,features/*/core}/**/*.test.ts')
     .map((file) => readFileSync(file, 'utf8'))
     .join();
   assert.deepEqual(

@@ -200,6 +200,7 @@ test('a large merge message is imported once, even if its receiver is re-elected
   const leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: LEVEL,
     command: (_list: unknown, done: (typeof appended)[number]) => void appended.push(done),
   } as unknown as Leader;
@@ -290,6 +291,7 @@ test('a write on the leader is retried after a loss of leadership, but not after
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: LEVEL,
     command: (list: readonly Command[], done: (reply: Reply | undefined) => void) => {
       commands.push(list);
@@ -318,6 +320,7 @@ test('splits a submission that exceeds the log entry size limit', () => {
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: LEVEL,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -355,6 +358,7 @@ test('removes unknown fields from a large submission before appending it to the 
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: LEVEL,
     command: (list: readonly Command[]) =>
       void parts.push(
@@ -391,6 +395,7 @@ test('a large submission is converted for older nodes without blocking the event
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -416,6 +421,7 @@ test('a level 0 log omits file attributes that its members do not support', () =
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -445,6 +451,7 @@ test('rejects an undecodable request without throwing', () => {
   fixture.leader = {
     stamp: () => 1,
     acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
     level: LEVEL,
     command: () => assert.fail('nothing to propose'),
   } as unknown as Leader;

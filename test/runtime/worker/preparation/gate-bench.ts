@@ -50,7 +50,7 @@ export function gateBench(t: TestContext, setup: GateSetup = {}) {
     outcomes,
     checkpoints,
     /** Returns without running the event loop. */
-    start(execution: Execution, given: ClaimFiles = noFiles): void {
+    start: (execution: Execution, given: ClaimFiles = noFiles): void => {
       process.run(() =>
         gate.start(execution, given, {
           mayBegin,
@@ -59,12 +59,12 @@ export function gateBench(t: TestContext, setup: GateSetup = {}) {
         }),
       );
     },
-    cancel({ fence }: Execution): void {
+    cancel: ({ fence }: Execution): void => {
       process.run(() => gate.cancel(fence, 'now', 'MODULE_CANCELLED'));
       lab.run(10);
     },
     /** Ends the execution that has started. */
-    finish(outcome: Outcome = success): void {
+    finish: (outcome: Outcome = success): void => {
       process.run(() => started[0]![1](outcome));
       lab.run(10);
     },

@@ -310,7 +310,7 @@ test(
     git(folder, 'clone', '-q', app, root);
     const [task] = compiled.mock.calls.at(-1)!.arguments;
     const check = (file: string): Promise<string> =>
-      compile({ ...task, root, file }).then(
+      threads.compileCommit({ ...task, root, file }).then(
         ({ outcome }) => outcome.type,
         (error: unknown) => problemText(root, error as SkeinError),
       );
