@@ -634,6 +634,7 @@ test('refuses a rerun with files on a share from a node that cannot list them ag
     fixture.fake.levels.set(one, level);
     fixture.leader = {
       stamp: () => 1,
+      duties: { beforeRequest: () => undefined },
       level: LEVEL,
       run: () => ({ source: encodeSpec({ ...spec([module('one')]), params: { reads } }) }),
       command: (_list: unknown, done: (reply: Reply) => void) => done(answerOk),
