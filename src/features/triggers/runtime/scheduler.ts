@@ -101,10 +101,9 @@ export class Scheduler implements Duty {
 
   held(hold: Hold): void {
     if (hold !== 'restart') return this.#plans.clear();
-    this.#restartWait = {
-      ms: this.#init.context.now() - this.#electedAt,
-      until: this.#init.wall(),
-    };
+    // The monotonic clock has fractions of milliseconds, and times in the log have none.
+    const ms = Math.ceil(this.#init.context.now() - this.#electedAt);
+    this.#restartWait = { ms, until: this.#init.wall() };
   }
 
   beforeRequest(request: ClientRequest): void {

@@ -58,6 +58,8 @@ export function stamped(
 ): Command {
   const { fields } = commands[command.type];
   assert(typeof fields !== 'function', 'a duty must propose a command with a fixed set of fields');
+  // The encoder accepts a fraction, but no node could read that entry again.
+  assert(Number.isSafeInteger(command.wall ?? 0), 'a wall time must be whole milliseconds');
   return {
     ...('wall' in fields && { wall: replica.wall }),
     ...command,

@@ -14,6 +14,7 @@ function restarted(on: Partial<TriggerSettings> = {}, lateMs = 10 * MINUTE): Sch
   node.wall = Date.parse(`${MISSED}Z`) + lateMs;
   node.isRestarting = true;
   node.elect();
+  node.drift(0.25);
   node.pass(1000);
   return node;
 }

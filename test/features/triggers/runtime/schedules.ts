@@ -19,6 +19,7 @@ import { encodeDefinition } from '../../../../src/features/triggers/runtime/trig
 import { findTriggers } from '../../../../src/features/triggers/runtime/views.ts';
 import { module, spec, TestCell } from '../../../core/cell/support/cells.ts';
 import { runnerOf, type Runner } from '../../../runtime/leader/duties/running.ts';
+import { decodeCommand, encodeCommand } from '../../../../src/protocol/command-codec.ts';
 
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;
@@ -82,6 +83,8 @@ export class Schedules {
       state: () => this.cell.state,
       wall: () => this.wall,
       propose: (command, done) => {
+        // A leader applies its own object, but followers and restarts must be able to decode it.
+        decodeCommand(encodeCommand({ ...command, now: this.cell.now }));
         const reply = this.cell.apply(command);
         done();
         if (reply.type !== 'run' || reply.duplicate) return;
@@ -120,6 +123,11 @@ export class Schedules {
   /** Does what the leader does before it proposes a client's request about a trigger. */
   expectRequest(type: 'trigger' | 'fire', name = 't'): void {
     this.#runner.beforeRequest({ type, name } as never);
+  }
+
+  /** Moves only the monotonic clock, which unlike the wall clock has fractions of milliseconds. */
+  drift(ms: number): void {
+    this.#monotonic += ms;
   }
 
   /** Moves only the wall clock, as sleep or an administrator does. */

@@ -116,6 +116,7 @@ test('a proposal gets only the times and flags that its command has', () => {
   const stamp = (command: object, hasOlderWorker: boolean): Command =>
     stamped(command as Unstamped, { stamp: () => 7, wall: 9 }, () => hasOlderWorker);
   assert.deepEqual(stamp({ type: 'closeBursts' }, true), { type: 'closeBursts', now: 7 });
+  assert.throws(() => stamp({ type: 'fire', wall: 3.5 }, false), /whole milliseconds/);
   assert.deepEqual(stamp({ type: 'build' }, false), { type: 'build', now: 7, wall: 9 });
   assert.deepEqual(stamp({ type: 'fire', wall: 3 }, true), {
     type: 'fire',
