@@ -11,8 +11,11 @@ for (const name of [...repositoryVariables, 'GIT_CONFIG_GLOBAL']) delete process
 
 export const skip = spawnSync('git', ['--version']).status === 0 ? false : 'git is not installed';
 
+/** A commit needs an author, also in a test that has no home directory from `home`. */
+const AUTHOR = ['-c', 'user.name=Test', '-c', 'user.email=test@example.org'];
+
 export function git(directory: string, ...args: string[]): string {
-  return execFileSync('git', ['-C', directory, ...args], {
+  return execFileSync('git', [...AUTHOR, '-C', directory, ...args], {
     encoding: 'utf8',
     stdio: 'pipe',
   }).trimEnd();
