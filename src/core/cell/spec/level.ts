@@ -107,8 +107,10 @@
  *      Deleting a secret leaves a tombstone for each of its versions.
  *    - Triggers may follow a `repository`: the tables `repositories` and `repositoryRefs`, the
  *      commands `revisions` and `build`, and the query `knownRef`. An occasion has a `build`.
+ * 7: Version 0.4.0.
+ *    - The table `fencing` holds the time after which a node kills its exclusive modules.
  */
-export const LEVEL = 6;
+export const LEVEL = 7;
 
 /** The level that introduced each feature. */
 export const featureLevels = {
