@@ -3,7 +3,7 @@
  * continue on its own (see docs/internals/merges.md). These seeds add some faults and disable
  * others.
  */
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { featureLevels, LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Takeover } from '../../src/runtime/init.ts';
 import type { FaultMix } from './faults.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -81,7 +81,8 @@ function drawExtras(random: Prng, nodes: number, takeover: Takeover): PartingExt
     expireEveryMs: sometimes(random, 0.25, 10_000, 30_000),
     wipeEveryMs: sometimes(random, 0.15, 15_000, 50_000),
     departureAfterMs: sometimes(random, nodes === 2 ? 0.08 : 0.2, 30_000, 90_000),
-    oldLevel: random.pick([0, LEVEL - 1, LEVEL - 1]),
+    // These are the first release, the last with the earlier merge rules, and the last of all.
+    oldLevel: random.pick([0, featureLevels.mergeFacts - 1, LEVEL - 1]),
     clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
     // A node refuses `--roaming` together with `--takeover always`.
     isRoaming: random.chance(0.25) && takeover !== 'always',

@@ -1,7 +1,7 @@
 /** In a large cluster, workers keep few connections, and still reach every node when they must. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { featureLevels, LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { ResolvedImage } from '../../../src/ports/images.ts';
 import { nodeViews } from '../../../src/runtime/client/views/node-views.ts';
 import { run } from '../../../src/runtime/flow.ts';
@@ -186,7 +186,7 @@ test('the mesh is full while an older node is a member, and keeps older workers 
   const { nodes } = scene.cluster;
   const old = nodes.at(-1)!;
   const oldMembers = nodes.slice(0, 3);
-  for (const node of [old, ...oldMembers]) node.level = LEVEL - 1;
+  for (const node of [old, ...oldMembers]) node.level = featureLevels.sparseMesh - 1;
   for (const node of oldMembers) scene.boot(node);
   scene.run(5000);
   for (const node of scene.others(...oldMembers)) scene.boot(node);
