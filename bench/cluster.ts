@@ -179,17 +179,12 @@ export class BenchCluster {
   }
 
   /** Restarts a killed node with its existing data directory. */
-  async restart(node: BenchNode): Promise<void> {
-    const other = this.nodes.find((candidate) => candidate !== node)!;
-    const spare = this.#spare;
+  async restart(node: BenchNode, init: Partial<ProgramInit> = {}): Promise<void> {
+    const other = this.nodes.find((candidate) => candidate !== node);
+    const bootstrap = other === undefined ? [] : [await addressOf(other)];
+    const loading = this.#spare ?? loadProgram(this.root, this.#library);
     this.#spare = undefined;
-    const again = this.#launch(
-      node.init.name,
-      [await addressOf(other)],
-      node.init.slots,
-      {},
-      spare,
-    );
+    const again = new BenchNode({ ...node.init, bootstrap, ...init }, loading);
     this.nodes = this.nodes.map((candidate) => (candidate === node ? again : candidate));
     await again.started;
   }

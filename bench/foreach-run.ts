@@ -21,7 +21,7 @@ export const foreachFunctions = {
   },
 };
 
-function foreachSpec(count: number, from: ListSource): RunSpec {
+export function foreachSpec(count: number, from: ListSource): RunSpec {
   const module = (name: keyof typeof foreachFunctions, needs: number[]): ModuleSpec => ({
     ...spec(1, { type: 'registered', function: name }).modules[0]!,
     name,

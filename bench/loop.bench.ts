@@ -5,10 +5,10 @@
  *
  *     node bench/loop.bench.ts [modules…]
  */
-import { get, request, type IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
+import { post, read } from './requests.ts';
 
 /** The number of clients that watch the run while it is cancelled. */
 const READERS = 50;
@@ -64,26 +64,6 @@ async function measure(modules: number): Promise<LoopFigures> {
   } finally {
     await cluster.stop();
   }
-}
-
-/** Reads and discards the response to a GET request. */
-async function read(url: string): Promise<void> {
-  const response = await new Promise<IncomingMessage>((resolve, reject) =>
-    get(url, { agent: false }, resolve).once('error', reject),
-  );
-  if (response.statusCode !== 200) throw new Error(`${url}: ${response.statusCode}`);
-  for await (const chunk of response) void chunk;
-}
-
-async function post(url: string, body?: unknown): Promise<string> {
-  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-  const headers = { 'content-type': 'application/json' };
-  request(url, { method: 'POST', headers, agent: false }, resolve)
-    .once('error', reject)
-    .end(body === undefined ? undefined : JSON.stringify(body));
-  let text = '';
-  for await (const chunk of (await promise).setEncoding('utf8')) text += String(chunk);
-  return text;
 }
 
 export async function measureLoop(sizes: readonly number[]): Promise<LoopFigures[]> {

@@ -42,6 +42,7 @@ import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulato
 import { describeSource, measureSource } from './source.bench.ts';
 import { describeStartup, measureStartup } from './startup.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
+import { describeTurns, measureTurns } from './turns.bench.ts';
 import { describeVersions, VERSION_BENCHES, versionLibraries } from './versions.ts';
 import { describeWork, measureWork } from './work.bench.ts';
 
@@ -77,6 +78,7 @@ const alone: readonly Bench[] = [
   bench('startup', (full) => measureStartup(full ? 15 : 7), describeStartup),
   bench('plan', (full) => measurePlan([10_000, 100_000], full ? 15 : 5), describePlan),
   bench('loop', (full) => measureLoop(full ? [1000, 10_000, 100_000] : [1000]), describeLoop),
+  bench('turns', (full) => measureTurns(full ? 1 : 0.1), describeTurns),
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
   bench('scale', (full) => measureScale(full), describeScale),
   bench('items', (full) => measureItems(full ? [10_000, 100_000] : [10_000]), describeItems),

@@ -26,6 +26,8 @@ export interface ProgramInit {
   readonly slots: number;
   readonly labels?: Readonly<Record<string, string>>;
   readonly keyFile: string;
+  /** Whether the first `usage` covers the stalls of the node's start. */
+  readonly watchesStart?: boolean;
 }
 
 export type ProgramCommand =
@@ -64,6 +66,8 @@ export type ProgramCommand =
   | { readonly id: number; readonly op: 'usage' }
   /** Replies with this process's memory usage after a full collection. */
   | { readonly id: number; readonly op: 'memory' }
+  /** Replies with the summary of a run. */
+  | { readonly id: number; readonly op: 'summary'; readonly runId: string }
   /** Submits a run without waiting for it. */
   | { readonly id: number; readonly op: 'submit'; readonly spec: RunSpec }
   /**
@@ -100,6 +104,8 @@ export interface Usage {
    */
   readonly loopMs: number;
   readonly rssBytes: number;
+  /** The highest resident memory since the process started. */
+  readonly peakRssBytes: number;
 }
 
 export interface LogLine {
@@ -120,6 +126,8 @@ const { createNode } = (await import(
 // This message answers no request. It only reports that the program is loaded.
 process.send?.({ id: -1 });
 const [init] = (await once(process, 'message')) as [ProgramInit];
+const watch = new LoopWatch();
+if (init.watchesStart === true) watch.longestMs();
 const node = await createNode({
   name: init.name,
   dataDir: init.dataDir,
@@ -154,7 +162,6 @@ const node = await createNode({
 flushCompileCache();
 const claims: number[] = [];
 let unwatch: (() => void) | undefined;
-const watch = new LoopWatch();
 const profiler = new Session();
 const SAMPLE_US = 200;
 const PIECE_BYTES = 1024 * 1024;
@@ -169,6 +176,7 @@ function usage(): Usage {
     cpuMs: (user + system) / 1000,
     loopMs: watch.longestMs(),
     rssBytes: process.memoryUsage.rss(),
+    peakRssBytes: process.resourceUsage().maxRSS * 1024,
   };
 }
 
@@ -260,6 +268,8 @@ async function perform(command: ProgramCommand): Promise<unknown> {
       watch.longestMs();
       return node.api.submit(run);
     }
+    case 'summary':
+      return node.api.summary(command.runId);
     case 'submit':
       return node.api.submit(command.spec);
     case 'watch':

@@ -16,6 +16,7 @@ import { describeMemory, measureMemory } from '../bench/memory.bench.ts';
 import { describePage, measurePage, type PageFigures } from '../bench/page.bench.ts';
 import { describePlan, measurePlan } from '../bench/plan.bench.ts';
 import { describeSimulator, measureSimulator } from '../bench/simulator.bench.ts';
+import { describeTurns, measureTurns } from '../bench/turns.bench.ts';
 import { within } from '../bench/within.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
 import { SEARCH_STEPS_MAX } from '../src/core/plan/limits.ts';
@@ -70,6 +71,12 @@ test('the event loop benchmark measures how long each operation blocks [full]', 
     'cancel',
   ]);
   assert.match(describeLoop(figures), /^loop, 300 modules: longest stall in CPU ms: submit \d+, /);
+});
+
+test('the turns benchmark measures the longest turn of each operation [full]', async () => {
+  const figures = await measureTurns(0.002);
+  for (const { turns } of figures) assert.ok(turns.some(({ leaderMs }) => leaderMs > 0));
+  assert.match(describeTurns(figures), /^ {2}submit and expand +\d+ +\d+ +\d+$/m);
 });
 
 test('the items benchmark gathers the values of a foreach [full]', async () => {
