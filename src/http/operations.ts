@@ -40,6 +40,7 @@ import { workerOperations } from '../features/http-workers/http/routes.ts';
 import { acceptUnread, acceptUntypedJson } from './server/json-body.ts';
 import { inScope } from './server/operation.ts';
 import { shareOperations } from '../features/shares/http/routes.ts';
+import { fenceTimeoutOperations } from './routes/fence-timeout.ts';
 
 /** The OpenAPI document keeps this order, except that operations with a `scope` come last. */
 export const operations = [
@@ -59,6 +60,7 @@ export const operations = [
   ...queueOperations,
   ...placementOperations,
   ...retentionOperations,
+  ...fenceTimeoutOperations,
   ...triggerOperations,
   ...repositoryOperations,
   ...backfillOperations,

@@ -122,6 +122,9 @@ const progressItem = struct({
   awaitedService: added(5, name),
 });
 
+/** The length of the lease that a reply grants. It is absent if the profile's applies. */
+const fenceMs = added(7, count);
+
 export const workMessage = union({
   sessionOpen: struct({
     id: count,
@@ -149,6 +152,7 @@ export const workMessage = union({
      */
     level: added(1, count, 0),
     version: added(1, name, ''),
+    fenceMs,
   }),
   keepalive: struct({
     cell,
@@ -252,6 +256,7 @@ export const workMessage = union({
     idle: added(5, flag),
     /** The oldest problems of triggers, if any. Only nodes without a log receive it. */
     triggerProblems: added(6, list(listedProblem, TRIGGER_PROBLEMS_LISTED_MAX)),
+    fenceMs,
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for
@@ -401,6 +406,20 @@ export const workMessage = union({
     id: count,
     found: list(struct({ name, version: name }), WANTED_TOOLS_MAX),
     missing: values(name, WANTED_TOOLS_MAX),
+  }),
+  /** Asks a member for its terms, to extend a lease during an election. From level 7 on. */
+  pollVoter: struct({ id: count, cell }),
+  /** See `VoterReport` in `core/raft/leader-poll.ts`. */
+  voterReport: struct({
+    id: count,
+    cell,
+    member,
+    term: count,
+    lastIndex: count,
+    lastTerm: count,
+    ledTerm: count,
+    voters: values(member, ADDRESSES_MAX),
+    outgoing: values(member, ADDRESSES_MAX),
   }),
 });
 

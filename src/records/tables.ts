@@ -42,6 +42,7 @@ import {
 } from './automation/trigger.ts';
 import { uploadValue } from './upload.ts';
 import { keptRunValue, RETENTION_KEY, retentionOverride, retentionSettings } from './retention.ts';
+import { FENCE_GRANTS_MAX, FENCE_TIMEOUT_KEY, fenceTime } from './fence-timeout.ts';
 
 export interface TableDefinition {
   /**
@@ -415,6 +416,25 @@ export const tables = {
     key: 'digest of a trigger id and a URL, and a row number',
     value: knownRefs,
     keysMax: REF_ROWS * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  fenceTimeout: {
+    kind: 'object',
+    key: `the word "${FENCE_TIMEOUT_KEY}"`,
+    value: fenceTime,
+    keysMax: 1,
+    isSetting: true,
+    since: 7,
+    isPrivate: true,
+  },
+  /** Only the leader writes these rows (`runtime/fencing/fence-grants.ts`). */
+  fenceGrants: {
+    kind: 'object',
+    key: 'cell id',
+    value: fenceTime,
+    keysMax: FENCE_GRANTS_MAX,
+    isSetting: true,
+    since: 7,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -25,6 +25,7 @@ import type { ProgressBoard } from './progress/board.ts';
 import type { ToolSearches } from './worker/tool-searches.ts';
 import type { Worker } from './worker/worker.ts';
 import type { Elastic } from '../features/elastic/runtime/elastic.ts';
+import { answerPoll } from './fencing/voter-poll.ts';
 
 export interface InboxParts {
   readonly blobs: Blobs;
@@ -157,6 +158,8 @@ export class Inbox {
         if (inner !== undefined) this.work(from, inner);
         return;
       }
+      case 'pollVoter':
+        return answerPoll(this.#context, parts.host, from, message);
       case 'pinReply':
         parts.pins.receive(from, message);
         return;
@@ -167,6 +170,7 @@ export class Inbox {
       case 'stop':
       case 'recall':
       case 'resultsReply':
+      case 'voterReport':
         parts.worker.receive(from, message);
         return;
       case 'forward':

@@ -16,6 +16,7 @@ import { submissionsApi } from './resources/submissions.ts';
 import { tablesApi } from './resources/tables.ts';
 import { BackfillApi } from '../features/triggers/runtime/backfill-api.ts';
 import { RuntimeTriggerApi } from '../features/triggers/runtime/trigger-api.ts';
+import { fenceTimeoutApi } from './resources/fence-timeout.ts';
 
 function resources(runtime: NodeRuntime) {
   const client = new ClusterClient(runtime);
@@ -31,6 +32,7 @@ function resources(runtime: NodeRuntime) {
     ...tablesApi(client, runtime),
     ...nodesApi(client, runtime),
     ...clusterApi(client, runtime),
+    ...fenceTimeoutApi(client, runtime),
     triggers,
     secrets: secretsApi(client, runtime),
     backfills: new BackfillApi(runtime, client, triggers),

@@ -4,6 +4,7 @@
  * the simulator.
  */
 import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
+import { nodeOfMember } from '../core/lib/ids.ts';
 import type { CellEvent, Json, RunSpec, Reply } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
@@ -77,6 +78,7 @@ import { PackStore } from './packs/pack-store.ts';
 import { CutOff } from './cluster/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
 import type { ShareMessage } from '../protocol/blob-codec.ts';
+import { soleVoterMs } from './fencing/sole-voter.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -315,6 +317,7 @@ export class NodeRuntime {
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
+      configured: () => this.worker.lease.review(),
       founded: (cell) => finder.setCell(cell),
       tookOver: (cell, before) => finder.tookOver(cell, before),
       knownNode: (node) => this.discovery.node(node),
@@ -366,11 +369,23 @@ export class NodeRuntime {
           this.#elastic.idle.answered(answer.sleep);
       },
       member: () => this.host.memberToOffer,
+      members: () => this.#members(),
+      soleVoterMs: () => soleVoterMs(this.context, this.replica),
       checkSuspended: () => this.#suspend.check(),
       hasRoom: () => !this.#room.short && this.#elastic.isOpen,
       elastic: () => this.#elastic.report(),
       refused: (code) => finder.refused(code),
     });
+  }
+
+  /** Returns the voters and standbys, both from this node's log and from the leader's last reply. */
+  #members(): NodeId[] {
+    const { voters = [], outgoing = [], standbys = [] } = this.replica?.config ?? {};
+    return [
+      ...[...voters, ...outgoing, ...standbys].map(nodeOfMember),
+      ...this.leaderReport.voters(this.cell),
+      ...this.leaderReport.standbys(this.cell),
+    ];
   }
 
   #newReads(floor: ReadFloor): Reads {
@@ -762,6 +777,7 @@ export class NodeRuntime {
     const { replica } = this;
     if (replica === undefined) return;
     this.#idle.wake();
+    this.worker.lease.review();
     const news = events.length > 0 ? events : memberEvents(replica, index);
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
@@ -813,7 +829,7 @@ export class NodeRuntime {
     this.host.resign();
     if (this.#elastic.idle.isResting) this.#finder.wokeUp();
     this.#elastic.suspended();
-    this.worker.suspended();
+    this.worker.suspended(sleptMs);
   }
 
   #nameOf(node: NodeId | ''): string {

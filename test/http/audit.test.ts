@@ -129,6 +129,9 @@ test('every audited route commits its entry together with its write [full]', asy
     await check(`POST /api/distributed/queue/${verb}`, `queue.${verb}`);
   }
   await check('PUT /api/v1/queue/placement', 'queue.placement.put', { policy: 'packed' });
+  await check('PUT /api/v1/cluster/fence-timeout', 'cluster.fence-timeout.put', {
+    timeoutMs: 30_000,
+  });
   await check('PUT /api/v1/retention', 'retention.put', { keepLast: 5 });
   const row = '/api/v1/tables/{table=pauses}/{key=queue}';
   await check(`PUT ${row}`, 'tables.put pauses/queue', { value: { reason: '' } });

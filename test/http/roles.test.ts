@@ -28,7 +28,7 @@ const granted = {
     GET ~/workers ~/workers/{worker}
     GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
     GET /api/distributed/health /api/distributed/execute/{run}
-    GET ~/retention ~/retention/kept
+    GET ~/retention ~/retention/kept ~/cluster/fence-timeout
     GET ~/session
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   worker: `

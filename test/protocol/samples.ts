@@ -657,6 +657,19 @@ export const workMessages: WorkMessage[] = [
   { type: 'rosterReply', id: 3, beacons: [{ beacon: Uint8Array.of(1, 2), ageMs: 40 }], next: '' },
   { type: 'findTools', id: 4, tools: [{ name: 'php', withVersion: true }] },
   { type: 'foundTools', id: 4, found: [{ name: 'php', version: '8.3' }], missing: ['ruby'] },
+  { type: 'pollVoter', id: 5, cell },
+  {
+    type: 'voterReport',
+    id: 5,
+    cell,
+    member,
+    term: 4,
+    lastIndex: 90,
+    lastTerm: 3,
+    ledTerm: 2,
+    voters: [member],
+    outgoing: [],
+  },
   {
     type: 'pinReply',
     id: 7,
@@ -744,6 +757,7 @@ export const workMessages: WorkMessage[] = [
       },
     ],
     triggerProblems: [{ trigger: 'scans', code: 'overdue', message: 'late', since: 9 }],
+    fenceMs: 30_000,
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

@@ -33,6 +33,7 @@ class Fixture {
       applied: () => undefined,
       replaced: () => undefined,
       role: () => undefined,
+      configured: () => undefined,
       founded: () => undefined,
       tookOver: () => undefined,
       knownNode: () => undefined,

@@ -1,7 +1,11 @@
-/** `skein cluster recover`: recovers from a permanent loss of quorum. */
+/** `skein cluster recover|fence-timeout`: decides what happens when nodes are unreachable. */
 import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 import { defineCommand } from '../command.ts';
 import { writeOptions } from '../options.ts';
+import type { FenceTimeoutJson } from '../../http/routes/fence-timeout.ts';
+import { formatDuration } from '../../core/text/duration.ts';
+import { parseDuration } from '../../pipeline/text/units.ts';
+import { usageError } from '../../errors.ts';
 
 const VOUCHED = `The unreachable nodes are confirmed to be off. All runs and schedules continue in a few seconds. Nodes that return will rejoin automatically.\n${VOUCH_WARNING}`;
 const RECOVERED = [
@@ -34,8 +38,55 @@ const recover = defineCommand({
   },
 });
 
+const fenceTimeout = defineCommand({
+  usage: 'fence-timeout [duration]',
+  summary: 'Show or set how long a node that has lost contact keeps its exclusive modules',
+  details: [
+    'A node that cannot reach the cluster kills its modules that are `effectful` or have a `mutex` or `limit`, so that another node can run them. Lengthen this time if slow disks or swapping stall your nodes. In return, such modules of a failed node start elsewhere only after 1.25 times the timeout. Other modules are not delayed.',
+    'The setting applies to the whole cluster, and to modules that are already running. A longer one takes effect once no node is offline.',
+  ],
+  arguments: { duration: 'From the default of the profile, usually `4s`, to `5m`; or `default`' },
+  examples: [
+    ['Show the timeout', 'skein cluster fence-timeout'],
+    ['Tolerate stalls of up to 30 seconds', 'skein cluster fence-timeout 30s'],
+  ],
+  options: writeOptions,
+  async run({ client, write, print }, given) {
+    const answer =
+      given === undefined
+        ? await client.call('GET /api/v1/cluster/fence-timeout')
+        : await write('PUT /api/v1/cluster/fence-timeout', { body: { timeoutMs: msOf(given) } });
+    print(answer, `${answer.timeoutMs / 1000}s`, describeFenceTimeout(answer));
+  },
+});
+
+function msOf(duration: string): number {
+  if (duration === 'default') return 0;
+  const ms = parseDuration(duration) ?? 0;
+  if (ms > 0) return Math.ceil(ms);
+  throw usageError(
+    `${JSON.stringify(duration)} is not a fence timeout`,
+    'Give a duration such as 30s, or the word default.',
+  );
+}
+
+function describeFenceTimeout({
+  timeoutMs,
+  activeMs,
+  defaultMs,
+  waitsFor,
+}: FenceTimeoutJson): string {
+  const timeout = `The fence timeout is ${formatDuration(timeoutMs)}${timeoutMs === defaultMs ? ', the default' : ''}.`;
+  if (waitsFor.length === 0) return timeout;
+  return [
+    timeout,
+    `It stays at ${formatDuration(activeMs)} while these nodes are offline, because they would not wait for it: ${waitsFor.join(', ')}`,
+    'Start them, or remove those that will not return: skein node remove NAME',
+  ].join('\n');
+}
+
 export const clusterCommand = defineCommand({
   usage: 'cluster',
-  summary: 'Recover from a permanent loss of quorum',
-  subcommands: [recover],
+  summary: 'Recover from a loss of quorum, and set the fence timeout',
+  subcommands: [recover, fenceTimeout],
 });

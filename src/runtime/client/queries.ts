@@ -52,6 +52,8 @@ import { historyQueries } from '../../features/history/runtime/queries.ts';
 import { notificationQueries } from '../../features/notifications/runtime/queries.ts';
 import { repositoryQueries } from '../../features/repositories/runtime/queries.ts';
 import { triggerQueries } from '../../features/triggers/runtime/queries.ts';
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
+import { grantedFenceMs, wantedFenceMs } from '../../core/cell/tables/fence-timeout.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -67,6 +69,15 @@ const queries = {
     live: runs.size - finished.size,
     finished: finished.size,
   })),
+  fenceTimeout: query(
+    nothing,
+    (state) => ({
+      wantedMs: wantedFenceMs(state),
+      grantedMs: grantedFenceMs(state),
+      offline: offlineNodes(state).map(({ name }) => name),
+    }),
+    { since: 'fenceTimeout' },
+  ),
   queue: query(nothing, (state, _, { context }) => queueView(state, context().now ?? 0)),
   explainQueue: query(nothing, (state, _, { context, slice }) =>
     queueExplanation(state, new Explainer(state, context()), slice),

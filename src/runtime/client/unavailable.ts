@@ -16,6 +16,7 @@ const subjects = {
   repositories: 'triggers that follow a repository',
   backfills: 'backfills',
   placement: 'placement policies',
+  fenceTimeout: 'fence timeouts',
   retention: 'retention settings and kept runs',
 } satisfies Partial<Record<Feature, string>>;
 

@@ -293,6 +293,7 @@ export class CellFinder {
 
   /** Switches to the new cell that continues the log of `before` after a takeover. */
   tookOver(cell: CellId, before: CellId): void {
+    this.#parts().worker.endLease();
     // Keep the worker's executions only if the new cell continues the current log. After restoring
     // the previous log, their run numbers would refer to a different cell.
     if (before === this.#cell) this.#parts().worker.renamed(cell);
@@ -444,8 +445,13 @@ export class CellFinder {
 
   /** Takes over, waits or switches cells if the leader has been silent for too long. */
   #checkLeader(cell: CellId, now: number): void {
-    const { host, cutOff } = this.#parts();
+    const { host, worker, cutOff } = this.#parts();
     if (host.busy && cutOff.isWaiting) return;
+    // Leaving the cell would kill the exclusive modules before the fence timeout has passed.
+    if (worker.holdsLease && !cutOff.isWaiting) {
+      this.#otherSeenSince = undefined;
+      return;
+    }
     const takeover = this.#dueTakeover(cell, now);
     if (takeover !== undefined) return cutOff.consider(takeover);
     cutOff.end();
@@ -591,7 +597,9 @@ export class CellFinder {
     const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));
     if (2 * lost.length < voters.length || !supports(replica.levelInLog, 'merges'))
       return undefined;
-    const inMs = Math.max(0, timing.stalledMs - this.#silentMs(this.#context.now()));
+    const { holdsLease, lease } = this.#parts().worker;
+    const leaseMs = holdsLease ? lease.remainingMs : 0;
+    const inMs = Math.max(leaseMs, timing.stalledMs - this.#silentMs(this.#context.now()));
     return { inMs, yields: this.#wouldYield() };
   }
 

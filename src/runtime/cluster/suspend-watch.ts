@@ -1,6 +1,6 @@
 /**
  * Detects that this process did not run for a while. There are three cases:
- * - The machine slept. The monotonic clock stood still, so leases measured by it are invalid.
+ * - The machine slept. The monotonic clock stood still, so leases measured by it are too long.
  * - The process was stopped, blocked or starved of CPU. The clock kept running, so deadlines hold.
  *   Only a leader must react, because its followers' unread responses would look like silence.
  * - The wall clock was set, manually or by NTP. Nothing is interrupted.
@@ -24,7 +24,7 @@ const SLEEP_MS_MIN = 1000;
 const STEP_MS_MIN = 1000;
 
 export interface SuspendHooks {
-  /** Called when the machine has slept, which invalidates all leases. */
+  /** Called when the machine has slept, which leases must count. */
   suspended(sleptMs: number): void;
   /** Called when the wall clock has been set. */
   clockSet(byMs: number): void;
@@ -89,7 +89,7 @@ export class SuspendWatch {
       this.#context.note(
         'warn',
         'suspended',
-        `this node was suspended for ${Math.round(sleptMs)} ms; its leases have expired, and it steps down if it was the leader`,
+        `this node was suspended for ${Math.round(sleptMs)} ms; it steps down if it was the leader`,
         { sleptMs },
       );
       this.#hooks.suspended(sleptMs);

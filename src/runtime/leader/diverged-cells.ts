@@ -1,7 +1,7 @@
 /**
  * Decides when to stop waiting for a diverged cell, which may be running the same modules as this
  * cell (`core/cell/rules/diverged-cells.ts`). Once a diverged cell can no longer elect a leader,
- * its executions last at most one more session TTL. That time is counted from when this leader
+ * its executions last at most until their leases end. That time is counted from when this leader
  * noticed.
  */
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
@@ -11,6 +11,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Duty, Holds } from './duties/duty.ts';
+import { fenceWaitMs } from '../fencing/fence-grants.ts';
 
 /** The interval between runs of the fence command for the same node. */
 const FENCE_AGAIN_MS = 60_000;
@@ -48,7 +49,7 @@ export class DivergedCells implements Duty {
   #end({ cell }: DivergedCell, now: number): void {
     const since = this.#silentSince.get(cell) ?? now;
     this.#silentSince.set(cell, since);
-    const mayLive = now - since < this.#context.timing.sessionTtlMs;
+    const mayLive = now - since < fenceWaitMs(this.#context, this.#replica.state);
     if (mayLive && !mutant(this.#context.init, 'rival-gone-early')) return;
     this.#silentSince.set(cell, now);
     const write = this.#context.newWriteId();

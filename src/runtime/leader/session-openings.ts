@@ -33,6 +33,8 @@ export interface SessionOpeningsInit {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   hint(): LeaderHint;
+  /** Returns the length of the lease that a reply grants, unless that is the profile's. */
+  lease(): { readonly fenceMs?: number };
   /** Whether this session's expiry is being committed. */
   givenUp(session: SoftSession): boolean;
   /** Records that the node is alive, and its addresses. */
@@ -152,6 +154,7 @@ export class SessionOpenings {
       hint: this.#init.hint(),
       level: replica.state.level,
       version: context.init.version,
+      ...this.#init.lease(),
     });
   }
 }

@@ -48,6 +48,7 @@ import type { Recovered } from '../storage/recover.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import { withLookups } from '../../core/cell/lookups/lookups.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
+import type { VoterReport } from '../../core/raft/leader-poll.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -55,6 +56,8 @@ export interface ReplicaHooks {
   /** Called when the state was replaced by a leader's snapshot. */
   replaced(state: CellState): void;
   role(role: Role, term: Term, leader: MemberId | ''): void;
+  /** Called when the log has got a new configuration, which is in effect at once. */
+  configured(): void;
   redial(peer: MemberId): void;
   sendSnapshot(to: MemberId): void;
   alarm(member: MemberId, reason: string): void;
@@ -109,6 +112,8 @@ export class Replica {
   #lastRole: Role = 'follower';
   /** The last term in which this process was the leader. */
   #ledTerm: Term | undefined;
+  /** The highest term on this member's disk. */
+  #syncedTerm: Term;
   /** The last entry of the log at startup. */
   readonly #foundAt: { readonly index: LogIndex; readonly term: Term };
   #caughtUp = false;
@@ -139,6 +144,7 @@ export class Replica {
       ...(storage?.tailEntriesMax === undefined ? {} : { tailEntriesMax: storage.tailEntriesMax }),
       ...(mutants === undefined ? {} : { mutants }),
     });
+    this.#syncedTerm = recovered.hard.term;
     const { lastIndex } = this.raft;
     this.#foundAt = { index: lastIndex, term: this.raft.termAt(lastIndex) ?? 0 };
     this.#applier = new Applier(
@@ -221,13 +227,42 @@ export class Replica {
    * that restarts without a quorum applies no entries.
    */
   get levelInLog(): number {
+    const command = this.#lastUnapplied('level');
+    return command?.type === 'level' ? command.level : this.state.level;
+  }
+
+  #lastUnapplied(type: Command['type']): Command | undefined {
     for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
-      const command =
-        kind === 'command' && commandType(data) === 'level' ? decodeCommand(data) : undefined;
-      if (command?.type === 'level') return command.level;
+      if (kind === 'command' && commandType(data) === type) return decodeCommand(data);
     }
-    return this.state.level;
+    return undefined;
+  }
+
+  /** Whether no other member can become the leader, or take part in a commit. */
+  get hasOnlyVote(): boolean {
+    const { voters, outgoing } = this.config;
+    return voters.length === 1 && voters[0] === this.self && outgoing.length === 0;
+  }
+
+  /**
+   * Reports what this member has synced. It returns undefined if the cell may have closed, because
+   * its leases must then end.
+   */
+  voterReport(): VoterReport | undefined {
+    const mayBeClosed = this.state.closedFor !== '' || this.#lastUnapplied('close') !== undefined;
+    if (!this.#ready || mayBeClosed) return undefined;
+    const lastIndex = Math.max(this.raft.persistedIndex, this.raft.snapshot.index);
+    const { voters, outgoing } = this.raft.configAt(lastIndex);
+    return {
+      member: this.self,
+      term: this.#syncedTerm,
+      lastIndex,
+      lastTerm: this.raft.termAt(lastIndex) ?? 0,
+      ledTerm: this.#ledTerm ?? 0,
+      voters,
+      outgoing,
+    };
   }
 
   /**
@@ -532,8 +567,10 @@ export class Replica {
   #persist(effect: Extract<RaftEffect, { type: 'persist' }>): void {
     if (effect.snapshot !== undefined) this.#adopt(effect.snapshot);
     if (effect.truncateAfter !== undefined) this.#proposals.failAfter(effect.truncateAfter);
+    if (effect.entries.some(({ kind }) => kind === 'config')) this.#hooks.configured();
     const done = (): void => {
       if (this.#stopped) return;
+      this.#syncedTerm = Math.max(this.#syncedTerm, effect.hard?.term ?? 0);
       for (const { to, message } of effect.messages) this.#hooks.send(to, message);
       this.#step({ type: 'persisted', now: this.#context.now(), sequence: effect.sequence });
     };

@@ -21,7 +21,7 @@ import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { InputGate } from './input-gate.ts';
-import type { WorkerLease } from './lease.ts';
+import type { WorkerLease } from '../fencing/lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
@@ -85,6 +85,7 @@ export interface ExecutionsInit {
   readonly hooks: ExecutionsHooks;
   readonly results: Deliveries;
   readonly lease: WorkerLease;
+  readonly startedExclusive: () => void;
   readonly sessionId: () => SessionId;
   /**
    * Asks the leader to requeue these claims or, with `needSpec`, to send their runs'
@@ -160,6 +161,10 @@ export class Executions {
   get idle(): boolean {
     const hasClaims = this.#running.size + this.#waitingForSpec.size > 0;
     return !hasClaims && this.queue.isEmpty && this.#init.results.empty;
+  }
+
+  get runsExclusive(): boolean {
+    return [...this.#running.values(), ...this.#foreign.values()].some((one) => one.exclusive);
   }
 
   /** Returns the GPUs in use, including those of executions that are being stopped. */
@@ -473,6 +478,7 @@ export class Executions {
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);
+    if (exclusive) this.#init.startedExclusive();
     this.#carried.note(item.run, runId, () => this.claims());
     this.#init.context.init.probe?.started?.(
       this.#init.context.self,

@@ -15,9 +15,11 @@ import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
 import { ReceivedNeeds } from './received-needs.ts';
-import { WorkerLease } from './lease.ts';
+import { WorkerLease, type LeaseHooks } from '../fencing/lease.ts';
+import { VoterPoll, type VoterPollHooks } from '../fencing/voter-poll.ts';
 import { ToolWatch } from './tool-watch.ts';
 import type { ElasticReport } from '../../records/automation/elastic.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 
 /** The maximum number of its own addresses that a node reports to the leader. */
 const ADDRESSES_MAX = 16;
@@ -38,7 +40,11 @@ type Session =
   | { readonly state: 'open'; readonly id: SessionId };
 
 export interface WorkerHooks
-  extends Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>, ExecutionsHooks {
+  extends
+    Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>,
+    ExecutionsHooks,
+    LeaseHooks,
+    Pick<VoterPollHooks, 'members'> {
   readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
@@ -53,11 +59,6 @@ export interface WorkerHooks
    * not decided yet.
    */
   member(): MemberId | '' | undefined;
-  /**
-   * Checks whether the process has just resumed from a suspension, and if so, calls
-   * `Worker.suspended`.
-   */
-  checkSuspended(): void;
   /**
    * Translates the claims from this node's previous cell to the current cell's run numbers. `done`
    * receives the claims that may continue.
@@ -76,7 +77,8 @@ const GREET_AGAIN_MS = 10;
 export class Worker {
   readonly #context: NodeContext;
   readonly #hooks: WorkerHooks;
-  readonly #word: WorkerLease;
+  readonly lease: WorkerLease;
+  readonly #poll: VoterPoll;
   readonly results: Deliveries;
   readonly #needs = new ReceivedNeeds();
   readonly #executions: Executions;
@@ -104,7 +106,13 @@ export class Worker {
   constructor(context: NodeContext, hooks: WorkerHooks) {
     this.#context = context;
     this.#hooks = hooks;
-    this.#word = new WorkerLease(context, () => hooks.checkSuspended());
+    this.lease = new WorkerLease(context, hooks);
+    this.#poll = new VoterPoll(context, this.lease, {
+      cell: () => this.#cell,
+      members: () => hooks.members(),
+      runsExclusive: () => this.#executions.runsExclusive,
+      checkSuspended: () => hooks.checkSuspended(),
+    });
     this.#requestId = context.firstId();
     this.#tools = new ToolWatch(context, () => this.capabilitiesChanged());
     const send: DeliveriesHooks['send'] = (message) => {
@@ -123,7 +131,8 @@ export class Worker {
       context,
       hooks,
       results: this.results,
-      lease: this.#word,
+      lease: this.lease,
+      startedExclusive: () => this.#poll.watch(),
       sessionId: () => this.sessionId,
       decline: (claims, needSpec) => this.#decline(claims, needSpec),
       reportStarts: (starts) => {
@@ -164,6 +173,12 @@ export class Worker {
     return this.#executions.idle;
   }
 
+  /** Whether this node runs exclusive modules for which its cell is still waiting. */
+  get holdsLease(): boolean {
+    const isIgnored = mutant(this.#context.init, 'lease-outlives-cell');
+    return this.lease.isValid && this.#executions.runsExclusive && !isIgnored;
+  }
+
   get claimsReceived(): number {
     return this.#executions.claimsReceived;
   }
@@ -186,6 +201,16 @@ export class Worker {
     this.#load = load;
   }
 
+  /**
+   * Kills the exclusive modules, because this node leaves a cell that may still be alive. That cell
+   * will start them again, and does not see the renewals of another one.
+   */
+  endLease(): void {
+    if (!this.holdsLease) return;
+    this.lease.end();
+    this.#executions.fence();
+  }
+
   /** Switches to the cell's new ID after a takeover. Running executions continue. */
   renamed(cell: CellId): void {
     this.#executions.forgetSpecs();
@@ -203,6 +228,7 @@ export class Worker {
       this.#forgetCell();
       this.#cell = cell;
     }
+    this.lease.review();
     const changed = leader !== this.#leader;
     this.#leader = leader;
     if (cell === '' || leader === '') return;
@@ -271,15 +297,13 @@ export class Worker {
     this.#keepalive();
   }
 
-  /**
-   * Handles a suspension of this process: the monotonic clock stood still, or the event loop was
-   * blocked. The lease is dropped and exclusive modules are killed.
-   */
-  suspended(): void {
-    this.#executions.fence();
-    // Ignore replies to keepalives sent before the suspension, because the claims may have been
+  /** Handles a suspend of the host. It kills the exclusive modules if their lease has ended. */
+  suspended(sleptMs: number): void {
+    this.lease.slept(sleptMs);
+    if (!this.lease.isValid) this.#executions.fence();
+    // Ignore replies to requests sent before the suspend, because the claims may have been
     // reassigned since. Start nothing until a new session is open.
-    this.#word.expire();
+    this.#poll.clear();
     this.#sent.clear();
     if (!this.#executions.stopping) this.#session = { state: 'none' };
     this.#keepalive();
@@ -293,6 +317,8 @@ export class Worker {
       case 'keepaliveReply':
         this.#keepaliveReply(from, message);
         return;
+      case 'voterReport':
+        return this.#poll.receive(from, message);
       case 'runSpec':
         if (message.cell === this.#cell) this.#executions.specCame(message);
         return;
@@ -468,7 +494,7 @@ export class Worker {
       { session: message.session },
     );
     this.#session = { state: 'open', id: message.session };
-    this.#acked(since);
+    this.#acked(since, message.fenceMs);
     this.#keepalive();
     this.results.resend();
   }
@@ -506,7 +532,7 @@ export class Worker {
       this.#open();
       return;
     }
-    this.#acked(sent.at);
+    this.#acked(sent.at, message.fenceMs);
     this.#executions.stopAll(message.stop, false);
     this.#compareClocks(message);
     this.#tools.want(message.tools);
@@ -528,8 +554,10 @@ export class Worker {
     else troubles.clear('clock-differs');
   }
 
-  #acked(sentAt: number): void {
-    if (this.#word.renew(sentAt)) this.#hooks.inputs.fenced();
+  #acked(sentAt: number, fenceMs: number | undefined): void {
+    const hadEnded = !this.lease.isValid;
+    this.lease.renew(this.#cell as CellId, sentAt, fenceMs);
+    if (hadEnded) this.#hooks.inputs.fenced();
   }
 
   #forgetCell(): void {

@@ -129,6 +129,24 @@ test('`exec`, `runs rm` and `secret rm` are idempotent for the same request key 
   assert.deepEqual(await skein('secret list -o name'), ['A']);
 });
 
+test('`cluster fence-timeout` sets and resets the timeout, and names its range [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const timeout = async (...words: string[]): Promise<string> => {
+    const { stdout, stderr } = await bed.run(['cluster', 'fence-timeout', ...words], {
+      now: Date.now,
+    });
+    return stdout + stderr;
+  };
+  const initial = await timeout();
+  assert.match(initial, /^The fence timeout is [\d.]+ s, the default\.\n$/);
+  for (const refused of ['1s', '6m']) assert.match(await timeout(refused), /between .* and 5 min/);
+  assert.match(await timeout('soon'), /"soon" is not a fence timeout.*such as 30s/s);
+  assert.equal(await timeout('30s', '--request-key', 'a'), 'The fence timeout is 30 s.\n');
+  assert.equal(await timeout('default'), initial);
+  assert.equal(await timeout('30s', '--request-key', 'a'), initial);
+});
+
 test('`queue placement` sets the placement policy, and ignores a repeated request key [full]', async (t) => {
   const bed = new TestBed(t);
   await startNode(t, bed.env);

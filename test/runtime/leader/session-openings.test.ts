@@ -41,6 +41,7 @@ class Fixture {
       replica: replica as unknown as Replica,
       sessions: this.sessions,
       hint: () => ({ cell: cellName, node: '', addresses: [] }),
+      lease: () => ({}),
       givenUp: () => this.givenUp,
       heard: () => undefined,
     });

@@ -24,6 +24,7 @@ export function hostOf(context: NodeContext): CellHost {
     applied: () => undefined,
     replaced: () => undefined,
     role: () => undefined,
+    configured: () => undefined,
     founded: () => undefined,
     tookOver: () => undefined,
     knownNode: () => undefined,

@@ -136,6 +136,8 @@ class Fixture {
       hinted: () => undefined,
       answered: () => undefined,
       member: () => '',
+      members: () => [],
+      soleVoterMs: () => 0,
       checkSuspended: () => undefined,
       hasRoom: () => this.hasRoom,
       place: (_claims, done) => done([]),
@@ -360,14 +362,14 @@ test('a node that runs out of resources requeues the module without counting an 
   assert.notEqual(fixture.take('keepalive').at(-1)?.slots, 0);
 });
 
-test('after a system suspend, a worker kills its effectful modules and requests its session again', () => {
+test('after a suspend that outlasts its lease, a worker kills its effectful modules and requests its session again', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
   fixture.assign(2, 1);
   fixture.fake.pass(1000);
   const [keepalive] = fixture.take('keepalive').slice(-1);
-  fixture.fake.process.run(() => fixture.worker.suspended());
+  fixture.fake.process.run(() => fixture.worker.suspended(10_000));
   assert.deepEqual(fixture.executor.cancelled, ['2 now MODULE_FENCED']);
   fixture.receive({
     type: 'keepaliveReply',

@@ -38,6 +38,7 @@ import {
 } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
 import { mergeTokens } from '../tokens/merge.ts';
+import { FENCE_TIMEOUT_KEY } from '../../../records/fence-timeout.ts';
 
 export const rowRules = { put, delete: remove, limitSecret };
 
@@ -232,6 +233,7 @@ function isValidKey(name: TableName, key: string): boolean {
   if (name === 'pauses') return key === PAUSE_KEY;
   if (name === 'placement') return key === PLACEMENT_KEY;
   if (name === 'retention') return key === RETENTION_KEY;
+  if (name === 'fenceTimeout') return key === FENCE_TIMEOUT_KEY;
   return key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
 }
 

@@ -108,7 +108,8 @@
  *    - Triggers may follow a `repository`: the tables `repositories` and `repositoryRefs`, the
  *      commands `revisions` and `build`, and the query `knownRef`. An occasion has a `build`.
  * 7: Version 0.4.0.
- *    - The table `fencing` holds the time after which a node kills its exclusive modules.
+ *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
+ *      replies that renew a lease. Voters answer the message `pollVoter`.
  */
 export const LEVEL = 7;
 
@@ -271,6 +272,10 @@ export const featureLevels = {
   limitedSecrets: 6,
   /** A trigger can follow a repository. */
   repositories: 6,
+  /** The cluster has a fence timeout. */
+  fenceTimeout: 7,
+  /** The message `pollVoter`. */
+  voterPolls: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

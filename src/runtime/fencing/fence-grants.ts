@@ -1,0 +1,107 @@
+/**
+ * Puts the cluster's fence timeout into effect on the leader. A longer one is granted once every
+ * node that could take over knows it. After a shorter one, the earlier leases are still waited out.
+ */
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import {
+  fenceGrants,
+  grantedFenceMs,
+  longestFenceMs,
+  wantedFenceMs,
+} from '../../core/cell/tables/fence-timeout.ts';
+import { encodeValue } from '../../core/cell/tables/values.ts';
+import type { LogIndex } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { NodeContext } from '../context.ts';
+import type { Duty, Holds } from '../leader/duties/duty.ts';
+import type { Leadership } from '../leader/duties/leadership.ts';
+
+/** The ratio of a session's time to its lease's, which all profiles have. It covers clock drift. */
+const WAIT_PER_LEASE = 1.25;
+
+/** Returns the time after its last contact by which a node has killed its exclusive modules. */
+export function fenceWaitMs({ init, timing }: NodeContext, state: CellState): number {
+  const longestMs = mutant(init, 'fence-timeout-not-awaited') ? 0 : longestFenceMs(state);
+  return Math.max(timing.sessionTtlMs, WAIT_PER_LEASE * longestMs);
+}
+
+/** The setting and the grants, and when this leader first saw them together. */
+interface Seen {
+  readonly text: string;
+  readonly index: LogIndex;
+  readonly at: number;
+}
+
+export class FenceGrants implements Duty {
+  readonly holds: Holds = { merge: 'A write would make the merge send the tables again.' };
+  readonly #leadership: Leadership;
+  #seen: Seen | undefined;
+  /** The grant that is being written. */
+  #pendingMs: number | undefined;
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+  }
+
+  /** The field that gives a reply the length of its lease, unless that is the profile's. */
+  get field(): { readonly fenceMs?: number } {
+    const fenceMs = Math.min(grantedFenceMs(this.#leadership.state()), this.#pendingMs ?? Infinity);
+    return fenceMs === 0 ? {} : { fenceMs };
+  }
+
+  held(): void {
+    this.#seen = undefined;
+  }
+
+  tick(now: number): void {
+    const { context, replica } = this.#leadership;
+    const { state } = replica;
+    if (this.#pendingMs !== undefined || longestFenceMs(state) === 0) return;
+    const wantedMs = wantedFenceMs(state);
+    const grants = fenceGrants(state);
+    const seen = this.#see(now);
+    const ownMs = grants.get(state.cellId) ?? 0;
+    if (ownMs < wantedMs) {
+      const isKnown = wantedMs <= Math.max(0, ...grants.values()) || this.#allHave(seen.index);
+      if (isKnown) this.#write(state.cellId, wantedMs);
+      return;
+    }
+    // A diverged cell may still be granting the leases of its row.
+    const hasEnded =
+      now - seen.at >= fenceWaitMs(context, state) && state.lineage.divergedCells.size === 0;
+    if (!hasEnded && !mutant(context.init, 'fence-grant-forgotten')) return;
+    const other = [...grants.keys()].find((cell) => cell !== state.cellId);
+    if (ownMs > wantedMs) this.#write(state.cellId, wantedMs);
+    else if (other !== undefined) this.#write(other, 0);
+  }
+
+  #see(now: number): Seen {
+    const { state, appliedIndex } = this.#leadership.replica;
+    // The IDs of rows change with each write, even if it restores an earlier value.
+    const { fenceTimeout, fenceGrants: grants } = state.tables;
+    const rows = [...fenceTimeout.rows.values(), ...grants.rows.values()].flat();
+    const text = [state.lineage.divergedCells.size, ...rows.map(({ id }) => id)].join();
+    if (this.#seen?.text !== text) this.#seen = { text, index: appliedIndex, at: now };
+    return this.#seen;
+  }
+
+  /** Whether all nodes that could take over have stored the log up to `index`. */
+  #allHave(index: LogIndex): boolean {
+    const { raft, state } = this.#leadership.replica;
+    const isStored = raft.progress().every(({ matchIndex }) => matchIndex >= index);
+    return isStored && offlineNodes(state).length === 0;
+  }
+
+  #write(cell: string, ms: number): void {
+    const { context, propose, state } = this.#leadership;
+    const row = { table: 'fenceGrants', key: cell, row: '', write: context.newWriteId() };
+    this.#pendingMs = cell === state().cellId ? ms : Infinity;
+    propose(
+      ms === 0
+        ? { type: 'delete', ...row }
+        : { type: 'put', ...row, value: encodeValue('fenceGrants', { ms }) },
+      () => (this.#pendingMs = undefined),
+    );
+  }
+}

@@ -1,0 +1,19 @@
+/**
+ * How much longer a cell's only voter keeps its exclusive modules during a stall. No other node can
+ * become the leader of its cell, and it never expires its own session.
+ */
+import { mutant } from '../../core/lib/mutants.ts';
+import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
+import type { Replica } from '../member/replica.ts';
+
+/** Returns the time to add to this node's lease: 0 if it does not have the only vote. */
+export function soleVoterMs({ init, timing }: NodeContext, replica: Replica | undefined): number {
+  if (replica?.hasOnlyVote !== true || mutant(init, 'sole-voter-fences')) return 0;
+  // The merge target takes over the runs as soon as this cell has closed.
+  const { lineage, closedFor } = replica.state;
+  if (lineage.mergingInto !== '' || closedFor !== '') return 0;
+  // A standby takes over after the quorum timeout. If this process hangs for that long, a user may
+  // take the node for dead, and confirm that it is off.
+  return replica.config.standbys.length === 0 ? Infinity : baseStalledMs(timing);
+}
