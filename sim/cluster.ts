@@ -51,6 +51,7 @@ import type { SyncedLog } from './synced-log.ts';
 import { Trace } from './kernel/trace.ts';
 import { simulatedNextTime } from './ports/schedule.ts';
 import { simShares } from './ports/shares.ts';
+import { RestartChecker } from './checkers/effects/restarts.ts';
 
 export interface ClusterInit {
   readonly seed: string;
@@ -172,6 +173,9 @@ export class Cluster {
         excusesOverlap: (executions) => this.checkers.confirmations.excusesOverlap(executions),
       },
     );
+    const restarts = new RestartChecker(this);
+    this.checkers.watch(restarts);
+    this.ledger.watchers.push(restarts);
     this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);
     this.network.onSend = (from, to, channel, bytes) => {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);

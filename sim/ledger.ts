@@ -32,6 +32,14 @@ export interface ExecutionRecord {
   endedAt: number;
   end: ExecutionEnd | 'running';
   ok: boolean;
+  /** The error code that the executor reported, or ''. */
+  code: string;
+}
+
+export interface LedgerWatcher {
+  opened(record: ExecutionRecord, execution: Execution): void;
+  /** Called when the executor reports how an execution has ended. */
+  closed(record: ExecutionRecord): void;
 }
 
 /** Identifies a module of a run. */
@@ -67,6 +75,7 @@ export class Ledger {
   onExecution: ((execution: Execution, node: NodeId) => void) | undefined;
   /** Called when an execution that has just started is in the ledger. */
   onStarted: ((execution: Execution, record: ExecutionRecord) => void) | undefined;
+  readonly watchers: LedgerWatcher[] = [];
   started = 0;
   /** Number of executions that resumed from a checkpoint. */
   resumedFromCheckpoint = 0;
@@ -107,10 +116,19 @@ export class Ledger {
     for (const key of [own, ...keys]) this.#names.set(key, name);
   }
 
-  open(record: Omit<ExecutionRecord, 'again' | 'endedAt' | 'end' | 'ok'>): ExecutionRecord {
+  open(
+    record: Omit<ExecutionRecord, 'again' | 'endedAt' | 'end' | 'ok' | 'code'>,
+  ): ExecutionRecord {
     const module = this.#workKey(record);
     const again = this.#seen.has(module);
-    const opened: ExecutionRecord = { ...record, again, endedAt: 0, end: 'running', ok: false };
+    const opened: ExecutionRecord = {
+      ...record,
+      again,
+      endedAt: 0,
+      end: 'running',
+      ok: false,
+      code: '',
+    };
     this.started += 1;
     if (again) this.repeated += 1;
     this.#seen.add(module);

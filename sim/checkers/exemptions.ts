@@ -122,6 +122,10 @@ export const exemptions = {
     'lost-segment': 'A fault destroyed a segment before the checker could read its runs.',
   },
   S171: { 'stale-plan': 'Claims have just ended, which the planner could not know.' },
+  S193: {
+    'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
+    'changed-inputs': 'The earlier execution had other inputs, so it was different work.',
+  },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',
     'slow-leader': 'The leader is a slow node, which is expected to give up its role.',

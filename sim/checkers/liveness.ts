@@ -11,6 +11,7 @@ import { countStationary } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Workload } from '../workload/workload.ts';
 import { firstThatApplies } from './exemptions.ts';
+import { longestFenceMs } from '../../src/core/cell/tables/fence-timeout.ts';
 
 /** Time allowed for all accepted runs to end, however large the backlog. */
 const ALL_DONE_MS = 900_000;
@@ -98,11 +99,12 @@ export class LivenessChecker {
 
   /**
    * L3: claims of dead sessions are reassigned within 1.5 session TTLs plus three election
-   * timeouts.
+   * timeouts. A long fence timeout lengthens the TTL.
    */
   #deadSessionsEnd(): boolean {
     const { sessionTtlMs, electionMs } = this.#cluster.init.timing;
-    const bound = this.#settleMs + this.#pace * (1.5 * sessionTtlMs + 3 * electionMs);
+    const ttlMs = Math.max(sessionTtlMs, 1.25 * longestFenceMs(this.leader()!.replica!.state));
+    const bound = this.#settleMs + this.#pace * (1.5 * ttlMs + 3 * electionMs);
     const silent = new Set(
       [...this.#core.broken]
         .filter(([, how]) => how !== 'deaf' && how !== 'slow')

@@ -268,6 +268,9 @@ class Event implements KernelEvent {
 /** A simulated node process, from one start until it dies. It also provides the node's clock. */
 export class Process implements Clock {
   readonly name: string;
+  /** The virtual times at which the process was last paused and resumed. */
+  pausedAt = -Infinity;
+  resumedAt = -Infinity;
   readonly #kernel: Kernel;
   /** Each process has its own origin for monotonic time. */
   readonly #originMs: number;
@@ -353,6 +356,7 @@ export class Process implements Clock {
   }
 
   pause(): void {
+    if (!this.#paused) this.pausedAt = this.#kernel.now;
     this.#paused = true;
   }
 
@@ -363,6 +367,7 @@ export class Process implements Clock {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
+    this.resumedAt = this.#kernel.now;
     for (const event of this.#held.splice(0)) this.#kernel.release(event, this.#machine.sleptMs);
     if (this.#queue.length > 0) this.#next();
   }

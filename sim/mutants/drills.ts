@@ -15,6 +15,9 @@ import { conditionDrills } from './drills-conditions.ts';
 import { policyDrills } from './drills-policies.ts';
 import { workDrills } from './drills-work.ts';
 import { waitDrills } from './drills-waits.ts';
+import { fenceTimeout, fenceTimeoutApart } from '../scenarios/stalls/fence-timeout.ts';
+import { loneStalls, stallAfterGrowth } from '../scenarios/stalls/lone-stalls.ts';
+import { minorityPolls, slowElections } from '../scenarios/stalls/slow-elections.ts';
 
 export const drills = {
   ...electionDrills,
@@ -31,6 +34,12 @@ export const drills = {
   workerPollClosed,
   workerFailover,
   workerLateResult,
+  loneStalls,
+  stallAfterGrowth,
+  slowElections,
+  minorityPolls,
+  fenceTimeout,
+  fenceTimeoutApart,
 } satisfies Readonly<Record<string, Drill | Scenario>>;
 
 export type DrillName = keyof typeof drills;

@@ -66,6 +66,15 @@ export class End implements ConnectionEnd {
     return this.#lanes[channel]?.queuedBytes ?? 0;
   }
 
+  drainsBy(time: number): boolean {
+    const isClear = (lane: Lane | undefined): boolean =>
+      lane === undefined ||
+      (lane.backlog.length + lane.stalled.length === 0 && lane.lastArrival <= time);
+    return (
+      this.#path.cloggedUntil <= time && isClear(this.#lanes.raft) && isClear(this.#lanes.work)
+    );
+  }
+
   /**
    * Queues a message.
    * @returns false if the channel's queue is full.

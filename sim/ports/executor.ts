@@ -144,6 +144,7 @@ export class SimExecutor implements Executor {
       startedAt,
     });
     this.#ledger.onStarted?.(execution, record);
+    for (const watcher of this.#ledger.watchers) watcher.opened(record, execution);
     const running: Running = {
       execution,
       record,
@@ -267,6 +268,7 @@ export class SimExecutor implements Executor {
 
   setFenceDeadline(monotonicMs: number): void {
     this.#deadline?.cancel();
+    if (monotonicMs === Infinity) return;
     this.#deadline = this.#modules.setTimer(monotonicMs - this.#process.now(), () => {
       for (const running of this.#running.values()) {
         if (!isExclusive(running.execution.spec)) continue;
@@ -520,6 +522,8 @@ export class SimExecutor implements Executor {
       memoryUsed?: number;
     },
   ): void {
+    running.record.code = came.error?.code ?? '';
+    for (const watcher of this.#ledger.watchers) watcher.closed(running.record);
     const durationMs = Math.round(this.#kernel.now - running.record.startedAt);
     const outcome: Outcome = {
       tail: '',

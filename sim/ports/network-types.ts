@@ -121,6 +121,8 @@ export interface ConnectionEnd {
   open: boolean;
   queued(channel: Channel): number;
   send(channel: Channel, bytes: Uint8Array): boolean;
+  /** Whether the Raft and work messages that were sent so far arrive by this virtual time. */
+  drainsBy(time: number): boolean;
   retransmit(): void;
   close(): void;
   notifyPeerOfClose(): void;

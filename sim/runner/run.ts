@@ -26,6 +26,7 @@ import { Triggering } from '../workload/triggering.ts';
 import { Workload } from '../workload/workload.ts';
 import { randomSleeping } from '../workload/sleeping.ts';
 import { playUnattended } from '../workload/unattended/mishaps.ts';
+import { changeFenceTimeouts } from '../workload/fence-timeouts.ts';
 
 /**
  * A fault phase of this length is enough for every enabled fault to happen. Disk losses take the
@@ -250,6 +251,7 @@ export class Simulation {
     const triggering = new Triggering(cluster);
     triggering.start();
     this.#injector.start(faultMs, this.#options.parting);
+    changeFenceTimeouts(cluster, faultMs);
     cluster.run(faultMs);
     triggering.stop(this.#options.parting !== undefined);
     this.#injector.stop();

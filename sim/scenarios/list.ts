@@ -163,6 +163,9 @@ import { usersShareSlots } from './scheduling/users-share-slots.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
 import { historyApart } from './history/history-apart.ts';
 import { historySurvives } from './history/history-survives.ts';
+import { fenceTimeout, fenceTimeoutApart } from './stalls/fence-timeout.ts';
+import { loneStalls, stallAfterGrowth } from './stalls/lone-stalls.ts';
+import { minorityPolls, slowElections } from './stalls/slow-elections.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -215,6 +218,12 @@ export const scenarios: readonly Scenario[] = [
   secretsApart,
   secretLimitsApart,
   placementApart,
+  loneStalls,
+  stallAfterGrowth,
+  slowElections,
+  minorityPolls,
+  fenceTimeout,
+  fenceTimeoutApart,
   pinsApart,
   packagesApart,
   gpusApart,

@@ -130,6 +130,45 @@ export const runtimeMutants = [
       'The supervisor is never given a deadline: a worker without contact with the leader keeps running effectful modules.',
   },
   {
+    name: 'sole-voter-fences',
+    rule: 'leases: fencing',
+    breaks:
+      'The only voter kills its exclusive modules after a stall, although no other node could take them over.',
+  },
+  {
+    name: 'sole-voter-lease-kept',
+    rule: 'leases: fencing',
+    breaks:
+      'A node keeps the long lease of the only voter until its next keepalive, although other nodes have got a vote.',
+  },
+  {
+    name: 'election-fences',
+    rule: 'leases: fencing',
+    breaks: 'A node does not poll the voters, so a slow election kills its exclusive modules.',
+  },
+  {
+    name: 'any-voter-extends',
+    rule: 'leases: fencing',
+    breaks:
+      'The report of any voter extends a lease, although a majority may have elected another leader.',
+  },
+  {
+    name: 'fence-timeout-not-awaited',
+    rule: 'leases: fencing',
+    breaks:
+      'The leader expires a session after the node timeout, although the fence timeout is longer.',
+  },
+  {
+    name: 'fence-grant-forgotten',
+    rule: 'leases: fencing',
+    breaks: 'A shorter fence timeout applies at once, although nodes still hold longer leases.',
+  },
+  {
+    name: 'lease-outlives-cell',
+    rule: 'leases: fencing',
+    breaks: 'A node takes over while its lease is valid, and its new cell renews the lease.',
+  },
+  {
     name: 'returned-claim-started',
     rule: 'claims: claims ahead',
     breaks: 'A node returns a recalled claim, but keeps it in its queue.',

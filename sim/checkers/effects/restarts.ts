@@ -1,0 +1,99 @@
+/**
+ * S193: within a run, an effectful module starts again only if it has failed or its node may have
+ * been replaced. A node kills an exclusive module at its fence deadline only in the second case.
+ */
+import type { NodeId } from '../../../src/core/lib/ids.ts';
+import type { Execution } from '../../../src/ports/executor.ts';
+import type { Cluster } from '../../cluster.ts';
+import type { ExecutionRecord, LedgerWatcher } from '../../ledger.ts';
+import type { SimNode } from '../../sim-node.ts';
+import { inputsSumOf } from '../../workload/behaviour.ts';
+import type { Checker, NodeView } from '../checker.ts';
+import { firstThatApplies } from '../exemptions.ts';
+import { ContactRecord } from './contact.ts';
+
+/** The codes with which an execution is ended although the module has not failed. */
+const INTERRUPTIONS = ['', 'MODULE_CANCELLED', 'NODE_STOPPING', 'SUPERVISOR_LOST'];
+
+interface Earlier {
+  readonly record: ExecutionRecord;
+  readonly boot: number;
+  readonly inputs: number;
+}
+
+export class RestartChecker implements Checker, LedgerWatcher {
+  readonly #cluster: Cluster;
+  readonly #contact: ContactRecord;
+  /** The last execution of each effectful module. */
+  readonly #last = new Map<string, Earlier>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#contact = new ContactRecord(cluster);
+  }
+
+  stepped(node: NodeView): void {
+    this.#contact.stepped(node as SimNode);
+  }
+
+  opened(record: ExecutionRecord, execution: Execution): void {
+    const node = this.#nodeOf(record.node);
+    if (record.effectful || record.limits.length > 0) this.#contact.watch(node);
+    if (!record.effectful) return;
+    const key = `${this.#cluster.ledger.canonicalId(record.runId)}/${record.name}`;
+    const earlier = this.#last.get(key);
+    const now = { record, boot: node.boot, inputs: inputsSumOf(execution) };
+    this.#last.set(key, now);
+    if (earlier !== undefined) this.#checkRepeat(earlier, now);
+  }
+
+  #checkRepeat({ record, boot, inputs }: Earlier, again: Earlier): void {
+    const node = this.#nodeOf(record.node);
+    // A fenced execution was checked when it ended, and S20 checks one that is still running.
+    if (record.end === 'running' || !INTERRUPTIONS.includes(record.code)) return;
+    const isRestarted =
+      record.end === 'killed' ||
+      record.code === 'NODE_STOPPING' ||
+      node.boot !== boot ||
+      node.state === 'down';
+    if (!isRestarted && this.#contact.wasLostSince(node, record.startedAt)) return;
+    this.#cluster.report(
+      'S193',
+      `effectful module ${record.name} of ${record.runId} started again, although its execution on ${node.name} had ${record.ok ? 'succeeded' : 'not failed'} and that node stayed in contact`,
+      firstThatApplies({
+        'restarted-node': isRestarted,
+        'changed-inputs': inputs !== again.inputs,
+      }),
+    );
+  }
+
+  closed({ name, runId, node: id, code }: ExecutionRecord): void {
+    if (code !== 'MODULE_FENCED') return;
+    const node = this.#nodeOf(id);
+    if (this.#mayBeReplaced(node)) return;
+    this.#cluster.report(
+      'S193',
+      `${node.name} killed exclusive module ${name} of ${runId}, although no other node could have taken it over`,
+    );
+  }
+
+  #mayBeReplaced(node: SimNode): boolean {
+    const { kernel, init, clocks } = this.#cluster;
+    const { selfFenceMs, stalledMs } = node.timing ?? init.timing;
+    const { replica, runtime, incarnation } = node;
+    const ago = (ms: number): number => clocks.ago(node.id, ms / node.clock.rate, kernel.now);
+    if (replica === undefined || replica.cell !== runtime?.worker.lease.cell)
+      return this.#contact.wasLostSince(node, ago(selfFenceMs));
+    const { voters, outgoing, standbys } = replica.config;
+    const isMerging = replica.state.lineage.mergingInto !== '' || replica.state.closedFor !== '';
+    if (isMerging || [...voters, ...outgoing].some((voter) => voter !== replica.self))
+      return this.#contact.wasLostSince(node, ago(selfFenceMs));
+    // The only voter can be replaced only by a standby, after it has hung for the quorum timeout.
+    const { paused, pausedAt } = incarnation!.process;
+    return standbys.length > 0 && paused && pausedAt <= ago(stalledMs);
+  }
+
+  #nodeOf(id: NodeId): SimNode {
+    return this.#cluster.nodes.find((node) => node.id === id)!;
+  }
+}
