@@ -124,6 +124,8 @@ export class Cluster {
   onFatal: ((node: SimNode) => void) | undefined;
   readonly unsynced = { kept: 0, torn: 0, lost: 0 };
   boots = 0;
+  /** The longest fence timeout that the workload has asked for. */
+  longestFenceMs = 0;
   /**
    * Number of new cells that nodes bootstrapped, either because they had no previous cell or
    * because they had timed out waiting for it.

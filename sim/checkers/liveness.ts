@@ -11,7 +11,6 @@ import { countStationary } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Workload } from '../workload/workload.ts';
 import { firstThatApplies } from './exemptions.ts';
-import { longestFenceMs } from '../../src/core/cell/tables/fence-timeout.ts';
 
 /** Time allowed for all accepted runs to end, however large the backlog. */
 const ALL_DONE_MS = 900_000;
@@ -103,7 +102,7 @@ export class LivenessChecker {
    */
   #deadSessionsEnd(): boolean {
     const { sessionTtlMs, electionMs } = this.#cluster.init.timing;
-    const ttlMs = Math.max(sessionTtlMs, 1.25 * longestFenceMs(this.leader()!.replica!.state));
+    const ttlMs = Math.max(sessionTtlMs, 1.25 * this.#cluster.longestFenceMs);
     const bound = this.#settleMs + this.#pace * (1.5 * ttlMs + 3 * electionMs);
     const silent = new Set(
       [...this.#core.broken]

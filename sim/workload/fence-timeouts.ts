@@ -27,6 +27,7 @@ export function changeFenceTimeouts(cluster: Cluster, forMs: number): void {
       const { incarnation } = node;
       if (incarnation === undefined || !supports(node.level, 'fenceTimeout')) return;
       cluster.line(node.name, `is asked to set the fence timeout to ${ms} ms`);
+      cluster.longestFenceMs = Math.max(cluster.longestFenceMs, ms);
       const request = fenceTimeoutWrite(ms, `fence timeout ${atMs}`);
       incarnation.process.run(() => incarnation.runtime.write(request, () => undefined));
     });

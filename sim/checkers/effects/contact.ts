@@ -5,12 +5,19 @@
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { nodeOfMember, type CellId, type MemberId } from '../../../src/core/lib/ids.ts';
 import type { Config } from '../../../src/core/raft/types.ts';
-import type { Cluster } from '../../cluster.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import type { Network } from '../../ports/network.ts';
 import type { SimNode } from '../../sim-node.ts';
 
 const SAMPLE_MS = 50;
 /** A message that takes longer than this counts as held up. */
 const DELAY_MS_MAX = 300;
+
+export interface Machines {
+  readonly kernel: Kernel;
+  readonly network: Network;
+  readonly nodes: readonly SimNode[];
+}
 
 interface Leadership {
   readonly node: SimNode;
@@ -19,13 +26,13 @@ interface Leadership {
 }
 
 export class ContactRecord {
-  readonly #cluster: Cluster;
+  readonly #cluster: Machines;
   /** When each watched node was last out of contact. */
   readonly #lostAt = new Map<SimNode, number>();
   readonly #leaders = new Map<CellId, Leadership>();
   #sampledAt = 0;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Machines) {
     this.#cluster = cluster;
   }
 

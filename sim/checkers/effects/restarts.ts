@@ -4,16 +4,24 @@
  */
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
-import type { Cluster } from '../../cluster.ts';
-import type { ExecutionRecord, LedgerWatcher } from '../../ledger.ts';
+import type { Timing } from '../../../src/runtime/init.ts';
+import type { ExecutionRecord, Ledger, LedgerWatcher } from '../../ledger.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { inputsSumOf } from '../../workload/behaviour.ts';
-import type { Checker, NodeView } from '../checker.ts';
+import type { Checker, NodeView, Report } from '../checker.ts';
+import type { ClockRecord } from '../clocks.ts';
 import { firstThatApplies } from '../exemptions.ts';
-import { ContactRecord } from './contact.ts';
+import { ContactRecord, type Machines } from './contact.ts';
 
 /** The codes with which an execution is ended although the module has not failed. */
 const INTERRUPTIONS = ['', 'MODULE_CANCELLED', 'NODE_STOPPING', 'SUPERVISOR_LOST'];
+
+interface Cluster extends Machines {
+  readonly init: { readonly timing: Timing };
+  readonly ledger: Ledger;
+  readonly clocks: ClockRecord;
+  readonly report: Report;
+}
 
 interface Earlier {
   readonly record: ExecutionRecord;

@@ -12,6 +12,7 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { WorkerLease } from './lease.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
 
 type Poll = Extract<WorkMessage, { type: 'pollVoter' }>;
 type Report = Extract<WorkMessage, { type: 'voterReport' }>;
@@ -34,14 +35,15 @@ export class VoterPoll {
   readonly #lease: WorkerLease;
   readonly #hooks: VoterPollHooks;
   readonly #routine: Routine;
-  /** The polls that could still extend the lease, by ID. */
-  readonly #polls = new Map<number, { readonly sentAt: number; readonly reports: VoterReport[] }>();
-  #id: number | undefined;
+  readonly #polls: PendingRequests<Report>;
+  /** Polls that were sent up to this time do not count. */
+  #clearedAt = -Infinity;
 
   constructor(context: NodeContext, lease: WorkerLease, hooks: VoterPollHooks) {
     this.#context = context;
     this.#lease = lease;
     this.#hooks = hooks;
+    this.#polls = new PendingRequests(context, { timeoutMs: context.timing.selfFenceMs });
     this.#routine = context.routine(
       () => context.timing.keepaliveMs / POLLS_PER_KEEPALIVE,
       () => {
@@ -59,7 +61,7 @@ export class VoterPoll {
 
   /** Forgets the polls in progress, whose send times mean nothing after a suspend. */
   clear(): void {
-    this.#polls.clear();
+    this.#clearedAt = this.#context.now();
   }
 
   #pollIfOverdue(): void {
@@ -68,25 +70,30 @@ export class VoterPoll {
     const isOverdue =
       this.#lease.remainingMs < timing.selfFenceMs - OVERDUE_INTERVALS * timing.keepaliveMs;
     if (cell === '' || !isOverdue || !supports(level, 'voterPolls')) return;
-    const now = this.#context.now();
-    for (const [id, { sentAt }] of this.#polls)
-      if (now - sentAt > timing.selfFenceMs) this.#polls.delete(id);
-    const id = (this.#id ?? this.#context.firstId()) + 1;
-    this.#id = id;
-    this.#polls.set(id, { sentAt: now, reports: [] });
-    for (const node of new Set(this.#hooks.members()))
-      if (node === self || supports(ports.transport.levelOf(node), 'voterPolls'))
-        this.#context.sendWork(node, { type: 'pollVoter', id, cell });
+    const sentAt = this.#context.now();
+    const reports: VoterReport[] = [];
+    this.#polls.start({
+      to: this.#hooks
+        .members()
+        .filter((node) => node === self || supports(ports.transport.levelOf(node), 'voterPolls')),
+      send: (id, node) => this.#context.sendWork(node, { type: 'pollVoter', id, cell }),
+      onReply: (report, from) => {
+        if (isMemberOf(report.member, from)) reports.push(report);
+        if (excludesOtherLeaders(reports) || mutant(this.#context.init, 'any-voter-extends'))
+          this.#extend(cell, sentAt);
+        return 'final';
+      },
+      done: () => undefined,
+    });
   }
 
   receive(from: NodeId, report: Report): void {
+    this.#polls.receive(from, report);
+  }
+
+  #extend(cell: CellId, sentAt: number): void {
     this.#hooks.checkSuspended();
-    const poll = this.#polls.get(report.id);
-    if (poll === undefined || !isMemberOf(report.member, from)) return;
-    if (report.cell !== this.#extensibleCell()) return;
-    poll.reports.push(report);
-    if (excludesOtherLeaders(poll.reports) || mutant(this.#context.init, 'any-voter-extends'))
-      this.#lease.extend(poll.sentAt);
+    if (sentAt > this.#clearedAt && cell === this.#extensibleCell()) this.#lease.extend(sentAt);
   }
 
   /**

@@ -5,11 +5,14 @@
  * how long to wait.
  */
 import { FENCE_TIMEOUT_KEY } from '../../../records/fence-timeout.ts';
-import type { CellState } from '../state/state.ts';
+import type { Tables } from './snapshot.ts';
 import type { Row } from './table.ts';
 import { decodeValue } from './values.ts';
 
-type State = Pick<CellState, 'tables' | 'cellId'>;
+interface State {
+  readonly tables: Tables;
+  readonly cellId: string;
+}
 
 function msOf({ versions }: Row): number {
   return decodeValue('fenceTimeout', versions[0].value)!.ms;
