@@ -44,7 +44,7 @@ export interface ApiDocument {
 
 /** The sections of the page, in order. A route belongs to the section with the longest match. */
 const sections: readonly (readonly [title: string, paths: RegExp])[] = [
-  ['Runs', /^\/api\/v1\/(?:runs|history|pipelines)/],
+  ['Runs', /^\/api\/v1\/(?:runs|history|pipelines|retention)/],
   ['Modules', /^\/api\/v1\/runs\/\{run\}\/modules/],
   ['Logs', /^\/api\/v1\/runs\/.*\/log/],
   ['Events', /^\/api\/v1\/.*events/],
