@@ -82,6 +82,15 @@ const optionDefinitions = [
       'Keep CPU slots and memory for the node itself, such as `cpu=1,memory=2GiB`. They are deducted from what modules are offered.',
   },
   {
+    flag: 'module-nice',
+    env: 'SKEIN_MODULE_NICE',
+    value: 'N',
+    group: 'Node',
+    fallback: '10',
+    meaning:
+      "Lower the CPU priority of modules by this much, from 0 to 19, as `nice -n` does. With 0, they have the node's priority and can delay its heartbeats.",
+  },
+  {
     flag: 'gpu',
     env: 'SKEIN_GPU',
     value: 'NAME',

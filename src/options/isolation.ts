@@ -1,7 +1,8 @@
 /** The options that restrict modules and local programs. */
 import type { ReadOption } from './elastic.ts';
 import type { OptionFlag } from './definitions.ts';
-import { invalid, parseSwitch } from './values.ts';
+import { MODULE_NICE_DEFAULT, MODULE_NICE_MAX } from './module-nice.ts';
+import { invalid, parseInteger, parseSwitch } from './values.ts';
 
 export interface IsolationOptions {
   /**
@@ -15,6 +16,12 @@ export interface IsolationOptions {
    * @default ''
    */
   readonly moduleUser?: string;
+  /**
+   * The amount by which the nice value of modules exceeds the node's, from 0 to 19. With 0, they
+   * have the node's CPU priority.
+   * @default 10
+   */
+  readonly moduleNice?: number;
   /**
    * Whether programs of the node's user and of root need no token over TCP. With `moduleUser`, they
    * always need one.
@@ -38,11 +45,13 @@ type ReadList = (flag: OptionFlag, parse: (text: string, origin: string) => stri
 /** Returns the isolation options that differ from their defaults. */
 export function resolveIsolation(one: ReadOption, many: ReadList): IsolationOptions {
   const moduleUser = one('module-user', parseUser, '');
+  const moduleNice = one('module-nice', parseNice, MODULE_NICE_DEFAULT);
   const allowContainerOptions = many('allow-container-option', parseContainerOption);
   const allowContainerVolumes = many('allow-container-volume', parseContainerVolume);
   return {
     ...(one('enforce-limits', parseSwitch, false) && { enforceLimits: true }),
     ...(moduleUser !== '' && { moduleUser }),
+    ...(moduleNice !== MODULE_NICE_DEFAULT && { moduleNice }),
     ...(one('no-local-trust', parseSwitch, false) && { localTrust: false }),
     ...(allowContainerOptions.length > 0 && { allowContainerOptions }),
     ...(allowContainerVolumes.length > 0 && { allowContainerVolumes }),
@@ -58,6 +67,10 @@ export function trustsLocalUsers({
   moduleUser = '',
 }: IsolationOptions): boolean {
   return localTrust && moduleUser === '';
+}
+
+function parseNice(text: string, origin: string): number {
+  return parseInteger(text, origin, 0, MODULE_NICE_MAX);
 }
 
 export function parseUser(text: string, origin: string): string {

@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import { optionError } from '../errors.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
+import { MODULE_NICE_MAX } from './module-nice.ts';
 
 type Kind = readonly [form: string, fits: (value: unknown) => boolean];
 
@@ -72,6 +73,10 @@ const kinds = {
   heartbeatUrl: text,
   enforceLimits: flag,
   moduleUser: text,
+  moduleNice: [
+    `an integer from 0 to ${MODULE_NICE_MAX}`,
+    (value) => Number.isInteger(value) && isAmount(value) && (value as number) <= MODULE_NICE_MAX,
+  ],
   localTrust: flag,
   allowContainerOptions: texts,
   allowContainerVolumes: texts,

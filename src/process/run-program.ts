@@ -40,6 +40,8 @@ export interface Program {
   readonly onText?: (text: string, stream: 'stdout' | 'stderr') => void;
   /** The program is stopped if `stdout` in the result would have more characters than this. */
   readonly stdoutLengthMax?: number;
+  /** Called as soon as the process exists. */
+  readonly onSpawn?: (pid: number) => void;
 }
 
 type Ending =
@@ -84,6 +86,7 @@ export async function runProgram(program: Program): Promise<ProgramResult> {
   } catch (error) {
     return resultOf(startFailure(error as Error), texts);
   }
+  program.onSpawn?.(child.pid!);
   const { ended, stop } = supervise(child, program);
   const collect: Program['onText'] = (text, stream) => {
     if (stream === 'stderr') texts.stderr = (texts.stderr + text).slice(-STDERR_LENGTH_MAX);

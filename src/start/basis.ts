@@ -8,6 +8,7 @@ import { slotsAllowed } from '../executor/capabilities/slots.ts';
 import { cgroupsOf, confinementOf } from '../executor/isolation/confinement.ts';
 import { prepareWorkDir } from '../executor/isolation/work-dir.ts';
 import type { Confinement } from '../executor/shared/confinement.ts';
+import { MODULE_NICE_DEFAULT } from '../options/module-nice.ts';
 import type { CgroupTree } from '../executor/shared/messages.ts';
 import { startElastic, type ElasticCapacity } from '../features/elastic/start.ts';
 import { startShares, type Shares } from '../features/shares/start.ts';
@@ -94,6 +95,8 @@ export interface Basis {
   /** It is undefined in a rehearsal, which must neither wake nor add machines. */
   readonly elastic: ElasticCapacity | undefined;
   readonly confinement: Confinement;
+  /** The value of `--module-nice`. */
+  readonly nice: number;
   readonly shares: Shares;
   readonly cgroups: CgroupTree | undefined;
   /** Why there are no `cgroups`, or ''. */
@@ -209,6 +212,7 @@ export async function settle(
     traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
     confinement,
+    nice: options.moduleNice ?? MODULE_NICE_DEFAULT,
     shares,
     cgroups: cgroups.tree,
     cgroupsProblem: cgroups.problem,

@@ -42,6 +42,7 @@ export function createRuntime(
     capabilities,
     elastic,
     confinement,
+    nice,
     isRehearsal,
     workDir,
     shares,
@@ -58,8 +59,9 @@ export function createRuntime(
     exited({ code: 1, error });
   };
   const disk = new DirectoryDisk(logDir);
-  const images = startImages(blobStore);
-  const packages = startPackages({ workDir, env: process.env, user: confinement.user, observer });
+  const images = startImages(blobStore, nice);
+  const { user } = confinement;
+  const packages = startPackages({ workDir, env: process.env, user, nice, observer });
   const notifications = startNotifications(options);
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {

@@ -10,7 +10,11 @@ const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: stri
   ['docker', CONFORMANCE, 'command in a container'],
   ['podman', CONFORMANCE, 'steps in a container'],
   ['docker', 'containers/executor.ts'],
-  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine|GPUs|groups'],
+  [
+    'podman',
+    'containers/executor.ts',
+    'variables|SIGTERM|fixed port|dead engine|GPUs|groups|priority',
+  ],
   ['rootless', 'containers/executor.ts', 'owner|groups'],
   ['docker', 'containers/node.ts'],
   ['docker', 'containers/confined.ts'],

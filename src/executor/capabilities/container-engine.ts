@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
-import { runProgram, type Program, type ProgramResult } from '../../process/run-program.ts';
+import type { Program, ProgramResult } from '../../process/run-program.ts';
+import { runAtLowPriority } from '../process/priority.ts';
 import { findTool } from './tools.ts';
 import { baseEnvironment } from '../shared/environment.ts';
 import type { Confinement } from '../shared/confinement.ts';
@@ -21,6 +22,8 @@ export interface Engine {
   readonly needsNvidiaRuntime?: boolean;
   /** Whether the engine says that it can limit memory, CPU and processes with cgroup v2. */
   readonly canLimit?: boolean;
+  /** Whether the engine is known to accept `--cpu-shares`. */
+  readonly hasCpuShares?: boolean;
 }
 
 /** Returns why a node with these restrictions must not use an engine, or '' if it may. */
@@ -99,6 +102,7 @@ interface EngineInfo {
   readonly PidsLimit?: boolean;
   readonly host?: {
     readonly cgroupVersion?: string;
+    readonly cgroupManager?: string;
     readonly cgroupControllers?: readonly string[] | null;
     readonly serviceIsRemote?: boolean;
     readonly security?: { readonly rootless?: boolean };
@@ -118,7 +122,10 @@ export async function probeEngine(
   try {
     const info = JSON.parse(stdout) as EngineInfo;
     const { OSType, ServerErrors = [stderr], SecurityOptions, Runtimes, host } = info;
-    const limits = hasControllers(info) && { canLimit: true };
+    const limits = {
+      ...(hasControllers(info) && { canLimit: true }),
+      ...(hasCpuShares(info) && { hasCpuShares: true }),
+    };
     const isVirtual = process.platform !== 'linux';
     if (host !== undefined) {
       const isRootless = host.security?.rootless === true;
@@ -143,6 +150,20 @@ export async function probeEngine(
   } catch {
     return failed(`\`info\` printed no JSON: ${stderr || stdout}`);
   }
+}
+
+/**
+ * podman fails to start a container whose shares it cannot set. Without systemd, as inside another
+ * container, it also lists controllers that it may not use.
+ */
+function hasCpuShares({ host, CPUShares }: EngineInfo): boolean {
+  if (host === undefined) return CPUShares === true;
+  const { cgroupVersion, cgroupManager, cgroupControllers } = host;
+  return (
+    cgroupVersion === 'v2' &&
+    cgroupManager === 'systemd' &&
+    cgroupControllers?.includes('cpu') === true
+  );
 }
 
 function hasControllers({
@@ -173,21 +194,26 @@ export function engineEnvironment(): Record<string, string> {
   return baseEnvironment(process.env);
 }
 
-/** Runs the client to its end. It keeps the terminal, because it may use ssh or sudo. */
+/**
+ * Runs the client to its end. It keeps the terminal, because it may use ssh or sudo.
+ * @param nice The value of `--module-nice`, for a call that does heavy work.
+ */
 export function callEngine(
   { path }: Pick<Engine, 'path'>,
   args: readonly string[],
   timeoutMs = ANSWER_MS,
   streams: Pick<Program, 'input' | 'output' | 'signal'> = {},
+  nice = 0,
 ): Promise<ProgramResult> {
-  return runProgram({
+  const program: Program = {
     ...streams,
     argv: [path, ...args],
     cwd: '/',
     env: engineEnvironment(),
     mode: 'foreground',
     timeoutMs,
-  });
+  };
+  return runAtLowPriority(program, nice);
 }
 
 /**

@@ -6,6 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
+import type { HelperLimits } from '../process/cgroups/limited-program.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
 import {
@@ -100,7 +101,7 @@ class CachesHook implements Hook {
           if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
           unpacked.push(names);
         }
-        await unpackCache(folder.work, archive, over, this.#tools.cgroups);
+        await unpackCache(folder.work, archive, over, helperLimitsOf(this.#tools));
         restored.push(cache);
       }
       if (restored.length === 0) return true;
@@ -176,7 +177,7 @@ class CachesHook implements Hook {
         archive,
         this.#hurry.signal,
         (remark) => this.#tools.onRemark?.(this.#id, { remark }),
-        this.#tools.cgroups,
+        helperLimitsOf(this.#tools),
       );
       this.#tools.onCached(this.#id, {
         cache,
@@ -191,4 +192,8 @@ class CachesHook implements Hook {
   hurry(): void {
     this.#hurry.abort();
   }
+}
+
+function helperLimitsOf({ cgroups, init }: HookTools): HelperLimits {
+  return { cgroups, nice: init?.nice };
 }

@@ -69,7 +69,7 @@ export interface Hook {
 /** The services that the supervisor offers to hooks. */
 export interface HookTools {
   /** Has the variables that modules inherit from the node. */
-  readonly init?: { readonly env: Variables };
+  readonly init?: { readonly env: Variables; readonly nice?: number | undefined };
   /** The working directories of failed modules. Without it, none is kept. */
   readonly kept?: KeptDirectories;
   /** The supervisor's directory, in which hooks stage files for the node. */

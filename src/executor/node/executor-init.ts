@@ -20,6 +20,8 @@ export interface ExecutorInit {
   readonly registered?: Readonly<Record<string, ModuleFunction>>;
   /** The restrictions of modules. By default there are none. */
   readonly confinement?: Confinement;
+  /** The value of `--module-nice`. Without it, modules have the node's priority. */
+  readonly nice?: number;
   /** The result of `claimCgroups`. With it, each execution gets a cgroup. Limits need it. */
   readonly cgroups?: CgroupTree | undefined;
   /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */

@@ -82,6 +82,7 @@ export class SupervisedExecutions {
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
       launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),
       graceMs: init.graceMs ?? GRACE_MS,
+      nice: init.nice,
       cgroups: init.cgroups,
       enforcesLimits: init.confinement?.enforcesLimits,
       user: init.confinement?.user,

@@ -50,7 +50,7 @@ const STOP_MS = 5_000;
 
 export interface SupervisorLinkInit extends Pick<
   InitHead,
-  'cgroups' | 'enforcesLimits' | 'user' | 'consent'
+  'nice' | 'cgroups' | 'enforcesLimits' | 'user' | 'consent'
 > {
   /** The path of the supervisor's script. */
   readonly program: string;
@@ -301,6 +301,7 @@ export class SupervisorLink {
       launchersMax: this.#init.launchersMax,
       graceMs: this.#init.graceMs,
       openFiles,
+      nice: this.#init.nice,
       cgroups: this.#init.cgroups,
       enforcesLimits: this.#init.enforcesLimits,
       user: this.#init.user,

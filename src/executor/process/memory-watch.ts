@@ -58,6 +58,8 @@ export function memoryOf(use: Pick<MemoryUse, 'peak'> | undefined): { readonly m
 export class MemoryWatch {
   readonly #uses = new Set<MemoryUse>();
   readonly #countKills: () => number;
+  /** Receives the process table of each sample, which is too costly to read twice. */
+  onSample: ((table: ProcessTable) => void) | undefined;
   /** The previous sample. It is dropped when no execution is being watched. */
   #before: { readonly rows: readonly ProcessRow[]; readonly kills: number } | undefined;
   /** The OOM kills not yet attributed to an execution, and the time at which to stop trying. */
@@ -135,6 +137,7 @@ export class MemoryWatch {
     if (this.#owed.kills > 0) this.#blame(goneSince(rows, table.rows));
     for (const use of this.#uses) measure(use, table.findTree(use.tree));
     this.#before = { rows: withMost(rows, table.rows), kills };
+    this.onSample?.(table);
   }
 
   /**

@@ -1,6 +1,7 @@
 /**
  * Creates the processes of modules. Before any user code runs, a process joins its cgroup, becomes
- * a preferred victim of the OOM killer, and switches to the module user (`start-program.ts`).
+ * a preferred victim of the OOM killer, lowers its CPU priority, and switches to the module user
+ * (`start-program.ts`).
  */
 import type { ChildProcess, IOType } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -10,9 +11,18 @@ import { textOf } from '../../io/process-limits.ts';
 import { runProgramSync } from '../../process/run-program.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { MARKER_VARIABLE } from '../shared/messages.ts';
+import { lowerAutogroup, lowerDescendantSessions } from './autogroups.ts';
 import type { Cgroup } from './cgroups/cgroup.ts';
 import { oomScoreOf } from './cgroups/limits.ts';
+import {
+  lateLowPriorityStart,
+  lowerProcess,
+  lowPriorityStart,
+  niceValueOf,
+  type LowPriorityStart,
+} from './priority.ts';
 import type { ProcessKiller } from './process-killer.ts';
+import type { ProcessTable } from './process-table.ts';
 import {
   commonProgram,
   encodeRequest,
@@ -36,25 +46,34 @@ export interface SpawnRequest extends ModuleProgram {
   readonly stdio: readonly (IOType | number)[];
   /** See `ProcessKiller.spawnRoot`. */
   readonly ps?: string | undefined;
+  /** Whether the process serves only one command, so that its start must be cheap. */
+  readonly isCommand?: boolean;
 }
 
 export class ModuleSpawner {
   readonly #killer: ProcessKiller;
   readonly #path: string;
   readonly #user: ModuleUser | undefined;
+  readonly #nice: number;
+  /** The running roots whose first children may still have the node's priority. */
+  readonly #lateRoots = new Set<number>();
   readonly #ownScore = Number(textOf('/proc/self/oom_score_adj'));
 
-  /** @param path The node's PATH. */
-  constructor(killer: ProcessKiller, path: string, user?: ModuleUser) {
+  /**
+   * @param path The node's PATH.
+   * @param nice The value of `--module-nice`.
+   */
+  constructor(killer: ProcessKiller, path: string, user?: ModuleUser, nice = 0) {
     this.#killer = killer;
     this.#path = path;
     this.#user = user;
+    this.#nice = nice;
   }
 
   /** Adds what every process of a module must do before it executes its program. */
   confine<Program extends ModuleProgram>(program: Program): Program & StartRequest {
     const oomScore = oomScoreOf(program.cgroup?.limits, this.#ownScore);
-    return { ...program, oomScore, user: this.#user };
+    return { ...program, oomScore, niceValue: niceValueOf(this.#nice), user: this.#user };
   }
 
   /** Starts a program without a launcher, as the root of a process tree. Throws like `spawn`. */
@@ -62,14 +81,36 @@ export class ModuleSpawner {
     const request = this.confine(program);
     if (request.cgroup !== undefined || request.user !== undefined) return this.#start(request);
     const { argv, env, cwd, stdio, ps, oomScore } = request;
-    const [file = '', ...args] = argv;
+    const prepare = request.isCommand === true ? lateLowPriorityStart : lowPriorityStart;
+    const start = prepare([argv[0] ?? '', ...argv.slice(1)], this.#nice, env['PATH']);
+    const [file, ...args] = start.argv;
     // The child inherits the score. Setting it afterwards would miss the child's first children.
     setOomScore(oomScore);
     try {
-      return this.#killer.spawnRoot(file, args, { cwd, env, stdio: [...stdio] }, ps);
+      const child = this.#killer.spawnRoot(file, args, { cwd, env, stdio: [...stdio] }, ps);
+      this.#lower(child, start);
+      return child;
     } finally {
       setOomScore(this.#ownScore);
     }
+  }
+
+  /** Lowers the priority of the processes and sessions that were not lowered when they started. */
+  lowerRemaining(table: ProcessTable): void {
+    if (this.#lateRoots.size > 0)
+      for (const { pid } of table.findTree({ groups: this.#lateRoots, known: new Map() }))
+        lowerProcess(pid, this.#nice);
+    this.#lateRoots.clear();
+    lowerDescendantSessions(table, this.#nice);
+  }
+
+  #lower(child: ChildProcess, { onSpawn, isLate }: LowPriorityStart): void {
+    const { pid } = child;
+    if (pid === undefined) return;
+    onSpawn(pid);
+    if (!isLate) return;
+    this.#lateRoots.add(pid);
+    child.once('exit', () => this.#lateRoots.delete(pid));
   }
 
   #start(request: SpawnRequest & StartRequest): ChildProcess {
@@ -92,6 +133,7 @@ export class ModuleSpawner {
         .on('error', () => channel.destroy())
         .resume()
         .end(bytes);
+    if (child.pid !== undefined) lowerAutogroup(child.pid, this.#nice);
     return child;
   }
 }

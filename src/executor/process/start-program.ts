@@ -24,6 +24,7 @@ const numbers = {
   dup3: [292, 24],
   execve: [59, 221],
   prlimit: [302, 261],
+  setpriority: [141, 140],
   clone3: [435, 435],
   setgroups: [116, 159],
   setresgid: [119, 149],
@@ -50,6 +51,8 @@ export interface StartRequest {
   readonly cwd: string;
   /** The value for `oom_score_adj`. */
   readonly oomScore: number;
+  /** The process's nice value. By default it is inherited. */
+  readonly niceValue?: number | undefined;
   readonly user: ModuleUser | undefined;
 }
 
@@ -58,11 +61,12 @@ export interface StartRequest {
  * @param extra Further strings for a launcher.
  */
 export function requestTexts(
-  { argv, env, cwd, oomScore, user }: StartRequest,
+  { argv, env, cwd, oomScore, niceValue, user }: StartRequest,
   extra: readonly string[] = [],
 ): string[] | undefined {
   const ids = user === undefined ? '' : idsOf(user);
-  const texts = [`${oomScore}`, ids, cwd, `${extra.length}`, `${argv.length}`, ...extra, ...argv];
+  const confinement = [`${oomScore}`, ids, `${niceValue ?? ''}`];
+  const texts = [...confinement, cwd, `${extra.length}`, `${argv.length}`, ...extra, ...argv];
   for (const name in env) texts.push(`${name}=${env[name]}`);
   return texts.some((text) => text.includes('\0')) ? undefined : texts;
 }
@@ -117,10 +121,10 @@ sub read_request {
   until (length $request >= 4 && length $request == unpack('N', $request)) {
     sysread($from, $request, ${READ_BYTES}, length $request) or kill('KILL', $$);
   }
-  my ($cgroup, $score, $ids, $cwd, $extras, $count, @env) = unpack('x4 (Z*)*', $request);
+  my ($cgroup, $score, $ids, $nice, $cwd, $extras, $count, @env) = unpack('x4 (Z*)*', $request);
   my @extra = splice(@env, 0, $extras);
   my @argv = splice(@env, 0, $count);
-  return ([$cgroup, $score, $ids], $cwd, \@argv, \@env, @extra);
+  return ([$cgroup, $score, $ids, $nice], $cwd, \@argv, \@env, @extra);
 }
 
 # A Perl file handle would cost a forked child many page faults. The quotes make syscall pass
@@ -135,10 +139,12 @@ sub write_file {
 
 # Returns what could not be done, or ''.
 sub confine {
-  my ($cgroup, $score, $ids) = @_;
+  my ($cgroup, $score, $ids, $nice) = @_;
   $cgroup eq '' or write_file("$cgroup/cgroup.procs", '0') or return 'join the cgroup';
   # Some containers forbid this, and it is only a preference.
   write_file('/proc/self/oom_score_adj', $score);
+  # PRIO_PROCESS. This is only a preference too.
+  syscall(${system.setpriority}, 0, 0, $nice + 0) if length $nice;
   return '' if $ids eq '';
   my ($uid, $gid, @groups) = map { $_ + 0 } split(/ /, $ids);
   # CLOSE_RANGE_CLOEXEC: the program gets no descriptor that the node itself has inherited.

@@ -37,6 +37,8 @@ export interface InitHead {
   readonly graceMs: number;
   /** The soft limit on open files for commands, or 0 to leave it unchanged. */
   readonly openFiles: number;
+  /** The value of `--module-nice`. Without it, modules have the node's priority. */
+  readonly nice?: number | undefined;
   readonly cgroups?: CgroupTree | undefined;
   /** See `Confinement`. */
   readonly enforcesLimits?: boolean | undefined;

@@ -81,7 +81,7 @@ class Supervisor {
   constructor(init: InitHead, writer: LineWriter, signals: StopSignals) {
     this.#init = init;
     this.#writer = writer;
-    const { user } = init;
+    const { user, nice } = init;
     if (user !== undefined)
       isolateModules({ user, env: environmentOfUser(supervisorEnvironment(process.env), user) });
     const folder = supervisorDirectoryPath(init.workDir, init.boot);
@@ -94,6 +94,9 @@ class Supervisor {
     const markOf = (id: number): string => `${init.scope}/${init.boot}-${id}`;
     const sources = new SourcePool(folder, markOf);
     sources.onEmpty = () => this.#reportIdle();
+    const spawner = new ModuleSpawner(this.#killer, init.env['PATH'] ?? '', user, nice);
+    const memory = new MemoryWatch();
+    memory.onSample = (table) => spawner.lowerRemaining(table);
     this.#tools = {
       kept: new KeptDirectories(init.workDir),
       init,
@@ -105,11 +108,11 @@ class Supervisor {
       signals,
       pipes: new PipePool(folder, user?.gid),
       killer: this.#killer,
-      spawner: new ModuleSpawner(this.#killer, init.env['PATH'] ?? '', init.user),
+      spawner,
       cgroups:
         init.cgroups &&
         new Cgroups(init.cgroups, `${init.scope}/${init.boot}-`, init.enforcesLimits === true),
-      memory: new MemoryWatch(),
+      memory,
       jobs: this.#jobs,
       notify: (note) => this.#note(note),
       onFatal: (reason) => this.#onFatal(reason),

@@ -12,8 +12,7 @@ import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
 import { failureText, type Program } from '../../process/run-program.ts';
-import type { Cgroups } from '../process/cgroups/cgroups.ts';
-import { runLimited } from '../process/cgroups/limited-program.ts';
+import { runLimited, type HelperLimits } from '../process/cgroups/limited-program.ts';
 import {
   appendOrigin,
   contentLengthOf,
@@ -54,7 +53,7 @@ export async function packCache(
   archive: string,
   over: AbortSignal,
   report?: (remark: string) => void,
-  cgroups?: Cgroups,
+  limits?: HelperLimits,
 ): Promise<string> {
   const { path: directory, work, prefix } = place;
   try {
@@ -68,7 +67,7 @@ export async function packCache(
     const pack = async (...options: readonly string[]): Promise<CacheOrigin> => {
       const search = new Search((bytes) => bytes.includes(name));
       const packages = new Search((bytes) => prefixEnd !== undefined && bytes.includes(prefixEnd));
-      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, cgroups, {
+      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, limits, {
         output: (output) =>
           pipeline([
             output,
@@ -94,14 +93,14 @@ export async function unpackCache(
   work: string,
   archive: string,
   over: AbortSignal,
-  cgroups?: Cgroups,
+  limits?: HelperLimits,
 ): Promise<void> {
   const undoing = await decompressing(archive);
   grantAccess(path.dirname(work), 'enter');
   await handOver(work);
   const content = readContent(archive);
   // Do not restore owners (-o), because the archive may come from another node.
-  await tar(['-x', '-o', '-f', '-', '-C', work], over, cgroups, {
+  await tar(['-x', '-o', '-f', '-', '-C', work], over, limits, {
     input: (input) =>
       pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
         // tar may close its input as soon as it has read the end marker. Its exit code shows
@@ -157,7 +156,7 @@ class Search extends Transform {
 async function tar(
   args: readonly string[],
   over: AbortSignal,
-  cgroups: Cgroups | undefined,
+  limits: HelperLimits | undefined,
   streams: Pick<Program, 'input' | 'output'>,
 ): Promise<void> {
   const program: Program = {
@@ -168,7 +167,7 @@ async function tar(
     timeoutMs: Infinity,
     signal: over,
   };
-  const result = await runLimited(confined(program, isolation()), cgroups);
+  const result = await runLimited(confined(program, isolation()), limits);
   if ('error' in result) throw result.error;
   if (!result.ok) throw new Error(`tar: ${failureText(result).slice(0, MESSAGE_LENGTH_MAX)}`);
 }

@@ -9,7 +9,8 @@ export interface Images {
   close(): void;
 }
 
-export function startImages(store: DirectoryBlobStore): Images {
+/** @param nice The value of `--module-nice`. */
+export function startImages(store: DirectoryBlobStore, nice: number): Images {
   const stopped = new AbortController();
-  return { port: realImageEngine(store, stopped.signal), close: () => stopped.abort() };
+  return { port: realImageEngine(store, stopped.signal, nice), close: () => stopped.abort() };
 }

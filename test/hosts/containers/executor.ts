@@ -1,7 +1,7 @@
 /** Modules and services in containers, on the executor alone. It runs in an engine box. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, globSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { invocationSpecOf } from '../../../src/cli/commands/exec/invocation.ts';
@@ -60,6 +60,22 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   const traced = await compile({ container, run: 'echo "$TRACEPARENT"' });
   const { tail } = await runOn(executor, traced);
   assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
+});
+
+test('a command in a container has the CPU priority of modules', async (t) => {
+  const { compile, container, shared } = lab(t);
+  const { run } = bench(t, { nice: 7 });
+  const niceIn = async (volumes: readonly string[]): Promise<number> => {
+    const script = "cut -d ' ' -f 19 /proc/self/stat";
+    const outcome = await run(await compile({ container: { ...container, volumes }, run: script }));
+    assert.equal(outcome.error, null, outcome.tail);
+    return Number(outcome.tail);
+  };
+  // The test image has no `nice`, which must not keep a command from running.
+  const inherited = await niceIn([]);
+  const nice = join(shared, 'nice');
+  writeFileSync(nice, '#!/bin/sh\nrenice -n "$2" -p $$; shift 2; exec "$@"\n', { mode: 0o755 });
+  assert.equal(await niceIn([`${nice}:/usr/bin/nice:ro`]), Math.min(inherited + 7, 19));
 });
 
 test('the program of `skein exec` runs in its directory inside the container', async (t) => {

@@ -224,6 +224,7 @@ function spawned(
     cgroup: tools.cgroup,
     stdio: ['ignore', pipe.target, pipe.target],
     ps: tools.shell?.ps,
+    isCommand: true,
   });
   pipe.attach(child);
   if (child.pid === undefined)

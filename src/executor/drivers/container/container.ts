@@ -39,6 +39,7 @@ import {
   usageOf,
   type ContainerLimits,
 } from './limits.ts';
+import { execAtLowPriority } from './priority.ts';
 import type { ContainerRequest } from './request.ts';
 import { runArguments, type ContainerSettings } from './run-arguments.ts';
 import { commandScript, WATCHER_COMMAND } from './scripts.ts';
@@ -52,7 +53,7 @@ const FACTS_LENGTH_MAX = 256 * 1024;
 
 export interface ContainerInit extends Omit<
   ContainerSettings,
-  'network' | 'confinement' | 'limits'
+  'network' | 'confinement' | 'limits' | 'nice'
 > {
   readonly request: ContainerRequest;
   /** Returns `ContainerSettings.network`. It is called when the container is opened. */
@@ -142,6 +143,7 @@ export class Container implements Enclosure {
         ...this.#init,
         network: this.#init.network(),
         shareRoots: tools.shareRoots,
+        nice: tools.init.nice,
         ...restrictionsOf(engine, tools),
       },
       folder,
@@ -195,16 +197,20 @@ export class Container implements Enclosure {
     // All shells have the container's mark, by which `close` finds them without the engine.
     const marked = { [MARKER_VARIABLE]: mark };
     const first = this.#started?.limits === undefined ? '' : `${PREFER_FOR_OOM_KILL}; `;
+    const exec = (program: string): string =>
+      execAtLowPriority(program, this.#fact('nice') ?? '', init.tools.init.nice);
     if (!sharesFiles) {
       const env = withGpus({ ...init.env, ...marked }, gpus, 'container');
       const { name, path } = this.#shell;
-      const code = `exec ${singleQuote(path)} ${name === 'bash' ? '--norc ' : ''}-c 'eval "$SKEIN_COMMAND"'`;
+      const code = exec(
+        `${singleQuote(path)} ${name === 'bash' ? '--norc ' : ''}-c 'eval "$SKEIN_COMMAND"'`,
+      );
       return commandScript({ ...env, SKEIN_COMMAND: init.command }, first + code);
     }
     const inside = { ...init.tools.init, env: this.#defaults, openFiles: 0 };
     const tools = { ...init.tools, shell: this.#shell, init: inside };
     const { argv, env, cwd } = startOf({ ...init, tools });
-    const code = `cd ${singleQuote(cwd)} && exec ${argv.map(singleQuote).join(' ')}`;
+    const code = `cd ${singleQuote(cwd)} && ${exec(argv.map(singleQuote).join(' '))}`;
     const variables = withGpus({ ...env, ...marked }, gpus, 'container');
     return commandScript(variables, `${first}export SKEIN_IMAGE_DIR="$(pwd -P)"; ${code}`);
   }

@@ -14,7 +14,7 @@ export type ContainerLimits = Pick<Limits, 'memory' | 'cpuWeight' | 'processes'>
 type Facts = (name: string) => string | undefined;
 
 /** The engines take shares, of which this many stand for the default weight of 100. */
-const DEFAULT_SHARES = 1024;
+export const DEFAULT_SHARES = 1024;
 
 /** Prints each line of some files of the container's cgroup, as `FILE=value` or `FILE:key=value`. */
 function printFiles(files: string): string {

@@ -11,6 +11,7 @@ import { allowOptions } from './allowed-options.ts';
 import { allowVolumes } from './allowed-volumes.ts';
 import { limitOptions, type ContainerLimits } from './limits.ts';
 import { containerName, EXECUTION_LABEL } from './leftovers.ts';
+import { priorityOptions } from './priority.ts';
 import type { ContainerRequest } from './request.ts';
 import { keeperScript } from './scripts.ts';
 
@@ -32,6 +33,8 @@ export interface ContainerSettings {
   readonly confinement?: Confinement | undefined;
   /** The limits of the module, if the node enforces them. */
   readonly limits?: ContainerLimits | undefined;
+  /** The value of `--module-nice`. Under limits, `requires.cpu` decides the shares instead. */
+  readonly nice?: number | undefined;
 }
 
 export interface RunArguments {
@@ -101,6 +104,7 @@ export function runArguments(
       ? ['--runtime=nvidia']
       : [],
     ['--entrypoint=sh'],
+    limits === undefined ? priorityOptions(engine, options, settings.nice) : [],
     options,
     limits === undefined ? [] : limitOptions(engine, limits),
     [

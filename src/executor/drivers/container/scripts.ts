@@ -26,6 +26,7 @@ export function keeperScript(
     'trap exit TERM INT HUP PIPE',
     '[ "$HOME" != / ] && [ -d "$HOME" ] && [ -w "$HOME" ] && echo home=usable',
     '(set -o pipefail) 2> /dev/null && echo pipefail=',
+    'echo "nice=$(command -v nice)"',
     ...(isLimited ? [PRINT_LIMITS] : []),
     String.raw`printf 'bash=%s\nsh=%s\npath=%s\nready=\n' "$(command -v bash)" "$(command -v sh)" "$PATH"`,
     'while read -r signal group; do',

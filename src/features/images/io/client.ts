@@ -2,7 +2,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { ImageError } from '../../../ports/image-engine.ts';
-import { failureText, lastLine } from '../../../process/run-program.ts';
+import { failureText, lastLine, type Program } from '../../../process/run-program.ts';
 import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 
 /** The time allowed for pulling, saving or loading one container image. @limit files */
@@ -28,6 +28,8 @@ export interface TransferOptions {
   /** A file for the client's output, or a function that reads it to its end. */
   readonly output?: FileHandle | ((stream: AsyncIterable<Buffer>) => Promise<void>);
   readonly signal: AbortSignal;
+  /** The value of `--module-nice`. podman unpacks and packs images in its client. */
+  readonly nice: number;
 }
 
 /**
@@ -37,7 +39,7 @@ export interface TransferOptions {
 export async function transfer(
   engine: Engine,
   args: readonly string[],
-  { input, output, signal }: TransferOptions,
+  { input, output, signal, nice }: TransferOptions,
 ): Promise<void> {
   let unread: Error | undefined;
   async function* untilError(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -47,12 +49,13 @@ export async function transfer(
       unread = error as Error;
     }
   }
-  const result = await callEngine(engine, args, IMAGE_COMMAND_MS, {
+  const streams: Pick<Program, 'input' | 'output' | 'signal'> = {
     // A client that fails closes its input, and its own message is more useful than EPIPE.
     input: input && ((stdin) => pipeline(untilError(input), stdin).catch(() => undefined)),
     output: typeof output === 'function' ? output : output?.fd,
     signal,
-  });
+  };
+  const result = await callEngine(engine, args, IMAGE_COMMAND_MS, streams, nice);
   if (unread !== undefined) throw unread;
   if (!result.ok) throw new Error(`${engine.name} ${args[0]}: ${lastLine(failureText(result))}`);
 }

@@ -17,7 +17,7 @@ import { wholeFile } from '../../../io/blobs/layout.ts';
 import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 import { diskSpaceFromStatfs } from '../../../io/disk/disk-space.ts';
 import { hexOf, openArchive, writeArchive } from './archive.ts';
-import { query, transfer } from './client.ts';
+import { query, transfer, type TransferOptions } from './client.ts';
 import { listedImages } from './manifest-list.ts';
 import { aliasArchive, platformImages, type PlatformImages } from './platforms.ts';
 import { scanTarStream } from './tar.ts';
@@ -53,15 +53,15 @@ interface Identified {
 export class EngineImages {
   readonly #engine: Engine;
   readonly #store: DirectoryBlobStore;
-  readonly #signal: AbortSignal;
+  readonly #transferOptions: TransferOptions;
   /** Maps the IDs in containerd's image store, which are hashes of manifests, to their images. */
   readonly #identified = new Map<string, Identified>();
   #storeKind = { isContainerd: false, validUntil: 0 };
 
-  constructor(engine: Engine, store: DirectoryBlobStore, signal: AbortSignal) {
+  constructor(engine: Engine, store: DirectoryBlobStore, signal: AbortSignal, nice = 0) {
     this.#engine = engine;
     this.#store = store;
-    this.#signal = signal;
+    this.#transferOptions = { signal, nice };
   }
 
   /** Tries twice, because a build may replace the image while it is being examined. */
@@ -120,7 +120,7 @@ export class EngineImages {
   }
 
   pull(name: string): Promise<void> {
-    return transfer(this.#engine, ['pull', '--quiet', '--', name], { signal: this.#signal });
+    return transfer(this.#engine, ['pull', '--quiet', '--', name], this.#transferOptions);
   }
 
   /** An engine identifies a layer together with all layers below it, so only a prefix counts. */
@@ -157,7 +157,7 @@ export class EngineImages {
     const input = writeArchive(id, tagOf(id), parts, ({ cid }) =>
       createReadStream(this.#store.fileOf(wholeFile(cid))),
     );
-    await transfer(this.#engine, ['load', '--quiet'], { input, signal: this.#signal });
+    await transfer(this.#engine, ['load', '--quiet'], { input, ...this.#transferOptions });
     if ((await this.#locate(id)) === undefined)
       throw new Error(`${this.#engine.name} does not have the image after loading it`);
   }
@@ -192,7 +192,7 @@ export class EngineImages {
     let images!: PlatformImages;
     await transfer(this.#engine, ['save', Id], {
       output: async (stream) => void (images = platformImages(await scanTarStream(stream))),
-      signal: this.#signal,
+      ...this.#transferOptions,
     });
     if (this.#identified.size >= IDENTIFIED_MAX) this.#identified.clear();
     this.#identified.set(Id, { images, taggedAt });
@@ -213,7 +213,7 @@ export class EngineImages {
       const { digest, bytes } = aliasArchive(tagOf(image.id), manifests);
       const tagged = await this.#inspect(tagOf(image.id));
       if (tagged !== undefined && (tagged.Id === digest || !image.isComplete)) continue;
-      const options = { input: Readable.from([bytes]), signal: this.#signal };
+      const options = { input: Readable.from([bytes]), ...this.#transferOptions };
       // Without the tag, the image still runs for as long as it has its name.
       await transfer(this.#engine, ['load', '--quiet'], options).catch(() => undefined);
       if ((await this.#inspect(source.Id)) === undefined) {
@@ -257,7 +257,7 @@ export class EngineImages {
     const output = await open(path, 'wx+', 0o600);
     try {
       await rm(path);
-      await transfer(this.#engine, ['save', image.Id], { output, signal: this.#signal });
+      await transfer(this.#engine, ['save', image.Id], { output, ...this.#transferOptions });
       return await use(output);
     } finally {
       await output.close();

@@ -13,13 +13,20 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 const TRANSIENT =
   /no space left|quota exceeded|cannot connect to|error during connect|database is locked|\b(?:EOF|EMFILE|ENFILE|EAGAIN|ENOMEM|EDQUOT)\b/i;
 
-/** @param signal Ends the engine's clients when the node stops. */
-export function realImageEngine(store: DirectoryBlobStore, signal: AbortSignal): ImageEngine {
+/**
+ * @param signal Ends the engine's clients when the node stops.
+ * @param nice The value of `--module-nice`.
+ */
+export function realImageEngine(
+  store: DirectoryBlobStore,
+  signal: AbortSignal,
+  nice = 0,
+): ImageEngine {
   const byClient = new Map<string, EngineImages>();
   const current = async (): Promise<EngineImages> => {
     const engine = await findEngine();
     if (engine === undefined) throw engineDown();
-    return getOrCreate(byClient, engine.path, () => new EngineImages(engine, store, signal));
+    return getOrCreate(byClient, engine.path, () => new EngineImages(engine, store, signal, nice));
   };
   const call = <T>(done: EngineDone<T>, work: (images: EngineImages) => Promise<T>): void =>
     void current().then(work).catch(classified).then(done);

@@ -64,6 +64,8 @@ export interface CondaPackagesInit {
   readonly workDir: string;
   readonly env: NodeJS.ProcessEnv;
   readonly user: ModuleUser | undefined;
+  /** The value of `--module-nice`, which also applies to solves and builds. */
+  readonly nice?: number;
   readonly observer: Observer;
   readonly stopped: AbortSignal;
 }
@@ -207,12 +209,13 @@ class CondaPackages implements Packages {
   }
 
   async #micromamba(scratch: string): Promise<Micromamba> {
-    const { env, user, workDir, stopped } = this.#init;
+    const { env, user, nice, workDir, stopped } = this.#init;
     const file = findMicromamba(env);
     if (file === undefined) throw new Error(`micromamba was not found. ${MICROMAMBA_ADVICE}`);
     // If the node is killed, its next start ends the processes that have this mark.
     const marked = { ...baseEnvironment(env), [MARKER_VARIABLE]: `${scopeOf(workDir)}/packages` };
-    const mamba = new Micromamba(file, environmentOfUser(marked, user), user, stopped, scratch);
+    const variables = environmentOfUser(marked, user);
+    const mamba = new Micromamba(file, variables, user, stopped, scratch, nice);
     if (user !== undefined) await mamba.addSettings(nodeSettings(env));
     return mamba;
   }

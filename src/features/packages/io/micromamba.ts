@@ -3,9 +3,10 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { tryOr } from '../../../errors.ts';
 import { asUser } from '../../../executor/process/module-spawner.ts';
+import { runAtLowPriority } from '../../../executor/process/priority.ts';
 import type { ModuleUser } from '../../../executor/shared/confinement.ts';
 import type { PackageEnvironment } from '../../../ports/packages.ts';
-import { failureText, runProgram, type ProgramResult } from '../../../process/run-program.ts';
+import { failureText, type ProgramResult } from '../../../process/run-program.ts';
 import type { PackageRecord } from './lock.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -52,20 +53,26 @@ export class Micromamba {
   readonly #signal: AbortSignal;
   readonly #file: string;
   readonly #scratch: string;
+  readonly #nice: number;
 
-  /** @param scratch The directory for downloads. */
+  /**
+   * @param scratch The directory for downloads.
+   * @param nice The value of `--module-nice`.
+   */
   constructor(
     file: string,
     env: Variables,
     user: ModuleUser | undefined,
     signal: AbortSignal,
     scratch: string,
+    nice = 0,
   ) {
     this.#env = Object.fromEntries(Object.entries(env).filter(([n]) => !IGNORED_VARIABLE.test(n)));
     this.#user = user;
     this.#signal = signal;
     this.#file = file;
     this.#scratch = scratch;
+    this.#nice = nice;
   }
 
   /** Makes later calls also read this text as a `.condarc`, unless it is empty. */
@@ -160,7 +167,8 @@ export class Micromamba {
       ...(this.#user && { MAMBA_ROOT_PREFIX: join(this.#scratch, 'root') }),
     };
     const signal = this.#signal;
-    return runProgram({ argv: asUser(this.#user, argv), env, cwd: '/', timeoutMs, signal });
+    const program = { argv: asUser(this.#user, argv), env, cwd: '/', timeoutMs, signal };
+    return runAtLowPriority(program, this.#nice);
   }
 }
 

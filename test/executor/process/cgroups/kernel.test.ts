@@ -178,17 +178,17 @@ test("the tar of a cache is held to the modules' memory", { skip: cannotLimit },
   const [work, restored] = [temporaryFolder(t), temporaryFolder(t)];
   const archive = join(work, 'archive');
   const pack = (): Promise<string> =>
-    packCache({ path: work, work }, ['tar'], [], archive, t.signal, undefined, cgroups);
+    packCache({ path: work, work }, ['tar'], [], archive, t.signal, undefined, { cgroups });
   const greedy = `#!/bin/sh\n${allocate(20)}\n`;
   writeFileSync(join(work, 'tar'), greedy, { mode: 0o755 });
   assert.equal(await pack(), '');
-  await unpackCache(restored, archive, t.signal, cgroups);
+  await unpackCache(restored, archive, t.signal, { cgroups });
   assert.equal(readFileSync(join(restored, 'tar'), 'utf8'), greedy);
 
   const { PATH } = process.env;
   process.env['PATH'] = `${work}:${PATH}`;
   t.after(() => void (process.env['PATH'] = PATH));
-  await assert.rejects(unpackCache(restored, archive, t.signal, cgroups), /ran out of memory/);
+  await assert.rejects(unpackCache(restored, archive, t.signal, { cgroups }), /ran out of memory/);
   assert.equal(await pack(), 'tar: it ran out of memory');
   assert.ok(await until(() => childrenOf(claimed.directory, 'tar-').length === 0));
 });
