@@ -7,7 +7,7 @@ import { LOG_INDEX_INLINE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../src/core/cel
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
-import type { FilesRef, Json, LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
+import type { FilesRef, LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
@@ -37,6 +37,7 @@ import {
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { ExecutionEnd, ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Prng } from '../kernel/prng.ts';
+import { heldValues } from '../../src/core/lib/values/output-values.ts';
 
 /** Mean time from SIGTERM until a well-behaved module exits. */
 const STOP_MEAN_MS = 20;
@@ -435,7 +436,7 @@ export class SimExecutor implements Executor {
     this.#tell(running, {
       ok,
       // Some failures set no values, and the others set values that differ between attempts.
-      values: ok ? values : failedValues(running.execution.fence),
+      values: ok ? heldValues(values) : failedValues(running.execution.fence),
       error,
       exitCode: ok ? 0 : 1,
       ...(Object.keys(files).length > 0 ? { files } : {}),
@@ -512,7 +513,7 @@ export class SimExecutor implements Executor {
     running: Running,
     came: {
       ok: boolean;
-      values: Readonly<Record<string, Json>>;
+      values: Outcome['values'];
       error: Outcome['error'];
       exitCode: number | null;
       tail?: string;

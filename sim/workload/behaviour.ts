@@ -52,7 +52,7 @@ export function behaviourOf(command: string): Behaviour {
  */
 export function outputOf(
   name: string,
-  needs: Readonly<Record<string, Readonly<Record<string, Json>>>>,
+  needs: Execution['needs'],
   item?: Json,
   generation = 1,
 ): number {

@@ -4,6 +4,7 @@ import type { Json } from '../core/cell/spec/types.ts';
 import type { Slice } from '../core/lib/slice.ts';
 import type { ItemFile } from '../core/lib/paths/item-file.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
+import type { OutputValues } from '../core/lib/values/output-values.ts';
 
 export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
@@ -12,7 +13,7 @@ export interface ConditionContext {
     Record<
       string,
       NeedEnd & {
-        readonly outputs: Readonly<Record<string, Json>>;
+        readonly outputs: OutputValues;
         /** Set if the dependency was cancelled before it started. Reusable pipelines read it. */
         readonly neverStarted?: boolean;
       }

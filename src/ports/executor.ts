@@ -16,6 +16,8 @@ import type {
 } from '../core/cell/spec/types.ts';
 import type { PackageEnvironment } from './packages.ts';
 import type { SharePath } from '../core/cell/spec/shares/share-path.ts';
+import type { OutputValues } from '../core/lib/values/output-values.ts';
+import type { OutputTypes } from '../core/lib/value-types.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.
@@ -85,7 +87,7 @@ export interface Execution {
   /** The module's timeout, for messages, if `spec` has only what fetching has left of it. */
   readonly wholeTimeoutMs?: number;
   /** The output values of each dependency, by module name. */
-  readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
+  readonly needs: Readonly<Record<string, OutputValues>>;
   /**
    * The result of each dependency, by module name.
    * @default all succeeded
@@ -98,7 +100,7 @@ export interface Execution {
   readonly types?: {
     readonly params: Json;
     readonly item: Json;
-    readonly needs: Readonly<Record<string, Json>>;
+    readonly needs: Readonly<Record<string, OutputTypes>>;
   };
   /** Names a whole float that a Python function gets as an integer, because it has no `types`. */
   readonly untyped?: string;

@@ -11,10 +11,12 @@ import {
 } from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
-import type { FilesRef, Json } from '../core/cell/spec/types.ts';
+import type { FilesRef } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
-import { flat, type Reader } from './reader.ts';
-import { filesRefFields, readFilesRef, readValues } from './spec-codec.ts';
+import type { Reader } from './reader.ts';
+import { filesRefFields, readFilesRef } from './spec-codec.ts';
+import { readValues, valuesFields } from './values-codec.ts';
+import type { OutputValues } from '../core/lib/values/output-values.ts';
 
 /**
  * One claim assigned to a worker, with all the information that is not in the run's specification.
@@ -27,7 +29,7 @@ export interface AssignItem {
   readonly attempt: number;
   readonly inputsHash: string;
   /** The output values of each dependency, in the order of the module's `needs`. */
-  readonly needs: ReadonlyArray<Readonly<Record<string, Json>>>;
+  readonly needs: readonly OutputValues[];
   /**
    * The files of each input, in the order of the module's `files.inputs`. An input has one
    * reference, or one per item if its producer uses `foreach`.
@@ -81,7 +83,7 @@ export interface AssignItem {
 }
 
 export function assignFields(item: AssignItem): unknown[] {
-  const needs = item.needs.map((values) => flat(values));
+  const needs = item.needs.map(valuesFields);
   const source = item.item?.source;
   const written = source?.type === 'value' ? source.written : undefined;
   const fields: unknown[] = [

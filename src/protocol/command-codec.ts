@@ -29,6 +29,7 @@ import {
   readFilesRef,
   readOutcome,
 } from './spec-codec.ts';
+import { checked } from './values-codec.ts';
 
 const shape = commandShape({
   bytes: customCodec(
@@ -69,7 +70,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeCommand(bytes: Uint8Array): Command {
-  return readEntireList(codec, decodeWire(bytes));
+  return checked(readEntireList(codec, decodeWire(bytes)));
 }
 
 /**

@@ -18,10 +18,12 @@ import {
 } from '../core/cell/spec/limits.ts';
 import { utf8Length } from '../core/lib/json-text.ts';
 import { withoutTypes } from '../core/lib/value-types.ts';
+import { plainValues } from '../core/lib/values/output-values.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
-  const command = supports(level, 'packs') ? given : withoutLargeValues(given);
+  const parsed = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const command = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
   const plain = level >= 6 ? recent : withoutPackages(recent);
   const known = level >= 3 ? plain : beforeLevel3(plain);
@@ -58,6 +60,25 @@ function withoutNodeLists(spec: RunSpec): RunSpec {
     return { ...module, action: UNKNOWN_ACTION, foreach: { ...foreach, source } };
   });
   return modules === spec.modules ? spec : { ...spec, modules };
+}
+
+/** Parses the output values that are held as text, which a node below level 7 cannot read. */
+export function withPlainValues<M extends Command | WorkMessage>(message: M): M {
+  if (message.type === 'assign')
+    return { ...message, items: changed(message.items, withPlainNeeds) };
+  if (message.type !== 'results') return message;
+  const items = changed(message.items, (item) => {
+    const values = plainValues(item.outcome.values);
+    return values === item.outcome.values
+      ? item
+      : { ...item, outcome: { ...item.outcome, values } };
+  });
+  return items === message.items ? message : { ...message, items };
+}
+
+export function withPlainNeeds(claim: AssignItem): AssignItem {
+  const needs = changed(claim.needs, plainValues);
+  return needs === claim.needs ? claim : { ...claim, needs };
 }
 
 /**

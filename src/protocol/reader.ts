@@ -10,6 +10,9 @@ import type { Json } from '../core/cell/spec/types.ts';
 import { wireCbor } from './wire-cbor.ts';
 import { JSON_DEPTH_MAX, LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX } from './limits.ts';
 import { NameTokenizer } from './names.ts';
+import { OpaqueJson, type OutputValue } from '../core/lib/values/opaque-json.ts';
+
+const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export function invalid(message: string): SkeinError {
   return new SkeinError('FRAME_INVALID', message);
@@ -200,6 +203,17 @@ export class Reader {
 
   json(): Json {
     return toJson(this.#next(), 0);
+  }
+
+  /** Reads an output value. A large one is the bytes of its JSON text, which the caller must check. */
+  outputValue(): OutputValue {
+    const value = this.#next();
+    if (!(value instanceof Uint8Array)) return toJson(value, 0);
+    try {
+      return OpaqueJson.unchecked(strictUtf8.decode(value));
+    } catch {
+      throw this.#fail('text in UTF-8');
+    }
   }
 
   end(): void {

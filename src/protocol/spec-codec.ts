@@ -9,7 +9,6 @@ import { errorFields, moduleError } from '../core/cell/spec/module-error.ts';
 import type {
   Beginning,
   FilesRef,
-  Json,
   LogRef,
   ServiceLogRef,
   ModuleError,
@@ -39,6 +38,7 @@ import { codecOf } from './record-codec.ts';
 import { SlicedReader } from './sliced-reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
+import { readValues, valuesFields } from './values-codec.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
@@ -209,7 +209,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     durationMs,
     tail,
     exitCode,
-    hasValues ? flat(values) : null,
+    hasValues ? valuesFields(values) : null,
     error === null ? null : errorFields(error),
   ];
   const { secretsVersion, images, packages, memoryExact, cpuMs } = outcome;
@@ -381,10 +381,6 @@ function readName(reader: Reader): Cid {
   const read = readCid(text);
   if (read === undefined) throw invalid(`${JSON.stringify(text)} is not a valid CID`);
   return read.cid;
-}
-
-export function readValues(reader: Reader): Record<string, Json> {
-  return reader.entries((value) => value.json());
 }
 
 function readError(reader: Reader): ModuleError {

@@ -10,12 +10,14 @@ import {
   withoutNeedEnds,
   withoutLargeValues,
   withoutValueTypes,
+  withPlainValues,
 } from './downgrade.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
+import { checked } from './values-codec.ts';
 
 const codec = messageCodecOf(workMessage);
 /**
@@ -29,7 +31,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
 export function encodeWork(given: WorkMessage, level: number): Uint8Array {
-  const message = supports(level, 'packs') ? given : withoutLargeValues(given);
+  const parsed = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const message = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
   const plain = level >= 6 ? keyed : withoutValueTypes(withoutPackages(keyed));
   const latest = level >= 3 ? plain : beforeLevel3(plain);
@@ -40,5 +43,13 @@ export function encodeWork(given: WorkMessage, level: number): Uint8Array {
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeWork(bytes: Uint8Array): WorkMessage {
+  return checked(decodeWorkUnchecked(bytes));
+}
+
+/**
+ * Decodes a message, whose `opaqueValuesIn` the caller must pass to `checkValues`.
+ * @throws SkeinError FRAME_INVALID
+ */
+export function decodeWorkUnchecked(bytes: Uint8Array): WorkMessage {
   return readEntireList(codec, decodeMessage(bytes));
 }

@@ -1,13 +1,11 @@
 /** Decodes messages from other nodes and dispatches each to the component that handles it. */
 import type { CellId, NodeId } from '../core/lib/ids.ts';
-import { isSkeinError } from '../errors.ts';
+import { isSkeinError, type SkeinError } from '../errors.ts';
 import type { Channel } from '../ports/transport.ts';
 import { decodeBlob, type BlobMessage, type ShareMessage } from '../protocol/blob-codec.ts';
 import { decodeBulk } from '../protocol/bulk-codec.ts';
 import type { LeaderHint, WorkMessage } from '../protocol/messages.ts';
 import { decodeRaft, withNodes } from '../protocol/raft-codec.ts';
-import { invalid } from '../protocol/reader.ts';
-import { decodeWork } from '../protocol/work-codec.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Caches } from './caches/caches.ts';
 import type { CellHost } from './cell-host.ts';
@@ -26,6 +24,7 @@ import type { ToolSearches } from './worker/tool-searches.ts';
 import type { Worker } from './worker/worker.ts';
 import type { Elastic } from '../features/elastic/runtime/elastic.ts';
 import { answerPoll } from './fencing/voter-poll.ts';
+import { CheckedWork } from './rpc/checked-work.ts';
 
 export interface InboxParts {
   readonly blobs: Blobs;
@@ -60,10 +59,15 @@ type ToLeader = Extract<
 export class Inbox {
   readonly #context: NodeContext;
   readonly #parts: InboxParts;
+  readonly #work: CheckedWork;
 
   constructor(context: NodeContext, parts: InboxParts) {
     this.#context = context;
     this.#parts = parts;
+    this.#work = new CheckedWork(context, {
+      handle: (from, message) => this.work(from, message),
+      malformed: (from, error) => this.#dropped(from, 'work', error),
+    });
   }
 
   /** Handles a frame. A malformed frame is logged and dropped; it never crashes the node. */
@@ -74,7 +78,7 @@ export class Inbox {
           this.#parts.host.raft(from, withNodes(decodeRaft(bytes), from, this.#context.self));
           return;
         case 'work':
-          this.work(from, decodeWork(bytes));
+          this.#work.receive(from, bytes);
           return;
         case 'bulk':
           this.#parts.host.bulk(from, decodeBulk(bytes));
@@ -85,13 +89,21 @@ export class Inbox {
       }
     } catch (error) {
       if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
-      this.#context.note(
-        'warn',
-        'frame-dropped',
-        `dropped a malformed message from ${this.#context.nameOf(from)} on the ${channel} channel: ${error.message}`,
-        { from, channel },
-      );
+      this.#dropped(from, channel, error);
     }
+  }
+
+  peerDown(peer: NodeId): void {
+    this.#work.peerDown(peer);
+  }
+
+  #dropped(from: NodeId, channel: Channel, error: SkeinError): void {
+    this.#context.note(
+      'warn',
+      'frame-dropped',
+      `dropped a malformed message from ${this.#context.nameOf(from)} on the ${channel} channel: ${error.message}`,
+      { from, channel },
+    );
   }
 
   blob(from: NodeId, message: BlobMessage): void {
@@ -150,16 +162,10 @@ export class Inbox {
       case 'wake':
         parts.elastic.receive(message);
         return;
-      case 'messagePart': {
-        const whole = this.#context.largeMessages.receive(from, message);
-        const inner = whole && decodeWork(whole);
-        if (inner?.type === 'messagePart')
-          throw invalid('the parts of a message hold another part');
-        if (inner !== undefined) this.work(from, inner);
-        return;
-      }
       case 'pollVoter':
         return answerPoll(this.#context, parts.host, from, message);
+      case 'messagePart':
+        return; // `CheckedWork` has joined the parts.
       case 'pinReply':
         parts.pins.receive(from, message);
         return;

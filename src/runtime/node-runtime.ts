@@ -749,6 +749,7 @@ export class NodeRuntime {
     this.#idle.wake();
     this.#mesh.peerDown(peer);
     this.context.paced.peerDown(peer);
+    this.#inbox.peerDown(peer);
     this.host.peerDown(peer);
     this.blobs.peerDown(peer);
     this.caches.peerDown(peer);

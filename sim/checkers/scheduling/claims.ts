@@ -34,6 +34,7 @@ import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
 import { OverlapExemptions } from './overlaps.ts';
+import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
@@ -200,7 +201,7 @@ export class ClaimChecker implements Checker {
         effectful: specOf(module).effectful,
         recorded: phase === 'succeeded' ? 1 : 0,
         generation,
-        values: outcome?.values ?? before?.values ?? {},
+        values: plainValues(outcome?.values ?? before?.values ?? {}),
         failedFence: 0,
       });
       for (const claim of [module, hedge])
@@ -455,7 +456,7 @@ export class ClaimChecker implements Checker {
 
   /** S19: a failed module has the values of its last attempt, which are that attempt's fence. */
   #failedWith(cell: CellId, module: ModuleRecord): void {
-    const values = module.outcome?.values ?? {};
+    const values = plainValues(module.outcome?.values ?? {});
     this.#modules.get(`${cell} ${module.run.number}/${module.index}`)!.values = values;
     if (
       module.outcome?.error?.code === 'MODULE_EXIT' &&
@@ -473,8 +474,9 @@ export class ClaimChecker implements Checker {
     const spec = (this.#specs.get(`${applied.cell} ${event.run}`) ?? run.spec).modules[
       module.template
     ]!;
-    this.#modules.get(`${applied.cell} ${event.run}/${event.module}`)!.values =
-      module.outcome?.values ?? {};
+    this.#modules.get(`${applied.cell} ${event.run}/${event.module}`)!.values = plainValues(
+      module.outcome?.values ?? {},
+    );
     // A `wait` module is never executed. `WaitChecker` checks how it ends.
     if (spec.wait !== undefined) return;
     const recorded = this.#values(applied.cell, run, event.module)['sum'];
@@ -541,11 +543,10 @@ export class ClaimChecker implements Checker {
   #values(cell: CellId, run: RunRecord, module: number): Followed['values'] {
     // A cancelled module gets its values without an event, when its execution has stopped.
     if (run.modules[module]?.phase === 'cancelled')
-      return run.modules[module].outcome?.values ?? {};
+      return plainValues(run.modules[module].outcome?.values ?? {});
     return (
       this.#modules.get(`${cell} ${run.number}/${module}`)?.values ??
-      run.modules[module]?.outcome?.values ??
-      {}
+      plainValues(run.modules[module]?.outcome?.values ?? {})
     );
   }
 

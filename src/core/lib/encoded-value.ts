@@ -88,10 +88,10 @@ export class EncodedReader {
   }
 
   /** Reads a string and parses it as JSON. */
-  json(): unknown {
+  json(parse: (text: string) => unknown = JSON.parse): unknown {
     const text = this.text();
     try {
-      return JSON.parse(text);
+      return parse(text);
     } catch {
       throw this.wrong('JSON');
     }

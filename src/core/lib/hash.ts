@@ -28,9 +28,16 @@ function hex(word: number): string {
 
 export class Hasher {
   private a = 0x243f6a88;
-  private b = 0x85a308d3;
+  private b = 0x85a308d3 | 0;
   private c = 0x13198a2e;
   private d = 0x03707344;
+
+  /** Returns a hasher that continues from the same input. */
+  copy(): Hasher {
+    const copy = new Hasher();
+    [copy.a, copy.b, copy.c, copy.d] = [this.a, this.b, this.c, this.d];
+    return copy;
+  }
 
   /** Adds the low 32 bits of `value` to the hash. */
   word(value: number): this {

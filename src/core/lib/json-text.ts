@@ -2,6 +2,8 @@
  * Canonical JSON: each value has exactly one text, regardless of the key order that a codec
  * produced. Used for hashes, snapshots and size limits.
  */
+import { isOpaque } from './values/opaque-json.ts';
+
 export const JSON_DEPTH_MAX = 64;
 
 /** Length in UTF-8 bytes of a well-formed string. */
@@ -28,6 +30,7 @@ export function jsonProblem(value: unknown, depthMax: number = JSON_DEPTH_MAX): 
   if (typeof value === 'string')
     return value.isWellFormed() ? undefined : 'text with half of a surrogate pair';
   if (typeof value !== 'object') return `${typeof value} is not JSON`;
+  if (isOpaque(value)) return undefined;
   if (depthMax <= 0) return `nested deeper than ${JSON_DEPTH_MAX}`;
   if (Array.isArray(value)) {
     for (const item of value) {
@@ -48,6 +51,7 @@ export function jsonProblem(value: unknown, depthMax: number = JSON_DEPTH_MAX): 
 /** Returns JSON text with sorted keys. The value must have passed `jsonProblem`. */
 export function jsonText(value: unknown): string {
   if (value === null || typeof value !== 'object') return JSON.stringify(value);
+  if (isOpaque(value)) return value.sorted;
   let text = '';
   if (Array.isArray(value)) {
     for (const item of value) text += text === '' ? jsonText(item) : `,${jsonText(item)}`;

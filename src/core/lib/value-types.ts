@@ -14,8 +14,12 @@
 import type { Json } from '../../records/json.ts';
 import { own } from './own.ts';
 import { isJsonNumber, memberOf, type SpelledValue } from './spelled-numbers.ts';
+import type { OutputValue } from './values/opaque-json.ts';
+import type { OutputValues } from './values/output-values.ts';
 
 export type ValueTypes = Json;
+/** The types of a module's outputs. Those of a large output may be opaque, like the output. */
+export type OutputTypes = 0 | readonly OutputValue[];
 type Values = Readonly<Record<string, Json>>;
 
 const FLOAT = 1;
@@ -49,18 +53,13 @@ export function withoutTypes<T>(values: Readonly<Record<string, T>>): Readonly<R
 }
 
 /** Returns the types of all output values as those of one map. */
-export function typesOfOutputs(values: Values): ValueTypes {
+export function typesOfOutputs(values: OutputValues): OutputTypes {
   const plain = withoutTypes(values);
   if (plain === values) return 0;
-  return Object.keys(plain).flatMap((name) => [name, own(values, typesName(name)) ?? 0]);
-}
-
-/** Returns stored output values as the API shows them. */
-export function shownValues(stored: Values = {}): { values: Values; valuesJson?: string } {
-  const values = withoutTypes(stored);
-  return values === stored
-    ? { values }
-    : { values, valuesJson: typedJson(values, typesOfOutputs(stored)) };
+  return Object.keys(plain).flatMap((name): OutputValue[] => [
+    name,
+    own(values, typesName(name)) ?? 0,
+  ]);
 }
 
 /** Returns the types that YAML's core schema gives a value. Its keys must be in written order. */
@@ -105,18 +104,30 @@ export function typedJson(value: Json, types: ValueTypes, sortedDepth = 0): stri
     );
     return `[${texts.join()}]`;
   }
-  const members = new Map<string, ValueTypes>();
-  const pairs: readonly Json[] = Array.isArray(types) ? types : [];
-  for (let at = 0; at < pairs.length; at += 2) {
-    const key = pairs[at];
-    if (typeof key === 'string' && Object.hasOwn(value, key)) members.set(key, pairs[at + 1] ?? 0);
-  }
-  const keys = new Set([...(sortedDepth > 0 ? [] : members.keys()), ...Object.keys(value).sort()]);
-  const texts = Array.from(keys, (key) => {
-    const text = typedJson((value as Values)[key]!, members.get(key) ?? 0, sortedDepth - 1);
+  const texts = Array.from(typedKeys(value, types, sortedDepth > 0), ([key, ofKey]) => {
+    const text = typedJson((value as Values)[key]!, ofKey, sortedDepth - 1);
     return `${JSON.stringify(key)}:${text}`;
   });
   return `{${texts.join()}}`;
+}
+
+/** Returns the keys of a map with their types, in the order in which `typedJson` writes them. */
+export function typedKeys<T>(
+  map: object,
+  types: T | readonly T[],
+  isSorted = false,
+): Map<string, T | 0> {
+  const members = new Map<string, T | 0>();
+  if (isSorted) for (const key of Object.keys(map).sort()) members.set(key, 0);
+  const pairs = Array.isArray(types) ? (types as readonly T[]) : [];
+  for (let at = 0; at < pairs.length; at += 2) {
+    const key = pairs[at];
+    if (typeof key === 'string' && Object.hasOwn(map, key)) members.set(key, pairs[at + 1] ?? 0);
+  }
+  const keys = Object.keys(map);
+  if (members.size < keys.length)
+    for (const key of keys.sort()) if (!members.has(key)) members.set(key, 0);
+  return members;
 }
 
 function scalarJson(value: Json, types: ValueTypes): string {

@@ -12,9 +12,9 @@ import type { ModuleContext, ModuleFunction } from '../../ports/module-function.
 import type { Note } from '../../ports/observer.ts';
 import type { ModuleExpressionContext } from '../shared/environment.ts';
 import type { CancelMode } from '../shared/messages.ts';
-import type { Values } from '../shared/values.ts';
 import type { JobFactory, JobTools } from './job.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
+import type { OutputValues } from '../../core/lib/values/output-values.ts';
 
 export type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
@@ -71,7 +71,7 @@ export interface Task<Action extends ModuleAction = ModuleAction> {
   /** Evaluates a text whose expressions may read the module's `env`. Throws if that fails. */
   readonly evaluate: (template: string) => string;
   /** Returns the results of the module's dependencies, as functions receive them. */
-  readonly needs: () => ModuleContext['needs'];
+  readonly needs: () => Needs;
   /** Returns the values that expressions read, for a driver that evaluates some of them later. */
   readonly expressionContext: () => ModuleExpressionContext;
   /** Runs the execution as a job of the driver's `JobFactory`, which then reports the result. */
@@ -98,7 +98,7 @@ export interface TaskResult {
   /** The error code, or '' on success. */
   readonly code: ErrorCode | '';
   readonly message: string;
-  readonly values: Values;
+  readonly values: OutputValues;
   /** The end of the execution's log. */
   readonly tail: string;
 }
@@ -116,3 +116,11 @@ export interface Handle {
     service?: string,
   ): void;
 }
+
+/** The `needs` of a function's context, before its large values are parsed. */
+export type Needs = Readonly<
+  Record<
+    string,
+    Omit<ModuleContext['needs'][string], 'outputs'> & { readonly outputs: OutputValues }
+  >
+>;

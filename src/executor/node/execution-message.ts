@@ -8,7 +8,6 @@ import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { LOST_FILES_TEXT, succeededNeed } from '../../core/cell/state/dependency-results.ts';
-import type { ModuleContext } from '../../ports/module-function.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
@@ -19,6 +18,7 @@ import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { driverTypeOf } from '../../records/actions.ts';
 import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
 import { SkeinError } from '../../errors.ts';
+import type { Needs } from '../drivers/driver.ts';
 
 /** Where an execution runs. */
 export interface ExecutionSite {
@@ -160,11 +160,8 @@ export function outputsOf(
 }
 
 /** Returns the results of the dependencies in the form that expressions and functions receive. */
-export function needsOf({
-  needs,
-  needEnds,
-}: Pick<Execution, 'needs' | 'needEnds'>): ModuleContext['needs'] {
-  const shaped: Record<string, ModuleContext['needs'][string]> = {};
+export function needsOf({ needs, needEnds }: Pick<Execution, 'needs' | 'needEnds'>): Needs {
+  const shaped: Record<string, Needs[string]> = {};
   for (const name of Object.keys(needs))
     shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? succeededNeed) };
   return shaped;

@@ -1,16 +1,18 @@
 /** Keeps secrets out of an outcome, which is stored in the replicated log and shown to viewers. */
 import type { Json, Outcome } from '../../core/cell/spec/types.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
+import { plainValue } from '../../core/lib/values/output-values.ts';
+import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
 
 /**
  * Masks an outcome's messages, and removes the output values that contain a secret. That fails a
  * successful module, since its dependants would otherwise get an empty or a masked value.
  */
 export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
-  const values: [string, Json][] = [];
+  const values: [string, OutputValue][] = [];
   let problem = '';
   for (const [name, value] of Object.entries(outcome.values)) {
-    const secret = [name, ...textsIn(value)].map((text) => mask.nameIn(text)).find(Boolean);
+    const secret = secretIn(textsIn(plainValue(value), [name]), mask);
     if (secret === undefined) values.push([name, value]);
     else
       problem ||= `output ${name} contains the secret ${secret}; outputs are stored and shown, so name the secret in the module that needs it instead`;
@@ -34,8 +36,18 @@ export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
   };
 }
 
-function textsIn(value: Json): string[] {
-  if (typeof value !== 'object' || value === null) return [String(value)];
-  const keys = Array.isArray(value) ? [] : Object.keys(value);
-  return [...keys, ...Object.values(value).flatMap(textsIn)];
+function secretIn(texts: readonly string[], mask: SecretMask): string | undefined {
+  // One search rules out nearly every value. No quoting or colour code extends past an empty line.
+  if (mask.nameIn(texts.join('\n\n')) === undefined) return undefined;
+  return texts.map((text) => mask.nameIn(text)).find(Boolean);
+}
+
+/** Appends the keys and scalars of a value to `texts`. */
+function textsIn(value: Json, texts: string[]): string[] {
+  if (typeof value !== 'object' || value === null) texts.push(String(value));
+  else {
+    if (!Array.isArray(value)) for (const key of Object.keys(value)) texts.push(key);
+    for (const member of Object.values(value)) textsIn(member, texts);
+  }
+  return texts;
 }

@@ -14,6 +14,7 @@ import { checkTypedValues } from './returned-types.ts';
 import { ALL_CONTEXT_BITS } from '../../core/cell/cache/context-bits.ts';
 import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
 import type { Execution } from '../../ports/executor.ts';
+import { parseValues } from '../../core/lib/values/output-values.ts';
 
 const PACKAGES_BYTES_MAX = 64;
 
@@ -36,7 +37,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   let body: unknown;
   try {
     head = record(JSON.parse(line.head));
-    body = line.body === '{}' ? {} : JSON.parse(line.body);
+    body = line.body === '{}' ? {} : parseValues(line.body);
   } catch {
     return failed('MODULE_OUTPUT', "the module's result could not be parsed", null, '', times);
   }

@@ -2,7 +2,6 @@
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { jsonProblem } from '../../core/lib/json-text.ts';
 import { typesName, withoutTypes } from '../../core/lib/value-types.ts';
-import type { Json } from '../../records/json.ts';
 import {
   ERROR_MESSAGE_BYTES_MAX,
   VALUE_BYTES_MAX,
@@ -11,6 +10,8 @@ import {
 } from '../shared/limits.ts';
 import { clipText } from '../shared/tail.ts';
 import { checkValues, type ValuesResult } from '../shared/values.ts';
+import { heldValue, plainValue, stringify } from '../../core/lib/values/output-values.ts';
+import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
 
 /** See `LOSSES_NAME` in skein_runner/values.py. */
 const LOSSES_NAME = '#losses';
@@ -23,7 +24,7 @@ export function checkTypedValues({
   const checked = checkValues(withoutTypes(body));
   if (!checked.ok) return checked;
   const { values } = checked;
-  const losses = typeof reported === 'string' ? [reported] : [];
+  const losses = [plainValue(reported)].filter((loss) => typeof loss === 'string');
   let room: number | undefined;
   for (const name of Object.keys(values)) {
     const entry = typesName(name);
@@ -36,7 +37,7 @@ export function checkTypedValues({
       continue;
     }
     room -= bytes;
-    values[entry] = types as Json;
+    values[entry] = heldValue(types as OutputValue);
   }
   if (losses.length === 0) return checked;
   const warning = sentence('valueLoses', { losses: losses.join('; ').toWellFormed() });
@@ -54,5 +55,5 @@ export function untypedRemark(value: string | undefined): string {
 }
 
 function bytesOf(value: unknown): number {
-  return Buffer.byteLength(JSON.stringify(value));
+  return Buffer.byteLength(stringify(value));
 }

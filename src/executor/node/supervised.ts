@@ -46,6 +46,7 @@ import { WarmGpus } from './warm-gpus.ts';
 import { headOf, readsPaths } from './execution-message.ts';
 import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
 import { executionDirectoryPath } from '../workdir/working-directory.ts';
+import { stringify } from '../../core/lib/values/output-values.ts';
 
 /** An execution that uses less disk space than this is never blamed for a full disk. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
@@ -293,7 +294,12 @@ export class SupervisedExecutions {
       }
       const stop = active.sendingFiles?.stop ?? '';
       active.sendingFiles = undefined;
-      this.#link.send('start', id, JSON.stringify(head), body);
+      this.#link.send(
+        'start',
+        id,
+        head.driver === 'steps' ? stringify(head) : JSON.stringify(head),
+        body,
+      );
       if (stop !== '') this.#link.send('cancel', id, JSON.stringify(stop));
     };
     next();

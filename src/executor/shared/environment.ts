@@ -9,6 +9,7 @@ import { MARKER_VARIABLE } from './messages.ts';
 import type { ModuleUser } from './confinement.ts';
 import type { ItemFile } from '../../core/lib/paths/item-file.ts';
 import type { Execution } from '../../ports/executor.ts';
+import type { OutputValues } from '../../core/lib/values/output-values.ts';
 
 /**
  * Returns the part of the node's environment that modules inherit. It omits the node's SKEIN_*
@@ -97,7 +98,7 @@ export type EvaluateEnv = (
   env: Readonly<Record<string, string>>,
   context: {
     readonly params: Readonly<Record<string, Json>>;
-    readonly needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>;
+    readonly needs: Readonly<Record<string, { readonly outputs: OutputValues }>>;
     readonly run: { readonly id: string; readonly name: string };
     readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;
@@ -119,7 +120,7 @@ export type ModuleExpressionContext = Parameters<EvaluateEnv>[1];
 /** Returns a note for the user about the values that `env` reads, or ''. */
 export type RemarkOnEnv = (
   env: Readonly<Record<string, string>>,
-  needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>,
+  needs: Readonly<Record<string, { readonly outputs: OutputValues }>>,
   execution: Execution,
 ) => string;
 

@@ -12,8 +12,11 @@ import {
   VALUES_BYTES_MAX,
   VALUES_MAX,
 } from './limits.ts';
+import { isOpaque, type OutputValue } from '../../core/lib/values/opaque-json.ts';
+import { heldValue, valueOfText } from '../../core/lib/values/output-values.ts';
 
-export type Values = Record<string, Json>;
+/** Large values are opaque, so write them with `stringify`. */
+export type Values = Record<string, OutputValue>;
 export type ValuesResult =
   | { readonly ok: true; readonly values: Values }
   | { readonly ok: false; readonly message: string };
@@ -57,7 +60,7 @@ export function checkValues(values: Readonly<Record<string, unknown>>): ValuesRe
       return refuse(
         `the values together take more than ${VALUES_BYTES_MAX} bytes (reached at "${name}")`,
       );
-    kept[name] = wellFormed(JSON.parse(encoded.text) as Json);
+    kept[name] = isOpaque(value) ? value : keptValue(encoded.text);
   }
   return { ok: true, values: kept };
 }
@@ -101,7 +104,7 @@ function encode(value: unknown): { ok: true; text: string } | { ok: false; messa
   }
   let text: string | undefined;
   try {
-    text = JSON.stringify(value);
+    text = isOpaque(value) ? value.text : JSON.stringify(value);
   } catch (error) {
     return { ok: false, message: `cannot be converted to JSON: ${firstLine(error)}` };
   }
@@ -130,6 +133,11 @@ function deeperThan(json: string, depthMax: number): boolean {
     } else if (char === ']' || char === '}') depth--;
   }
   return false;
+}
+
+function keptValue(text: string): OutputValue {
+  // Only text with a lone surrogate is refused here.
+  return valueOfText(text) ?? heldValue(wellFormed(JSON.parse(text) as Json));
 }
 
 /**

@@ -36,6 +36,8 @@ import type { TriggerFacts } from '../../ports/conditions.ts';
 import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 import { compareExactly, recordDigits } from './large-integers.ts';
+import type { OutputValues } from '../../core/lib/values/output-values.ts';
+import { isOpaque } from '../../core/lib/values/opaque-json.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -54,7 +56,7 @@ export interface ExpressionContext {
   readonly params: Readonly<Record<string, Json>>;
   /** The outputs and the result of each dependency, by module name. */
   readonly needs: Readonly<
-    Record<string, { readonly outputs: Readonly<Record<string, Json>>; readonly result?: string }>
+    Record<string, { readonly outputs: OutputValues; readonly result?: string }>
   >;
   /** Fallback values for `env.X` if the variables being evaluated do not include X. */
   readonly env?: Readonly<Record<string, string>>;
@@ -249,6 +251,7 @@ class EnvEvaluation {
     // module can always copy all of them into its variables.
     const meter = new Meter(
       () => JSON.stringify([context.params, context.needs, context.secrets], null, 2).length,
+      opaqueLength(context.needs),
     );
     this.#meter = meter;
     this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
@@ -306,6 +309,13 @@ class EnvEvaluation {
       );
     }
   }
+}
+
+function opaqueLength(needs: ExpressionContext['needs'] = {}): number {
+  let length = 0;
+  for (const { outputs } of Object.values(needs))
+    for (const value of Object.values(outputs)) if (isOpaque(value)) length += value.text.length;
+  return length;
 }
 
 const parsed = new Map<string, readonly (string | Expr)[]>();

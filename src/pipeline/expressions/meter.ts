@@ -10,13 +10,16 @@ export class Meter {
   #steps = 0;
   #stepsAtStart = 0;
   readonly #measureInput: () => number;
+  readonly #inputLengthMin: number;
   #inputLength: number | undefined;
 
   /**
    * @param measureInput Returns the length of the evaluation's input. The step and size limits are
    * raised in proportion to it. It is called only when a base limit is exceeded.
+   * @param inputLengthMin A lower bound of that length. Measuring a large input is slow.
    */
-  constructor(measureInput: () => number = () => 0) {
+  constructor(measureInput: () => number = () => 0, inputLengthMin = 0) {
+    this.#inputLengthMin = inputLengthMin;
     this.#measureInput = measureInput;
   }
 
@@ -38,7 +41,7 @@ export class Meter {
     this.#steps += steps;
     chargePipeline(steps, 'evaluating its expressions');
     const used = this.#steps - this.#stepsAtStart;
-    if (used <= EXPRESSION_STEPS_MAX) return;
+    if (used <= EXPRESSION_STEPS_MAX + this.#inputLengthMin) return;
     const limit = EXPRESSION_STEPS_MAX + this.#input();
     if (used > limit)
       throw new Error(
@@ -55,7 +58,7 @@ export class Meter {
    * @throws Error if the string would be too long.
    */
   checkLength(length: number): void {
-    if (length <= EXPRESSION_VALUE_LENGTH_MAX) return;
+    if (length <= EXPRESSION_VALUE_LENGTH_MAX + 2 * this.#inputLengthMin) return;
     const limit = EXPRESSION_VALUE_LENGTH_MAX + 2 * this.#input();
     if (length > limit)
       throw new Error(

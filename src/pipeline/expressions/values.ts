@@ -12,12 +12,18 @@ import {
   listAsValue,
 } from '../../core/lib/spelled-numbers.ts';
 import { CHARACTERS_PER_STEP, type Meter } from './meter.ts';
+import { isOpaque, type OpaqueJson, type OutputValue } from '../../core/lib/values/opaque-json.ts';
 
 export type Value = data.ExpressionData;
 type JsonMap = Readonly<Record<string, Json>>;
+/** JSON that may contain output values. */
+type Data = OutputValue | readonly Data[] | DataMap;
+type DataMap = { readonly [key: string]: Data };
 
 /** The evaluation steps charged for converting one value to or from JSON. */
 const STEPS_PER_VALUE = 4;
+/** The text of a longer output is copied as a whole, and its values are not charged one by one. */
+const COPIED_LENGTH_MIN = 16 * 1024;
 
 /**
  * A map whose values are converted on first access. As in GitHub Actions, keys match in any case,
@@ -125,10 +131,11 @@ export class LargeInteger extends data.StringData {}
 
 export function dataOf(
   meter: Meter,
-  value: Json | undefined,
-  written: Json | undefined = value,
+  value: Data | undefined,
+  written: Data | undefined = value,
   largeIntegers?: Json,
 ): Value {
+  if (isOpaque(value)) return opaqueData(meter, value);
   if (value === null || value === undefined) return new data.Null();
   if (typeof value === 'string')
     return largeIntegers === true ? new LargeInteger(value) : new data.StringData(value);
@@ -141,7 +148,7 @@ export function dataOf(
   if (Array.isArray(value))
     return new LazyList(() => {
       meter.charge(value.length * STEPS_PER_VALUE);
-      return (value as readonly Json[]).map((item, at) =>
+      return (value as readonly Data[]).map((item, at) =>
         dataOf(meter, item, (written as readonly Json[])[at], large?.[at]),
       );
     });
@@ -152,6 +159,30 @@ export function dataOf(
       Object.hasOwn(value, name)
         ? dataOf(meter, (value as JsonMap)[name], (written as JsonMap)[name], large?.[name])
         : undefined,
+  );
+}
+
+/** The lists and maps of large outputs, which are converted to text without reading their members. */
+const sources = new WeakMap<Value, OpaqueJson>();
+
+/** Parses a large output only if the expression looks inside it. */
+function opaqueData(meter: Meter, source: OpaqueJson): Value {
+  if (source.listLength === 0 && source.text.startsWith('"')) return dataOf(meter, source.parse());
+  let parsed: Data | undefined;
+  const read = (): Data => (parsed ??= source.elements ?? source.parse());
+  const value =
+    source.listLength > 0
+      ? new LazyList(() => (dataOf(meter, read()) as LazyList).values())
+      : mapData(meter, read as () => DataMap);
+  if (source.text.length > COPIED_LENGTH_MIN) sources.set(value, source);
+  return value;
+}
+
+function mapData(meter: Meter, read: () => DataMap): Value {
+  return new LazyMap(
+    meter,
+    () => Object.keys(read()),
+    (name) => (Object.hasOwn(read(), name) ? dataOf(meter, read()[name]) : undefined),
   );
 }
 
@@ -193,6 +224,14 @@ function primitiveOf(value: Value): Json {
 }
 
 export function jsonTextOf(meter: Meter, root: Value, indent = 0): string {
+  const source = sources.get(root);
+  if (source !== undefined) {
+    meter.checkLength(source.text.length);
+    const text = indent === 0 ? source.text : JSON.stringify(source, null, indent);
+    meter.checkLength(text.length);
+    if (indent > 0) meter.chargeText(source.text.length);
+    return text;
+  }
   // A running lower bound on the length of the JSON text. Checking it aborts the conversion before
   // a huge string is built.
   let length = 0;

@@ -13,6 +13,7 @@ import { errorMessage } from '../../errors.ts';
 import { quote } from '../text/problems.ts';
 import { readTable } from './read/read-table.ts';
 import { TableProblem, type TableRequest } from './read/table.ts';
+import { heldValues } from '../../core/lib/values/output-values.ts';
 
 const TOO_LARGE = `has more than ${sizeText(VALUE_BYTES_MAX)} of rows as JSON; write fewer columns, or pass it to another run as a parameter`;
 
@@ -40,7 +41,11 @@ export async function withOutputRows(
       };
     }
   }
-  return { ...outcome, values, ...(remarks.length > 0 && { remark: remarks.join('; ') }) };
+  return {
+    ...outcome,
+    values: heldValues(values),
+    ...(remarks.length > 0 && { remark: remarks.join('; ') }),
+  };
 }
 
 /** Returns JSON text, because a stored map does not keep the order of the columns. */

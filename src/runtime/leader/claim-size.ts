@@ -7,6 +7,8 @@ import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from '../../protocol/limit
 import { encodeWire } from '../../protocol/message-bytes.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { INPUT_ARTIFACTS_MAX, INPUT_BYTES_MAX, LEGACY_INPUT_BYTES_MAX } from '../limits.ts';
+import { valueBytes } from '../../core/lib/values/output-values.ts';
+import { withPlainNeeds } from '../../protocol/downgrade.ts';
 
 /** A claim that is estimated at more than this gets a message of its own. */
 export const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
@@ -27,13 +29,13 @@ const ADVICE =
 export function claimBytes(item: AssignItem, level: number): number | string {
   const { needs, inputs, secrets } = item;
   const andSecrets = secrets === undefined ? '' : ' and its secrets';
-  const valueBytes =
+  const givenBytes =
     needs.reduce((sum, values) => sum + bytesOf(values), 0) +
     (secrets === undefined ? 0 : JSON.stringify(secrets).length);
   const refs = inputs.reduce((sum, { length }) => sum + length, 0);
-  const inputBytes = valueBytes + refs * REF_BYTES;
-  if (valueBytes > INPUT_BYTES_MAX)
-    return `the output values of its dependencies${andSecrets} total ${valueBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}: ${ADVICE}`;
+  const inputBytes = givenBytes + refs * REF_BYTES;
+  if (givenBytes > INPUT_BYTES_MAX)
+    return `the output values of its dependencies${andSecrets} total ${givenBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}: ${ADVICE}`;
   if (refs > INPUT_ARTIFACTS_MAX)
     return `its inputs consist of ${refs} artifacts; the limit for one module is ${INPUT_ARTIFACTS_MAX}: combine the files of each item into one output`;
   const isLegacy = !supports(level, 'longLists');
@@ -43,7 +45,8 @@ export function claimBytes(item: AssignItem, level: number): number | string {
   const encodedMax = (isLegacy ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX) - HEADER_BYTES;
   // Encoding a large claim is slow, so an upper bound is tried first.
   const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(inputs) > encodedMax;
-  const encoded = mayExceed ? encodeWire(assignFields(item)).length : 0;
+  const sent = mayExceed && !supports(level, 'opaqueValues') ? withPlainNeeds(item) : item;
+  const encoded = mayExceed ? encodeWire(assignFields(sent)).length : 0;
   return encoded > encodedMax
     ? `its input values take ${encoded} bytes when encoded; the limit for one module is ${encodedMax}`
     : bytes;
@@ -66,7 +69,7 @@ function bytesOf(values: Outcome['values']): number {
   const known = sizes.get(values);
   if (known !== undefined) return known;
   let bytes = 0;
-  for (const key in values) bytes += utf8Length(key) + utf8Length(JSON.stringify(values[key]));
+  for (const key in values) bytes += utf8Length(key) + valueBytes(values[key]!);
   sizes.set(values, bytes);
   return bytes;
 }

@@ -1,12 +1,14 @@
 /**
  * Batches module results on the leader. All results that arrive in one event loop turn share a log
- * entry. Each worker learns whether its own results were accepted.
+ * entry. Each worker learns whether its own results were accepted. Large results are proposed one
+ * message per turn, and a copy of one never enters the log.
  */
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
+import { isOpaque, type OutputValue } from '../../core/lib/values/opaque-json.ts';
 
 /**
  * The limits on the number and size of the results in one entry. A single worker message always
@@ -14,6 +16,9 @@ import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
  */
 const ITEMS_PER_ENTRY = 2048;
 const TEXT_PER_ENTRY = 160 * 1024;
+
+/** A message whose results exceed this size, according to `sizeOf`, holds one large result. */
+export const TEXT_PER_MESSAGE = 100 * 1024;
 
 /**
  * Receives a verdict for each result, or `[]` if the results were not recorded and must be resent.
@@ -40,6 +45,10 @@ export class ResultIntake {
   readonly #replica: Replica;
   readonly #hooks: ResultHooks;
   #queue: Queued[] = [];
+  /** The large results that wait for their turn. */
+  readonly #large: Queued[] = [];
+  /** The keys of the large results that have no verdict yet. */
+  readonly #unanswered = new Set<string>();
   #stopped = false;
 
   constructor(context: NodeContext, replica: Replica, hooks: ResultHooks) {
@@ -48,7 +57,13 @@ export class ResultIntake {
     this.#replica = replica;
   }
 
-  add(items: readonly ResultItem[], done: VerdictsDone): void {
+  /**
+   * @param key Identifies the message. If a large one is resent before it has a verdict, `done` is
+   * called only for the first copy.
+   */
+  add(items: readonly ResultItem[], done: VerdictsDone, key?: () => string): void {
+    const isLarge = items.length === 1 && sizeOf(items[0]!) > TEXT_PER_MESSAGE;
+    if (isLarge && !this.#stopped) return this.#addLarge(items, done, key?.());
     this.#queue.push({ items, done });
     if (this.#queue.length === 1) this.#context.defer(() => this.#flush());
   }
@@ -56,6 +71,35 @@ export class ResultIntake {
   stop(): void {
     this.#stopped = true;
     this.#flush();
+    for (const { done } of this.#large.splice(0)) done([]);
+  }
+
+  #addLarge(items: readonly ResultItem[], done: VerdictsDone, key: string | undefined): void {
+    if (key !== undefined && this.#unanswered.has(key)) return;
+    if (key !== undefined) this.#unanswered.add(key);
+    const answered: VerdictsDone = (verdicts) => {
+      if (key !== undefined) this.#unanswered.delete(key);
+      done(verdicts);
+    };
+    if (this.#large.push({ items, done: answered }) === 1) this.#proposeLargeSoon();
+  }
+
+  #proposeLargeSoon(): void {
+    this.#context.after(0, () => {
+      const next = this.#large.shift();
+      if (next === undefined) return;
+      if (this.#large.length > 0) this.#proposeLargeSoon();
+      if (isRecorded(this.#replica.state, next.items[0]!)) this.#confirm(next);
+      else this.#propose([next]);
+    });
+  }
+
+  /** Answers a copy of a recorded result. An empty entry makes it wait as any other verdict does. */
+  #confirm({ done }: Queued): void {
+    this.#replica.propose(
+      { type: 'results', now: this.#replica.stamp(), jitter: 0, items: [] },
+      (answer) => done(answer?.reply.type === 'results' ? ['duplicate'] : []),
+    );
   }
 
   #flush(): void {
@@ -82,6 +126,17 @@ export class ResultIntake {
     );
     this.#hooks.proposed(items);
   }
+}
+
+/** Whether the state holds this very result, so that applying it again would change nothing. */
+function isRecorded(state: CellState, { run, module, generation, fence }: ResultItem): boolean {
+  const record = moduleAt(state, run, module);
+  return (
+    record?.phase === 'succeeded' &&
+    record.generation === generation &&
+    record.acceptedFence === fence &&
+    !state.ending.has(fence)
+  );
 }
 
 /** An upper bound on the encoded size of the cache keys that are added to a result. */
@@ -137,10 +192,14 @@ export function sizeOf(item: ResultItem): number {
     ITEM_BYTES +
     3 * tail.length +
     (error === null ? 0 : 3 * (error.code.length + error.message.length));
-  for (const key in values) length += 3 * (key.length + JSON.stringify(values[key]).length);
+  for (const key in values) length += 3 * (key.length + lengthOf(values[key]!));
   for (const name in item.outcome.files) length += 3 * name.length + FILES_BYTES;
   for (const node of item.holders ?? []) length += node.length;
   for (const node of item.unable ?? []) length += node.length;
   for (const key in digests) length += 3 * key.length + digests[key]!.length;
   return length;
+}
+
+function lengthOf(value: OutputValue): number {
+  return (isOpaque(value) ? value.text : JSON.stringify(value)).length;
 }

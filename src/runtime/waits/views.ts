@@ -12,6 +12,7 @@ import {
 import type { Answer, Wait, WaitKind } from '../../records/automation/wait.ts';
 import type { RunSummary } from '../api/runs.ts';
 import type { RecordedAnswer } from './api.ts';
+import { plainValues } from '../../core/lib/values/output-values.ts';
 
 const APPROVALS_SHOWN_MAX = 10;
 
@@ -50,7 +51,7 @@ export function recordedAnswer(
   const answered = run === undefined ? [] : addressedBy(run, target).filter(isAnswered);
   const [first] = answered;
   if (first === undefined) return null;
-  const { answer: _answer, by = '', at = '', ...values } = first.outcome!.values;
+  const { answer: _answer, by = '', at = '', ...values } = plainValues(first.outcome!.values);
   return {
     answer: target.verb === 'signal' ? 'received' : isRejected(first) ? 'rejected' : 'approved',
     by: by as string,

@@ -1,29 +1,42 @@
 /**
  * Sends module results to the leader. A result is resent until a leader replies with a verdict:
  * recorded, duplicate, stale fence, or more copies needed. Results added in the same event loop
- * turn share a message.
+ * turn share a message. Only a few large results are unanswered at a time, and they are resent less
+ * often, so that a new or slow leader is not flooded with copies.
  */
 import type { Fence } from '../../core/lib/ids.ts';
 import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
-import { sizeOf } from '../leader/result-intake.ts';
+import { sizeOf, TEXT_PER_MESSAGE } from '../leader/result-intake.ts';
 import type { Routine } from '../routine.ts';
 
-/**
- * The limits on the number and size of the results in one message. The leader puts a whole message
- * in one log entry.
- */
+/** The number of results in one message. The leader puts a whole message in one log entry. */
 const ITEMS_PER_MESSAGE_MAX = 512;
-const TEXT_PER_MESSAGE = 100 * 1024;
 /** An unanswered message is resent after this long. */
 const RESEND_AFTER_MS = 1000;
+/** The same for a large result. The time doubles with each resend, up to the maximum. */
+const RESEND_LARGE_AFTER_MS = 4000;
+const RESEND_LARGE_AFTER_MAX_MS = 16_000;
+/** No further large result is sent while the unanswered ones have this size, according to `sizeOf`. */
+const UNANSWERED_TEXT_MAX = 4 * 1024 * 1024;
+
+interface Sent {
+  readonly items: readonly ResultItem[];
+  /** The size of a large result, or 0. */
+  readonly largeText: number;
+  at: number;
+  resendAfterMs: number;
+}
 
 export class ResultOutbox {
   readonly #context: NodeContext;
   readonly #send: (items: readonly ResultItem[], id: number) => void;
   readonly #isCongested: () => boolean;
   #fresh: ResultItem[] = [];
-  readonly #sent = new Map<number, { readonly items: readonly ResultItem[]; at: number }>();
+  /** The large results that wait for earlier ones to be answered. */
+  #large: ResultItem[] = [];
+  #unansweredText = 0;
+  readonly #sent = new Map<number, Sent>();
   readonly #fences = new Map<Fence, ResultItem>();
   readonly #resends: Routine;
   #id: number;
@@ -67,9 +80,7 @@ export class ResultOutbox {
   add(item: ResultItem): void {
     this.#fences.set(item.fence, item);
     this.#fresh.push(item);
-    if (this.#flushing) return;
-    this.#flushing = true;
-    this.#context.defer(() => this.#flush());
+    this.#flushSoon();
   }
 
   /**
@@ -86,6 +97,8 @@ export class ResultOutbox {
     if (message === undefined) return;
     if (verdicts.length !== message.items.length) return; // The results were not recorded, so leave them for the resend timer.
     this.#sent.delete(id);
+    this.#unansweredText -= message.largeText;
+    if (this.#large.length > 0) this.#flushSoon();
     for (const [position, item] of message.items.entries()) {
       this.#fences.delete(item.fence);
       told(item, verdicts[position]!);
@@ -102,43 +115,60 @@ export class ResultOutbox {
 
   clear(): void {
     this.#fresh = [];
+    this.#large = [];
+    this.#unansweredText = 0;
     this.#sent.clear();
     this.#fences.clear();
   }
 
+  #flushSoon(): void {
+    if (this.#flushing) return;
+    this.#flushing = true;
+    this.#context.defer(() => this.#flush());
+  }
+
   #flush(): void {
     this.#flushing = false;
-    while (this.#fresh.length > 0) {
-      const items = this.#fresh.splice(0, this.#countThatFits());
-      const id = ++this.#id;
-      this.#sent.set(id, { items, at: this.#context.now() });
-      this.#resends.wake();
-      this.#send(items, id);
+    let items: ResultItem[] = [];
+    let text = 0;
+    for (const item of this.#fresh.splice(0)) {
+      const size = sizeOf(item);
+      if (size > TEXT_PER_MESSAGE) {
+        this.#large.push(item);
+        continue;
+      }
+      if (items.length >= ITEMS_PER_MESSAGE_MAX || text + size > TEXT_PER_MESSAGE) {
+        this.#sendFirst(items, 0);
+        [items, text] = [[], 0];
+      }
+      items.push(item);
+      text += size;
+    }
+    if (items.length > 0) this.#sendFirst(items, 0);
+    while (this.#large.length > 0 && this.#unansweredText < UNANSWERED_TEXT_MAX) {
+      const item = this.#large.shift()!;
+      this.#sendFirst([item], sizeOf(item));
     }
   }
 
-  /**
-   * Returns how many of the unsent results fit in one message. At least one always fits, because a
-   * result's values and log tail have size limits.
-   */
-  #countThatFits(): number {
-    let text = 0;
-    let count = 0;
-    for (const item of this.#fresh) {
-      text += sizeOf(item);
-      if (count > 0 && (count >= ITEMS_PER_MESSAGE_MAX || text > TEXT_PER_MESSAGE)) break;
-      count += 1;
-    }
-    return count;
+  #sendFirst(items: readonly ResultItem[], largeText: number): void {
+    const id = ++this.#id;
+    const resendAfterMs = largeText === 0 ? RESEND_AFTER_MS : RESEND_LARGE_AFTER_MS;
+    this.#sent.set(id, { items, largeText, at: this.#context.now(), resendAfterMs });
+    this.#unansweredText += largeText;
+    this.#resends.wake();
+    this.#send(items, id);
   }
 
   /** Resends overdue messages. Returns whether any message is still unanswered. */
   #resendOld(): boolean {
     const now = this.#context.now();
     for (const [id, message] of this.#sent) {
-      if (now - message.at < RESEND_AFTER_MS) continue;
+      if (now - message.at < message.resendAfterMs) continue;
       if (this.#isCongested()) break;
       message.at = now;
+      if (message.largeText > 0)
+        message.resendAfterMs = Math.min(2 * message.resendAfterMs, RESEND_LARGE_AFTER_MAX_MS);
       this.#send(message.items, id);
     }
     return this.#sent.size > 0;

@@ -13,7 +13,7 @@ import { itemKeysOf } from '../../../src/core/cell/state/foreach.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import { parseSpelled } from '../../../src/core/lib/spelled-numbers.ts';
-import { shownValues, typedJson, typesOf } from '../../../src/core/lib/value-types.ts';
+import { typedJson, typesOf } from '../../../src/core/lib/value-types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
 import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
@@ -26,6 +26,7 @@ import { copyOf, goOn, handOver } from '../../core/cell/support/halves.ts';
 import { folderWith, load } from '../helpers.ts';
 import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
 import { usePath } from '../../executor/drivers/python/support.ts';
+import { shownValues } from '../../../src/core/lib/values/shown-values.ts';
 
 const USES = 'uses: "./f.py#f", cache: true';
 const over = (list: string): string => `modules: { m: { ${USES}, foreach: ${list} } }`;

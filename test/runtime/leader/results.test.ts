@@ -10,7 +10,7 @@ import type { ProposalDone } from '../../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../../src/runtime/member/replica.ts';
 import { ResultIntake } from '../../../src/runtime/leader/result-intake.ts';
 import { ResultOutbox } from '../../../src/runtime/worker/result-outbox.ts';
-import { TestCell } from '../../core/cell/support/cells.ts';
+import { module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const leader = nodeId('leader');
@@ -127,12 +127,12 @@ interface Intake {
   readonly told: string[];
 }
 
-function intakes(): Intake {
+function intakes(cell = new TestCell()): Intake {
   const fake = new FakeContext();
   const proposed: Intake['proposed'] = [];
   const told: string[] = [];
   const replica = {
-    state: new TestCell().state,
+    state: cell.state,
     stamp: () => 1,
     propose: (command: Command, done: ProposalDone) => {
       assert.ok(command.type === 'results');
@@ -199,4 +199,71 @@ test('a batch of results stays within the entry size limit', () => {
     proposed.map(({ items }) => items.length),
     [2, 2, 1024, 1024],
   );
+});
+
+function large(fence: number): ResultItem {
+  const small = item(fence);
+  return { ...small, outcome: { ...small.outcome, values: { text: 'x'.repeat(1_000_000) } } };
+}
+
+test('only a few large results are unanswered at a time, and small ones do not wait for them', () => {
+  const { fake, outbox, sent } = outboxes();
+  for (const one of [large(1), large(2), large(3), item(4)]) outbox.add(one);
+  fake.pass();
+  outbox.resend();
+  assert.deepEqual(sent.flatMap(({ fences }) => fences), [4, 1, 2, 4, 1, 2]);
+  assert.ok(outbox.has(3));
+  outbox.answered(sent[1]!.id, ['accepted'], () => undefined);
+  fake.pass();
+  assert.deepEqual(sent.slice(6).flatMap(({ fences }) => fences), [3]);
+});
+
+test('a large result is resent at growing intervals', () => {
+  const { fake, outbox, sent } = outboxes();
+  outbox.add(large(1));
+  const counts = [3500, 1000, 7000, 1000, 16_000, 16_000].map((ms) => {
+    fake.pass(ms);
+    return sent.length;
+  });
+  assert.deepEqual(counts, [1, 2, 2, 3, 4, 5]);
+});
+
+test('large results are proposed in separate turns, and a copy of an unanswered one is dropped', () => {
+  const { fake, intake, proposed } = intakes();
+  const answers: string[] = [];
+  const add = (fence: number): void =>
+    intake.add([large(fence)], (verdicts) => answers.push(`${fence} ${verdicts.join()}`), () => `${fence}`);
+  const seen: number[] = [];
+  fake.process.run(() => {
+    for (const fence of [1, 2, 1]) add(fence);
+    fake.context.after(0, () => seen.push(proposed.length));
+  });
+  fake.pass(10);
+  add(2);
+  fake.pass(10);
+  assert.deepEqual([...seen, proposed.length], [1, 2]);
+  proposed[0]!.done(undefined);
+  add(1);
+  fake.pass(10);
+  assert.equal(proposed.length, 3, 'a result that was not recorded is proposed again');
+  add(3);
+  intake.stop();
+  assert.deepEqual(answers, ['1 ', '3 ']);
+});
+
+test('a large result that the state already holds does not enter the log again', () => {
+  const cell = new TestCell();
+  const run = cell.submit([module('make')]);
+  const fence = cell.claim(run, 0, cell.open('a'));
+  const copy = { ...large(fence), run, module: 0 };
+  cell.result(run, 0, fence, succeeded());
+  const { fake, intake, proposed } = intakes(cell);
+  const answers: (readonly ResultVerdict[])[] = [];
+  intake.add([copy], (verdicts) => answers.push(verdicts));
+  intake.add([{ ...copy, fence: fence + 1 }], () => undefined);
+  fake.pass(10);
+  assert.deepEqual(proposed.map(({ items }) => items.length), [0, 1]);
+  assert.deepEqual(answers, []);
+  proposed[0]!.done({ index: 7, reply: { type: 'results', verdicts: [] } });
+  assert.deepEqual(answers, [['duplicate']]);
 });

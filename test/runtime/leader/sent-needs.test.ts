@@ -1,7 +1,7 @@
 /** The long values of a dependency travel to a node once for all items of a `foreach`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, supports } from '../../../src/core/cell/spec/level.ts';
 import { UNSHARED_LIST_LENGTH_MAX } from '../../../src/core/cell/spec/lists/shared-needs.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import type { AssignItem } from '../../../src/protocol/messages.ts';
@@ -13,6 +13,7 @@ import { ReceivedNeeds } from '../../../src/runtime/worker/received-needs.ts';
 import { cellName, module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { end, list, over } from '../../core/cell/support/foreach-cells.ts';
 import { FakeContext } from '../fake-context.ts';
+import { heldValues } from '../../../src/core/lib/values/output-values.ts';
 
 const LENGTH = UNSHARED_LIST_LENGTH_MAX + 1;
 
@@ -46,7 +47,7 @@ function leaderOf(text: string, level = LEVEL) {
       return whole.type === 'assign' ? whole.items : [];
     });
   }
-  return { send, needs: [values] };
+  return { send, needs: [supports(level, 'opaqueValues') ? heldValues(values) : values] };
 }
 
 const carried = (claims: readonly AssignItem[]): boolean[] =>

@@ -24,6 +24,7 @@ import {
   waitsOf,
 } from '../waits/status.ts';
 import { takeEarlier } from '../rules/reuse.ts';
+import { plainValue } from '../../lib/values/output-values.ts';
 
 export function advanceWaits(state: CellState, { runs }: CommandOf<'waits'>): Applied {
   if (runs.length > ITEMS_PER_ENTRY_MAX)
@@ -81,7 +82,7 @@ export function endWithEvent(
 ): void {
   const note = sentence('signalled', {
     event: waitOf(module)!.event,
-    by: outcome.values['by'] as string,
+    by: plainValue(outcome.values['by']) as string,
   });
   endWait(state, module, outcome, note, events);
 }

@@ -23,6 +23,7 @@ import {
   waitOf,
   waitsOf,
 } from '../waits/status.ts';
+import { plainValues } from '../../lib/values/output-values.ts';
 
 /** The outputs that every answer has. An event cannot have values of these names. */
 const OWN_OUTPUTS: readonly string[] = ['answer', 'by', 'at'];
@@ -138,7 +139,7 @@ export function isAnswered(module: ModuleRecord): boolean {
 
 /** Accepts a repetition of the first answer, from anyone, and refuses any other answer. */
 function repeated(state: CellState, module: ModuleRecord, given: Answer): Reply {
-  const { answer: word, by, at, ...values } = module.outcome!.values;
+  const { answer: word, by, at, ...values } = plainValues(module.outcome!.values);
   const isSame =
     given.verb === 'signal'
       ? jsonText(values) === jsonText(given.values)

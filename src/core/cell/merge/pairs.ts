@@ -5,6 +5,7 @@ import { producersOf } from '../state/foreach.ts';
 import { valuesKey } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { itemOfNode, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
+import { stringify } from '../../lib/values/output-values.ts';
 
 /**
  * Returns the same module in another record. The items of nodes pair by node. Other lists have no
@@ -49,7 +50,7 @@ function resultText({ phase, outcome }: ModuleRecord): string {
 }
 
 export function canonical(values: readonly unknown[]): string {
-  return jsonText(JSON.parse(JSON.stringify(values)));
+  return jsonText(JSON.parse(stringify(values)));
 }
 
 /** Whether a module's last execution is running, as far as its own record knows. */

@@ -6,7 +6,7 @@ import { jsonProblem } from '../../lib/json-text.ts';
 import { forgetDerived, replaceOutcome } from '../rules/foreign-results.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
-import type { Json, PackRef } from '../spec/types.ts';
+import type { Outcome, PackRef } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
 import { withoutTail, type Printed } from '../state/execution-log.ts';
 import { setExecutions } from '../state/mutate.ts';
@@ -15,7 +15,7 @@ import { entryKey } from '../state/packs/refs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { forgetResult } from '../rules/cache.ts';
 
-type RefOf = (entry: Json) => PackRef | undefined;
+type RefOf = (entry: Outcome['values']) => PackRef | undefined;
 
 /** Whether rules still read a run's values, because it is live or a live run resumes it. */
 export function areValuesInUse(state: CellState, run: RunRecord): boolean {
@@ -68,7 +68,7 @@ function packLogs(state: CellState, module: ModuleRecord, refOf: RefOf): void {
 
 export function unpack(state: CellState, { run, cid, content }: CommandOf<'unpack'>): Applied {
   const entries = parsePack(content);
-  const isIntact = ([key, entry]: [string, Json]): boolean =>
+  const isIntact = ([key, entry]: [string, Outcome['values']]): boolean =>
     jsonProblem(entry) === undefined && entryKey(entry) === key;
   if (entries === undefined || ![...entries].every(isIntact))
     return rejected('BLOB_INVALID', `${cid} is not a pack of results`);

@@ -12,6 +12,7 @@ import { logEntry, type Pack } from '../state/packs/contents.ts';
 import { entryKey, type PackKind } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { hasPackableValues } from './commands.ts';
+import { stringify } from '../../lib/values/output-values.ts';
 
 /** A pack is closed once its entries have this many characters. */
 const PACK_LENGTH = 512 * 1024;
@@ -47,7 +48,7 @@ export function* draftPack(
     const module = run.modules[at]!;
     if (!isFinal(module.phase) || kept?.has(module) === true) continue;
     for (const entry of entriesOf(module, kind)) {
-      const { length } = JSON.stringify(entry);
+      const { length } = stringify(entry);
       if (length >= ENTRY_LENGTH_MIN) {
         entries.set(entryKey(entry), entry);
         modules.add(at);

@@ -3,7 +3,7 @@
  * and forwarded.
  */
 import { keptNames } from '../spec/file-names.ts';
-import { jsonProblem, jsonText, utf8Length } from '../../lib/json-text.ts';
+import { jsonProblem, utf8Length } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import {
   digestedOutputs,
@@ -38,6 +38,7 @@ import { clip } from '../state/mutate.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { hashedAhead, heldValues, valueBytes } from '../../lib/values/output-values.ts';
 
 const noValues: Outcome['values'] = {};
 
@@ -67,7 +68,7 @@ function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']):
       return sentence('outputNameInvalid', { max: NAME_LENGTH_MAX });
     const problem = jsonProblem(value);
     if (problem !== undefined) return sentence('outputInvalid', { output: name, problem });
-    const size = utf8Length(jsonText(value));
+    const size = valueBytes(value);
     if (size > valueMax)
       return sentence('outputTooLarge', { output: name, bytes: size, max: valueMax });
     bytes += size + utf8Length(name);
@@ -76,6 +77,11 @@ function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']):
   if (run.valuesBytes + bytes > VALUES_PER_RUN_BYTES_MAX)
     return sentence('runOutputsTooLarge', { max: VALUES_PER_RUN_BYTES_MAX });
   return bytes;
+}
+
+/** A node below level 7 reports its large values parsed. */
+function keptValues(values: Outcome['values']): Outcome['values'] {
+  return hashedAhead(heldValues(values));
 }
 
 function keptError(error: ModuleError | null): ModuleError | null {
@@ -200,7 +206,7 @@ export function keptOutcome(
     error = { code: 'MODULE_OUTPUT', message: clip(size, ERROR_MESSAGE_LENGTH_MAX) };
   const outcome: { -readonly [Field in keyof Outcome]: Outcome[Field] } = {
     ok,
-    values: ok && size !== 0 ? reported.values : noValues,
+    values: ok && size !== 0 ? keptValues(reported.values) : noValues,
     error,
     exitCode:
       reported.exitCode !== null && Number.isSafeInteger(reported.exitCode)
@@ -250,7 +256,8 @@ export function withFailedValues(
 ): KeptOutcome {
   const size = supports(level, 'valuesOfFailures') ? sizeOfValues(level, run, values) : 0;
   if (size === 0) return { outcome, valuesBytes: 0 };
-  if (typeof size === 'number') return { outcome: { ...outcome, values }, valuesBytes: size };
+  if (typeof size === 'number')
+    return { outcome: { ...outcome, values: keptValues(values) }, valuesBytes: size };
   const { error } = outcome;
   const noted = error && keptError({ ...error, message: `${error.message}; ${size}` });
   return { outcome: { ...outcome, error: noted }, valuesBytes: 0 };

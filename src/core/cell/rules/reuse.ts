@@ -14,12 +14,14 @@ import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { earlierResult, isResumed, type EarlierResult } from './resume.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, Json } from '../spec/types.ts';
+import type { CellEvent } from '../spec/types.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { queuedBehind } from '../state/trigger-runs.ts';
 import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { hasNoteCode, NOTE_CODES, type Note } from '../state/note-codes.ts';
+import { isOpaque, type OutputValue } from '../../lib/values/opaque-json.ts';
+import type { OutputValues } from '../../lib/values/output-values.ts';
 
 /**
  * Completes a ready module from the run that its run resumes, or from the cache if there is a result
@@ -223,7 +225,8 @@ function reuseNote(state: CellState, module: ModuleRecord, source: ModuleRecord)
     : note;
 }
 
-function hasInteger(value: Json): boolean {
+function hasInteger(value: OutputValue | OutputValues): boolean {
+  if (isOpaque(value)) return hasInteger(value.parse());
   return typeof value === 'object' && value !== null
     ? Object.values(value).some(hasInteger)
     : Number.isInteger(value);

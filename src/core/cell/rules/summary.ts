@@ -1,7 +1,7 @@
 /** Reduces a finished run to the summary that the cell keeps. */
 import { supports } from '../spec/level.ts';
 import { storedLength, withoutTail } from '../state/execution-log.ts';
-import { jsonText, utf8Length } from '../../lib/json-text.ts';
+import { utf8Length } from '../../lib/json-text.ts';
 import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
 import { editModule, editRun } from '../state/mutate.ts';
@@ -12,12 +12,13 @@ import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
 import { withLists } from '../state/conditions.ts';
+import { valueBytes } from '../../lib/values/output-values.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
   let bytes = listedBytes(outcome);
   for (const [name, value] of Object.entries(outcome.values))
-    bytes += utf8Length(name) + utf8Length(jsonText(value));
+    bytes += utf8Length(name) + valueBytes(value);
   return bytes;
 }
 

@@ -110,6 +110,7 @@
  * 7: Version 0.4.0.
  *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
  *      replies that renew a lease. Voters answer the message `pollVoter`.
+ *    - Results and claims carry large output values as JSON text.
  */
 export const LEVEL = 7;
 
@@ -276,6 +277,8 @@ export const featureLevels = {
   fenceTimeout: 7,
   /** The message `pollVoter`. */
   voterPolls: 7,
+  /** A large output value is sent and logged as JSON text. */
+  opaqueValues: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -13,6 +13,7 @@ import { errorFields, moduleError } from './module-error.ts';
 import { recordText } from './record-encoding.ts';
 import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from './types.ts';
 import type { Cid } from '../../lib/ids.ts';
+import { hashedAhead, parseValues } from '../../lib/values/output-values.ts';
 
 export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
@@ -174,9 +175,9 @@ function readNames(plain: readonly EncodedValue[]): Record<string, string> {
 
 function readValues(text: string): Outcome['values'] {
   if (text === '') return {};
-  const values = new EncodedReader([text], 'values').json();
+  const values = new EncodedReader([text], 'values').json(parseValues);
   if (!isRecord(values)) throw damaged('the output values are not a JSON object');
-  return values as Outcome['values'];
+  return hashedAhead(values as Outcome['values']);
 }
 
 function readError(reader: EncodedReader): ModuleError {

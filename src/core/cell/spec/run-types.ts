@@ -4,6 +4,7 @@ import type { Json } from '../../../records/json.ts';
 import type { ModuleSpec } from '../../../records/module.ts';
 import type { RunRest } from '../../../records/run.ts';
 import type { Cid, Fence, NodeId } from '../../lib/ids.ts';
+import type { OutputValues } from '../../lib/values/output-values.ts';
 
 // ── Specification ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -191,7 +192,7 @@ export interface Beginning {
 export interface Outcome {
   readonly ok: boolean;
   /** The output values by name, each at most 1 MiB when encoded. */
-  readonly values: Readonly<Record<string, Json>>;
+  readonly values: OutputValues;
   readonly error: ModuleError | null;
   readonly exitCode: number | null;
   /** The last 2 KB or less of the log, with stdout and stderr interleaved. */

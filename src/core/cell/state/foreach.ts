@@ -39,6 +39,7 @@ import {
   type ValueSource,
 } from './lists/value-lists.ts';
 import { nodeOfItem } from './lists/node-lists.ts';
+import { heldList } from '../../lib/values/output-values.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
@@ -166,7 +167,10 @@ export function valuesOfNeed(
   const values = Object.fromEntries(
     Array.from(names)
       .sort()
-      .map((name) => [name, items.map((item) => own(item.outcome?.values, name) ?? null)]),
+      .map((name) => [
+        name,
+        heldList(items.map((item) => own(item.outcome?.values, name) ?? null)),
+      ]),
   );
   memo.set(outcome ?? module, values);
   return values;

@@ -13,6 +13,7 @@ import { openNeeds } from './accessors.ts';
 import { hashItem, isOnlyList, itemsOf, producersOf } from './foreach.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
 import type { ModuleSpec, Outcome } from '../spec/types.ts';
+import { hasherOfValues } from '../../lib/values/output-values.ts';
 
 const emptyDigest = new Hasher().text('').digest();
 const noInputs = new Hasher().word(0).hex();
@@ -49,11 +50,8 @@ function withoutResult({ phase, outcome }: ModuleRecord): readonly number[] {
 
 function outcomeDigest(outcome: Outcome | null): readonly number[] {
   const { values = {}, files } = outcome ?? {};
-  if (files !== undefined)
-    return new Hasher().text(jsonText(values)).text(digestsText(files)).digest();
-  return Object.keys(values).length > 0
-    ? new Hasher().text(jsonText(values)).digest()
-    : emptyDigest;
+  if (files !== undefined) return hasherOfValues(values).text(digestsText(files)).digest();
+  return Object.keys(values).length > 0 ? hasherOfValues(values).digest() : emptyDigest;
 }
 
 /** Returns the digest of the outputs of a `foreach` module's items, in order. */

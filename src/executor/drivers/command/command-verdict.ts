@@ -21,6 +21,7 @@ import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import { hasBomBeforeShebang, isExecFailure, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
 import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
+import { stringify } from '../../../core/lib/values/output-values.ts';
 
 export interface Verdict {
   /** The error code, or '' on success. */
@@ -117,7 +118,7 @@ async function success(command: EndedCommand): Promise<Verdict> {
     return failure(command, 'MODULE_OUTPUT', 'the SKEIN_OUTPUT file is missing');
   const read = readOutput(files.output);
   if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
-  const values = JSON.stringify(read.values);
+  const values = stringify(read.values);
   if (!files.hasAfterExit) return { code: '', message: '', values };
   try {
     return { code: '', message: '', values, taken: await files.afterSuccess() };

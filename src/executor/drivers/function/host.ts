@@ -30,6 +30,7 @@ import type { Json } from '../../../records/json.ts';
 import { copierOf, defineNeeds } from './copied-needs.ts';
 import { OwnFiles } from './own-files.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
+import { stringify } from '../../../core/lib/values/output-values.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -270,7 +271,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     if (workDir !== '') await filesAreWritten(workDir);
     const result = valuesOfReturn(returned);
     if (current?.id !== id) return;
-    if (result.ok) end('', '', JSON.stringify(result.values));
+    if (result.ok) end('', '', stringify(result.values));
     else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   } catch (error) {
     if (current?.id === id) end('MODULE_THREW', thrownMessage(error, codeFolder));

@@ -21,6 +21,7 @@ import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 import { cachedCallOf, variantOf } from './variants.ts';
 import { typedContext } from './typed-context.ts';
+import { stringify } from '../../../core/lib/values/output-values.ts';
 
 type FunctionType = 'bundle' | 'python';
 
@@ -159,7 +160,7 @@ function contextOf({ execution, env, needs, expressionContext }: Task, hasNeeds:
     ...(item?.rowFiles && { item: expressionContext().item!.value }),
     ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
   };
-  return execution.types ? typedContext(context, execution.types) : JSON.stringify(context);
+  return execution.types ? typedContext(context, execution.types) : stringify(context);
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Execution } from '../../../ports/executor.ts';
 import type { RunnerTools, Task } from '../driver.ts';
 import type { NeedsHead } from './messages.ts';
 import { typedNeeds } from './typed-context.ts';
+import { stringify } from '../../../core/lib/values/output-values.ts';
 
 interface Sent {
   /** The digest of the JSON text. */
@@ -36,7 +37,7 @@ export class SharedNeeds {
     const parts = partsOf(execution);
     let key = this.#sent.find((sent) => areSame(sent.parts, parts))?.key;
     if (key === undefined) {
-      const text = execution.types ? typedNeeds(needs(), execution.types) : JSON.stringify(needs());
+      const text = execution.types ? typedNeeds(needs(), execution.types) : stringify(needs());
       key = hash('sha256', text);
       if (!this.#sent.some((sent) => sent.key === key)) this.#send({ needsKey: key }, text);
     }

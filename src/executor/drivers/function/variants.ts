@@ -10,6 +10,7 @@ import { sourceFilesOf } from '../../hooks/source.ts';
 import { ITEM_PATH_VARIABLE, type PlacedFile } from '../../shared/messages.ts';
 import type { Task } from '../driver.ts';
 import type { CachedCall, CallHead } from './messages.ts';
+import { stringify } from '../../../core/lib/values/output-values.ts';
 
 /** @param needsKey The digest of the dependencies' values and their types, if it is known. */
 export function cachedCallOf({ execution, needs }: Task, needsKey?: string): CachedCall {
@@ -34,7 +35,7 @@ export function cachedCallOf({ execution, needs }: Task, needsKey?: string): Cac
     execution.shares?.version,
   ];
   return {
-    given: hash('sha256', JSON.stringify(given)),
+    given: hash('sha256', stringify(given)),
     watched,
     withheld: withheld?.params ?? [],
     ...(usesPackages(spec) && { packages: reusablePackages }),

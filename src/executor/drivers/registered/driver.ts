@@ -20,6 +20,7 @@ import { TimeoutWheel } from './timeout-wheel.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { Values, ValuesResult } from '../../shared/values.ts';
 import type { ActionOf, Driver, Handle, Runner, RunnerTools, Task } from '../driver.ts';
+import { hasOpaque, stringify, type OutputValues } from '../../../core/lib/values/output-values.ts';
 
 /**
  * After running functions for this long, the runner yields to the event loop so that messages and
@@ -96,7 +97,10 @@ class RegisteredCall implements ModuleContext {
   /** Copies the values if other items have the same objects. */
   #ownNeeds(): ModuleContext['needs'] {
     const needs = this.#task.needs();
-    if (!sharesNeeds(this.#task.execution)) return needs;
+    const { execution } = this.#task;
+    if (Object.values(execution.needs).some(hasOpaque))
+      return JSON.parse(stringify(needs)) as ModuleContext['needs'];
+    if (!sharesNeeds(execution)) return needs as ModuleContext['needs'];
     return copierOf(needs as unknown as Json)() as unknown as ModuleContext['needs'];
   }
 
@@ -164,7 +168,7 @@ class RegisteredCall implements ModuleContext {
     else this.#end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   }
 
-  #end(code: ErrorCode | '', message: string, values: Values = nothing): void {
+  #end(code: ErrorCode | '', message: string, values: OutputValues = nothing): void {
     const done = this.#done;
     this.#done = undefined;
     done?.({ code, message, values, tail: this.#tail?.text() ?? '' });

@@ -104,6 +104,8 @@ export interface Preparation {
   readonly listed: readonly string[];
   readonly outputs: NonNullable<Execution['spec']['files']>['outputs'];
   readonly copies: number;
+  /** The cell's level. A leader below level 7 omits it. */
+  readonly level?: number;
 }
 
 /** The nodes that could store the further copy that a result needs. */

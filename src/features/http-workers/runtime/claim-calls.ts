@@ -273,6 +273,7 @@ export class ClaimCalls {
       listed: listedOutputs(run.spec.modules, template),
       outputs: filesOf(specOf(module)).outputs,
       copies: copiesWanted(run.spec, template),
+      level: this.#state.level,
     };
   }
 

@@ -1,19 +1,26 @@
 /** Carries a result inside a JSON call, in the wire form that is validated like a node's result. */
-import { base64 } from 'multiformats/bases/base64';
-import { LEVEL } from '../../../core/cell/spec/level.ts';
+import { featureLevels, LEVEL, supports } from '../../../core/cell/spec/level.ts';
 import type { ResultItem } from '../../../core/cell/spec/types.ts';
 import type { CellId } from '../../../core/lib/ids.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../../protocol/limits.ts';
 import { decodeWork, encodeWork } from '../../../protocol/work-codec.ts';
 
+/** The multibase prefix of base64 without padding. */
+const BASE64_PREFIX = 'm';
+/** The number of bytes that are passed to one function call. */
+const CHUNK_BYTES = 8192;
+
 /**
  * Leaders below level 6 read only hexadecimal digits. The denser base64, whose prefix is no such
  * digit, is used for results that are too large for their log anyway.
+ * @param cellLevel Decides the form of large values, which every later leader must understand too.
  */
-export function encodeResult(item: ResultItem): string {
-  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items: [item] }, LEVEL);
-  if (bytes.length > ENTRY_DATA_BYTES_MAX) return base64.encode(bytes);
+export function encodeResult(item: ResultItem, cellLevel = 0): string {
+  const isOpaque = supports(cellLevel, 'opaqueValues');
+  const level = isOpaque ? LEVEL : featureLevels.opaqueValues - 1;
+  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items: [item] }, level);
+  if (isOpaque || bytes.length > ENTRY_DATA_BYTES_MAX) return BASE64_PREFIX + base64Of(bytes);
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
@@ -23,13 +30,25 @@ export function decodeResult(text: string): ResultItem | undefined {
     const message = decodeWork(bytesOf(text));
     return message.type === 'results' ? message.items[0] : undefined;
   } catch (error) {
-    if (isSkeinError(error) || error instanceof SyntaxError) return undefined;
+    if (isSkeinError(error) || error instanceof DOMException) return undefined;
     throw error;
   }
 }
 
+function base64Of(bytes: Uint8Array): string {
+  let binary = '';
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
+    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + CHUNK_BYTES));
+  return btoa(binary).slice(0, Math.ceil((4 * bytes.length) / 3));
+}
+
 function bytesOf(text: string): Uint8Array {
-  if (text.startsWith(base64.prefix)) return base64.decode(text);
+  if (text.startsWith(BASE64_PREFIX)) {
+    const binary = atob(text.slice(BASE64_PREFIX.length));
+    const bytes = new Uint8Array(binary.length);
+    for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
+    return bytes;
+  }
   return Uint8Array.from({ length: text.length >> 1 }, (_, at) =>
     Number.parseInt(text.slice(2 * at, 2 * at + 2), 16),
   );

@@ -3,7 +3,7 @@
  * the files, and has them copied exactly as if it had run the module.
  */
 import { ERROR_MESSAGE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import type { LogRef, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
+import type { Json, LogRef, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
 import { tailOfLog } from '../../../core/cell/state/execution-log.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { jsonProblem, utf8Length } from '../../../core/lib/json-text.ts';
@@ -23,6 +23,7 @@ import { ENCODED_VALUES_BYTES_MAX, FINISHING_EVERY_MS } from './limits.ts';
 import { resultDigest } from './recorded.ts';
 import { encodeResult } from './result-bytes.ts';
 import { encodeWire } from '../../../protocol/message-bytes.ts';
+import { heldValues } from '../../../core/lib/values/output-values.ts';
 
 /** The claim that a result is for, and who reports it. */
 interface Target {
@@ -37,13 +38,13 @@ export function completed({ values = {}, files = {} }: Completion): Reported {
   const problem = valuesProblem(values);
   if (problem !== undefined) return failed({ code: 'MODULE_OUTPUT', message: problem });
   const some = Object.keys(files).length > 0 && { files };
-  return { ok: true, values, error: null, exitCode: null, ...some };
+  return { ok: true, values: heldValues(values), error: null, exitCode: null, ...some };
 }
 
 export function failed({ values = {}, files = {}, code, message, exitCode }: Failure): Reported {
   return {
     ok: false,
-    values: valuesProblem(values) === undefined ? values : {},
+    values: valuesProblem(values) === undefined ? heldValues(values) : {},
     error: {
       code: code ?? (exitCode === undefined ? 'MODULE_THREW' : 'MODULE_EXIT'),
       message: clip(message, ERROR_MESSAGE_LENGTH_MAX),
@@ -53,7 +54,7 @@ export function failed({ values = {}, files = {}, code, message, exitCode }: Fai
   };
 }
 
-function valuesProblem(values: Outcome['values']): string | undefined {
+function valuesProblem(values: Readonly<Record<string, Json>>): string | undefined {
   for (const [name, value] of Object.entries(values)) {
     if (name.length > NAME_LENGTH_MAX || !name.isWellFormed())
       return `the name of an output must be valid text of at most ${NAME_LENGTH_MAX} characters`;
@@ -61,10 +62,26 @@ function valuesProblem(values: Outcome['values']): string | undefined {
     if (problem !== undefined) return `output ${name}: ${problem}`;
   }
   // The reducer applies the exact limits. This one makes the result fit into a message.
+  if (encodedBytesMax(values) <= ENCODED_VALUES_BYTES_MAX) return undefined;
   const bytes = encodeWire(values).length;
   return bytes > ENCODED_VALUES_BYTES_MAX
     ? `the output values total ${bytes} bytes when encoded; the limit is ${ENCODED_VALUES_BYTES_MAX}`
     : undefined;
+}
+
+/** Returns an upper bound of `encodeWire(value).length`, which is slow for a large value. */
+function encodedBytesMax(value: Json): number {
+  if (typeof value === 'number') return Number.isInteger(value) ? headBytes(Math.abs(value)) : 9;
+  if (typeof value === 'string') return headBytes(3 * value.length) + utf8Length(value);
+  if (typeof value !== 'object' || value === null) return 1;
+  const parts: readonly Json[] = Array.isArray(value)
+    ? value
+    : [...Object.keys(value), ...Object.values(value)];
+  return parts.reduce((sum: number, part) => sum + encodedBytesMax(part), headBytes(parts.length));
+}
+
+function headBytes(count: number): number {
+  return count < 24 ? 1 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9;
 }
 
 /** @param log The last lines of the execution's log. */
@@ -119,7 +136,7 @@ function* deliver(
   );
   const item = { ...prepared.item, outcome };
   const send = (one: ResultItem) =>
-    callLeader(init, { op: 'result', ...target, item: encodeResult(one) });
+    callLeader(init, { op: 'result', ...target, item: encodeResult(one, prepared.level) });
   const copies = outcome.ok && outcome.files !== undefined ? prepared.copies : 1;
   const alive = context.every(
     () => FINISHING_EVERY_MS,

@@ -10,9 +10,10 @@ import { isRecord } from '../../../records/json.ts';
 import type { ResultRow, RunResults } from '../../api.ts';
 import { copyOfRun, shownPhase } from './views.ts';
 import { withLists } from '../../../core/cell/state/conditions.ts';
-import { typedJson, typesOf, shownValues } from '../../../core/lib/value-types.ts';
+import { typedJson, typesOf } from '../../../core/lib/value-types.ts';
 import type { ValueItem } from '../../../core/cell/state/lists/value-lists.ts';
 import { cellsOf } from '../../../core/cell/spec/lists/rows.ts';
+import { shownValues } from '../../../core/lib/values/shown-values.ts';
 
 /** The cost of one row, in steps of a `Slice`. */
 const ROW_STEPS = 20;

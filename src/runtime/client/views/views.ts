@@ -45,7 +45,6 @@ import {
 } from '../../../core/cell/spec/limits.ts';
 import { storedLength } from '../../../core/cell/state/execution-log.ts';
 import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
-import { shownValues } from '../../../core/lib/value-types.ts';
 import {
   hasLostQueuedClaim,
   isQueued,
@@ -58,6 +57,7 @@ import {
   pinnedPackages,
   withoutLock,
 } from '../../../core/cell/images/package-pins.ts';
+import { shownValues } from '../../../core/lib/values/shown-values.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {

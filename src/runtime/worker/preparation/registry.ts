@@ -10,6 +10,7 @@ import { publishStep } from './publish.ts';
 import { shareCheckStep } from './share-check.ts';
 import { sharePathsStep } from './share-paths.ts';
 import type { PreparationStep } from './step.ts';
+import { typedNeedsStep } from './typed-needs.ts';
 
 /**
  * All preparation steps, in the order in which they run.
@@ -38,5 +39,6 @@ export const preparationSteps: readonly PreparationStep[] = [
   checkpointStep,
   installStep,
   cachesStep,
+  typedNeedsStep,
   shareCheckStep,
 ];

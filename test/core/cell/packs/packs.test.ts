@@ -26,8 +26,10 @@ import type { Json } from '../../../../src/core/cell/spec/types.ts';
 import type { RunView } from '../../../../src/runtime/api.ts';
 import { VIEW_TAILS_BYTES_MAX } from '../../../../src/runtime/limits.ts';
 import { PacksNeeded } from '../../../../src/runtime/packs/filled.ts';
+import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 
 const values = { curve: 'é'.repeat(150_000), best: { z: 1, a: [null] } };
+const held = heldValues(values);
 const cid = 'values' as Cid;
 
 /** Starts a run in which `fit` succeeds at its second attempt, and `report` can then fail. */
@@ -148,7 +150,7 @@ test("an active run's module logs can be moved to blobs, but its output values c
   const { record, fit, pack } = started();
   fit();
   assert.deepEqual([pack('values'), pack('logs')], ['RUN_LIVE', '']);
-  assert.deepEqual([record.modules[0]!.outcome?.values, record.tailsLength], [values, 0]);
+  assert.deepEqual([record.modules[0]!.outcome?.values, record.tailsLength], [held, 0]);
 });
 
 test("a rerun is rejected until the original run's output values are loaded from their blobs", () => {
@@ -161,7 +163,7 @@ test("a rerun is rejected until the original run's output values are loaded from
   assert.equal(cell.refusal(rerun), 'BLOB_NOT_FOUND');
   cell.apply({ type: 'unpack', run, cid, content });
   assert.equal(cell.refusal(rerun), '');
-  assert.deepEqual(cell.module(cell.index, 0).outcome?.values, values);
+  assert.deepEqual(cell.module(cell.index, 0).outcome?.values, held);
 });
 
 test("a run's data blobs are retained and protected from eviction until the run is removed", () => {
@@ -196,6 +198,6 @@ test('a merge rejects a run without its output values if unfinished modules depe
   };
   assert.equal(send('run', record), 'BLOB_NOT_FOUND');
   assert.equal(send(`run${WITH_VALUES}`, filledRun(record, packs)), '');
-  assert.deepEqual(target.module(run, 0).outcome?.values, values);
+  assert.deepEqual(target.module(run, 0).outcome?.values, held);
   assert.equal(target.module(run, 1).phase, 'failed');
 });

@@ -16,6 +16,7 @@ import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { failed, module, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end as endWith, list, over, valueOf } from '../support/foreach-cells.ts';
 import { copyOf } from '../support/halves.ts';
+import { plainValue } from '../../../../src/core/lib/values/output-values.ts';
 
 const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
 const once = { retry: { attempts: 1 } };
@@ -162,7 +163,7 @@ function read(cell: TestCell, run: RunNumber, session: number) {
   const readers = expansions.has(1) ? modules.slice(5) : [modules[1]!];
   const names = readers.flatMap((reader) => {
     const { item, needs } = assignItemOf(cell.state, reader, reader.fence);
-    return item?.source.type === 'value' ? [item.source.value] : needs[0]!['name'];
+    return item?.source.type === 'value' ? [item.source.value] : plainValue(needs[0]!['name']);
   });
   for (const { index } of readers) endWith(cell, run, index, session);
   return { names, note: cell.module(run, 1).note };

@@ -28,6 +28,9 @@ import {
   withoutTypes,
   type ValueTypes,
 } from '../../../lib/value-types.ts';
+import { isOpaque } from '../../../lib/values/opaque-json.ts';
+import { plainValue } from '../../../lib/values/output-values.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
 export type ValueItem = { readonly type: 'value'; readonly types?: ValueTypes } & SpelledValue;
 
@@ -61,24 +64,34 @@ export function listFor(
   const value = own(outcome?.values, output);
   const isTyped = getsTypes(run.spec, reader);
   const types = isTyped ? (own(outcome?.values, typesName(output)) ?? 0) : 0;
-  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[], types };
+  if (Array.isArray(value) && !matrix && !isOpaque(types))
+    return { values: value as readonly Json[], types };
   const what = { output, module: run.spec.modules[position]!.name };
   if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
-  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
   const key = `${output} ${isTyped} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
-  const known = parsedLists.get(outcome)?.get(key);
-  if (known !== undefined) return known;
+  const lists = getOrCreate(parsedLists, outcome, () => new Map<string, NotedList | ListProblem>());
+  return getOrCreate(lists, key, () =>
+    listOf(plainValue(value), plainValue(types), what, { isTyped, noted, matrix, loose }),
+  );
+}
+
+function listOf(
+  value: Json,
+  types: ValueTypes,
+  what: OutputName,
+  { isTyped, noted, matrix, loose }: Record<'isTyped' | 'noted' | 'matrix' | 'loose', boolean>,
+): NotedList | ListProblem {
+  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[], types };
+  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
   // The dimensions are sorted either way, so that all readers get the same order of combinations.
   const text =
     typeof value === 'string' ? value : types === 0 ? jsonText(value) : typedJson(value, types, 1);
   const parsed = matrix
     ? parsedMatrix(text, what, { isExact: !loose, isTyped })
     : parsedList(text, what, noted);
-  const list =
-    isTyped && !isProblem(parsed) ? { ...parsed, types: typesOf(listAsValue(parsed)) } : parsed;
-  const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
-  parsedLists.set(outcome, lists.set(key, list));
-  return list;
+  return isTyped && !isProblem(parsed)
+    ? { ...parsed, types: typesOf(listAsValue(parsed)) }
+    : parsed;
 }
 
 /** Names an output of a module in error messages. */
@@ -131,7 +144,7 @@ export function outputItem(
   output: string,
 ): ValueItem {
   const types = getsTypes(run.spec, reader) ? own(values, typesName(output)) : 0;
-  return typedItem(own(values, output) ?? null, types ?? 0);
+  return typedItem(plainValue(own(values, output) ?? null), plainValue(types ?? 0));
 }
 
 /** Omits types that change nothing, so that an item does not depend on the rest of its list. */

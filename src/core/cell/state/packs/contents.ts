@@ -1,23 +1,24 @@
 /** The contents of result packs, and copies of records with their packed parts filled in. */
 import { isRecord } from '../../../../records/json.ts';
 import type { Cid } from '../../../lib/ids.ts';
-import type { Json, Outcome, PackRef } from '../../spec/types.ts';
+import type { Outcome, PackRef } from '../../spec/types.ts';
 import type { Printed } from '../execution-log.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
+import { parseValues, plainValues, stringify } from '../../../lib/values/output-values.ts';
 
 /** The entries of a pack by `entryKey`. Each is the values of one module, or one `logEntry`. */
-export type Pack = ReadonlyMap<string, Readonly<Record<string, Json>>>;
+export type Pack = ReadonlyMap<string, Outcome['values']>;
 export type LoadedPacks = ReadonlyMap<Cid, Pack>;
 
 export function packText(pack: Pack): string {
-  return JSON.stringify(Object.fromEntries(pack));
+  return stringify(Object.fromEntries(pack));
 }
 
 /** Returns undefined if the text is not a pack. */
 export function parsePack(text: string): Pack | undefined {
-  let parsed: Json;
+  let parsed: unknown;
   try {
-    parsed = JSON.parse(text) as Json;
+    parsed = parseValues(text, 2);
   } catch {
     return undefined;
   }
@@ -41,7 +42,7 @@ export function withValues(outcome: Outcome, packs: LoadedPacks): Outcome {
 }
 
 function withLog<T extends Printed>(printed: T, packs: LoadedPacks): T {
-  const { tail, logIndex } = entryOf(printed.packedLog, packs) ?? {};
+  const { tail, logIndex } = plainValues(entryOf(printed.packedLog, packs) ?? {});
   if (typeof tail !== 'string') return printed;
   const { packedLog: _ref, ...rest } = printed;
   return { ...rest, tail, ...(typeof logIndex === 'string' && { logIndex }) } as T;

@@ -2,17 +2,16 @@
  * References to result packs: blobs that hold output values or short logs in place of the state.
  * See docs/internals/blobs.md.
  */
-import { Hasher } from '../../../lib/hash.ts';
 import type { Cid } from '../../../lib/ids.ts';
-import { jsonText } from '../../../lib/json-text.ts';
-import type { Json, Outcome, PackRef } from '../../spec/types.ts';
+import type { Outcome, PackRef } from '../../spec/types.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
+import { hasherOfValues } from '../../../lib/values/output-values.ts';
 
 export type PackKind = 'values' | 'logs';
 
 /** Returns the key of an entry in a pack, which is the digest of its content. */
-export function entryKey(entry: Json): string {
-  return new Hasher().text(jsonText(entry)).hex();
+export function entryKey(entry: Outcome['values']): string {
+  return hasherOfValues(entry).hex();
 }
 
 /** Identifies the values of an outcome, packed or not. It is '' if they were dropped. */

@@ -1,0 +1,89 @@
+/**
+ * Checks the large output values in work messages, in slices, before the messages are handled. The
+ * later messages of the same node wait, so that a `stop` never overtakes its claim.
+ */
+import type { NodeId } from '../../core/lib/ids.ts';
+import type { Slice } from '../../core/lib/slice.ts';
+import { isSkeinError, type SkeinError } from '../../errors.ts';
+import { LARGE_MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
+import type { WorkMessage } from '../../protocol/messages.ts';
+import { checkValues, opaqueValuesIn } from '../../protocol/values-codec.ts';
+import { decodeWorkUnchecked } from '../../protocol/work-codec.ts';
+import type { NodeContext } from '../context.ts';
+import { inTurns } from '../turns.ts';
+import { invalid } from '../../protocol/reader.ts';
+
+/** The size of one node's waiting messages. Further ones are dropped, and their sender resends them. */
+const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;
+
+export interface CheckedWorkHooks {
+  handle(from: NodeId, message: WorkMessage): void;
+  malformed(from: NodeId, error: SkeinError): void;
+}
+
+interface Queue {
+  /** The first one is being checked. */
+  readonly messages: { readonly message: WorkMessage; readonly bytes: number }[];
+  bytes: number;
+}
+
+export class CheckedWork {
+  readonly #context: NodeContext;
+  readonly #hooks: CheckedWorkHooks;
+  readonly #queues = new Map<NodeId, Queue>();
+
+  constructor(context: NodeContext, hooks: CheckedWorkHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+  }
+
+  /** @throws SkeinError FRAME_INVALID */
+  receive(from: NodeId, frame: Uint8Array): void {
+    const message = decodeWorkUnchecked(frame);
+    // The whole message takes its place in the queue when its last part has arrived.
+    if (message.type !== 'messagePart') return this.#add(from, message, frame.length);
+    const whole = this.#context.largeMessages.receive(from, message);
+    if (whole === undefined) return;
+    const inner = decodeWorkUnchecked(whole);
+    if (inner.type === 'messagePart') throw invalid('the parts of a message hold another part');
+    this.#add(from, inner, whole.length);
+  }
+
+  /** Drops the waiting messages, as if they had been lost with the connection. */
+  peerDown(peer: NodeId): void {
+    this.#queues.delete(peer);
+  }
+
+  #add(from: NodeId, message: WorkMessage, bytes: number): void {
+    const known = this.#queues.get(from);
+    if (known === undefined && opaqueValuesIn(message).length === 0)
+      return this.#hooks.handle(from, message);
+    const queue = known ?? { messages: [], bytes: 0 };
+    if (queue.bytes + bytes > WAITING_BYTES_MAX) return;
+    queue.messages.push({ message, bytes });
+    queue.bytes += bytes;
+    if (known !== undefined) return;
+    this.#queues.set(from, queue);
+    inTurns(
+      this.#context,
+      (slice) => this.#drain(from, queue, slice),
+      () => undefined,
+    );
+  }
+
+  *#drain(from: NodeId, queue: Queue, slice: Slice): Generator<undefined, void> {
+    for (let first = queue.messages[0]; first !== undefined; first = queue.messages[0]) {
+      try {
+        yield* checkValues(first.message, slice);
+        if (this.#queues.get(from) !== queue) return;
+        this.#hooks.handle(from, first.message);
+      } catch (error) {
+        if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
+        this.#hooks.malformed(from, error);
+      }
+      queue.messages.shift();
+      queue.bytes -= first.bytes;
+    }
+    if (this.#queues.get(from) === queue) this.#queues.delete(from);
+  }
+}

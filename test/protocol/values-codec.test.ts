@@ -1,0 +1,121 @@
+/** Goal: large output values travel as text from level 7 on, and older nodes get what they got before. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import fc from 'fast-check';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import type { Command, ResultItem } from '../../src/core/cell/spec/types.ts';
+import { nodeId } from '../../src/core/lib/ids.ts';
+import { OpaqueJson } from '../../src/core/lib/values/opaque-json.ts';
+import {
+  heldList,
+  heldValue,
+  heldValues,
+  type OutputValues,
+} from '../../src/core/lib/values/output-values.ts';
+import {
+  decodeResult,
+  encodeResult,
+} from '../../src/features/http-workers/runtime/result-bytes.ts';
+import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.ts';
+import { commandAtLevel } from '../../src/protocol/downgrade.ts';
+import type { WorkMessage } from '../../src/protocol/messages.ts';
+import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
+import { CheckedWork } from '../../src/runtime/rpc/checked-work.ts';
+import { cellName as cell, succeeded } from '../core/cell/support/cells.ts';
+import { largeValue, smallValue } from '../core/lib/value-arbitraries.ts';
+import { FakeContext } from '../runtime/fake-context.ts';
+
+const claim = { run: 1, module: 0, generation: 1, fence: 1, inputsHash: '' };
+
+function result(values: OutputValues): ResultItem {
+  return { ...claim, outcome: { ...succeeded(), values } };
+}
+
+function command(values: OutputValues): Command {
+  return { type: 'results', now: 1, jitter: 0, items: [result(values)] };
+}
+
+function results(values: OutputValues): WorkMessage {
+  return { type: 'results', cell, id: 1, items: [result(values)] };
+}
+
+function assign(values: OutputValues): WorkMessage {
+  const rest = { attempt: 1, inputs: [], inputHolders: [], checkpoint: null, item: null };
+  return { type: 'assign', cell, session: 1, items: [{ ...claim, ...rest, needs: [values] }] };
+}
+
+test('opaque values reach a node of this level as they are, and an older one parsed', () => {
+  fc.assert(
+    fc.property(largeValue, smallValue, (large, small) => {
+      const plain = { large, list: [large, small] };
+      const held = { large: heldValue(large), list: heldList([large, small].map(heldValue)) };
+      for (const message of [results, assign]) {
+        assert.deepEqual(decodeWork(encodeWork(message(held), LEVEL)), message(held));
+        for (const level of [5, 6])
+          assert.deepEqual(encodeWork(message(held), level), encodeWork(message(plain), level));
+      }
+      assert.deepEqual(
+        decodeCommand(encodeCommand(commandAtLevel(command(held), LEVEL))),
+        command(held),
+      );
+      assert.deepEqual(
+        encodeCommand(commandAtLevel(command(held), 6)),
+        encodeCommand(command(plain)),
+      );
+      assert.deepEqual(decodeResult(encodeResult(result(held), LEVEL)), result(held));
+      assert.equal(encodeResult(result(held)), encodeResult(result(plain)));
+    }),
+  );
+});
+
+const long = `"${'x'.repeat(300)}"`;
+const nested = (depth: number): string => '['.repeat(depth) + long + ']'.repeat(depth);
+const unchecked = (text: string): OutputValues => ({ value: OpaqueJson.unchecked(text) });
+
+test('a message or command with invalid text in the place of a value is refused', () => {
+  const texts = ['1', `[${long}`, `${long}\n`, `[${long},1e+999]`, `\uFEFF${long}`, nested(34)];
+  for (const values of texts.map(unchecked)) {
+    const refusal = { code: 'FRAME_INVALID' };
+    assert.throws(() => decodeCommand(encodeCommand(command(values))), refusal);
+    for (const message of [results, assign])
+      assert.throws(() => decodeWork(encodeWork(message(values), LEVEL)), refusal);
+  }
+  const bytes = encodeWork(results(unchecked(long)), LEVEL);
+  bytes[bytes.lastIndexOf(0x78)] = 0xff;
+  assert.throws(() => decodeWork(bytes), { code: 'FRAME_INVALID' });
+  assert.equal(decodeResult('m!'), undefined);
+});
+
+test('only a gathered list may be nested one level deeper than a value', () => {
+  decodeWork(encodeWork(assign(unchecked(nested(33))), LEVEL));
+  decodeWork(encodeWork(results(unchecked(nested(32))), LEVEL));
+  assert.throws(() => decodeWork(encodeWork(results(unchecked(nested(33))), LEVEL)), {
+    code: 'FRAME_INVALID',
+  });
+});
+
+test("a node's messages wait while its large values are checked, and those of other nodes do not", () => {
+  const fake = new FakeContext();
+  const seen: string[] = [];
+  const work = new CheckedWork(fake.context, {
+    handle: (from, { type }) => seen.push(`${from} ${type}`),
+    malformed: (from) => seen.push(`${from} malformed`),
+  });
+  const receive = (from: string, message: WorkMessage): void =>
+    work.receive(nodeId(from), encodeWork(message, LEVEL));
+  const stop: WorkMessage = { type: 'stop', cell, session: 1, fences: [1], reason: 'cancelled' };
+  const large = assign(heldValues({ list: Array.from({ length: 100_000 }, (_, at) => at) }));
+  for (const message of [large, assign(unchecked(`[${long}`)), stop]) receive('leader', message);
+  receive('gone', large);
+  work.peerDown(nodeId('gone'));
+  receive('other', stop);
+  assert.deepEqual(seen, ['other stop']);
+  fake.pass(100);
+  receive('leader', stop);
+  assert.deepEqual(seen.slice(1), [
+    'leader assign',
+    'leader malformed',
+    'leader stop',
+    'leader stop',
+  ]);
+});
