@@ -6,6 +6,7 @@
  *     node bench/turns.bench.ts [SCALE [CASE…]]
  */
 import { BenchCluster } from './cluster.ts';
+import { largeValues } from './turns/large-values.ts';
 import { manyItems } from './turns/many-items.ts';
 import { manyRuns } from './turns/many-runs.ts';
 import { TurnMeter, type Turn } from './turns/meter.ts';
@@ -26,6 +27,14 @@ interface TurnCase {
 const cases: readonly TurnCase[] = [
   { name: 'items', unit: 'items', size: 100_000, slots: [1000, 1000, 0], perform: manyItems },
   { name: 'runs', unit: 'small runs', size: 11_000, slots: [100, 100, 0], perform: manyRuns },
+  { name: 'values', unit: 'rows in a value', size: 25_000, slots: [2, 2, 0], perform: largeValues },
+  {
+    name: 'values-alone',
+    unit: 'rows in a value, on one node',
+    size: 25_000,
+    slots: [4],
+    perform: largeValues,
+  },
 ];
 
 export interface TurnFigures {
