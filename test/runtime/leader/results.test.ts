@@ -211,11 +211,17 @@ test('only a few large results are unanswered at a time, and small ones do not w
   for (const one of [large(1), large(2), large(3), item(4)]) outbox.add(one);
   fake.pass();
   outbox.resend();
-  assert.deepEqual(sent.flatMap(({ fences }) => fences), [4, 1, 2, 4, 1, 2]);
+  assert.deepEqual(
+    sent.flatMap(({ fences }) => fences),
+    [4, 1, 2, 4, 1, 2],
+  );
   assert.ok(outbox.has(3));
   outbox.answered(sent[1]!.id, ['accepted'], () => undefined);
   fake.pass();
-  assert.deepEqual(sent.slice(6).flatMap(({ fences }) => fences), [3]);
+  assert.deepEqual(
+    sent.slice(6).flatMap(({ fences }) => fences),
+    [3],
+  );
 });
 
 test('a large result is resent at growing intervals', () => {
@@ -232,7 +238,11 @@ test('large results are proposed in separate turns, and a copy of an unanswered 
   const { fake, intake, proposed } = intakes();
   const answers: string[] = [];
   const add = (fence: number): void =>
-    intake.add([large(fence)], (verdicts) => answers.push(`${fence} ${verdicts.join()}`), () => `${fence}`);
+    intake.add(
+      [large(fence)],
+      (verdicts) => answers.push(`${fence} ${verdicts.join()}`),
+      () => `${fence}`,
+    );
   const seen: number[] = [];
   fake.process.run(() => {
     for (const fence of [1, 2, 1]) add(fence);
@@ -262,7 +272,10 @@ test('a large result that the state already holds does not enter the log again',
   intake.add([copy], (verdicts) => answers.push(verdicts));
   intake.add([{ ...copy, fence: fence + 1 }], () => undefined);
   fake.pass(10);
-  assert.deepEqual(proposed.map(({ items }) => items.length), [0, 1]);
+  assert.deepEqual(
+    proposed.map(({ items }) => items.length),
+    [0, 1],
+  );
   assert.deepEqual(answers, []);
   proposed[0]!.done({ index: 7, reply: { type: 'results', verdicts: [] } });
   assert.deepEqual(answers, [['duplicate']]);
