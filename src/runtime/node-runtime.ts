@@ -20,7 +20,7 @@ import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
 import { copyTargets } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
-import type { Read } from './client/queries.ts';
+import type { AnswerOf, Read, RowAnswerOf } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
 import { noteRemoved } from './blobs/needs.ts';
 import { nameOfflineHolders } from './blobs/offline-holders.ts';
@@ -432,7 +432,7 @@ export class NodeRuntime {
       leavesTo: (cell, key) =>
         finder.yieldsTo(cell) && this.shown?.state.requests.has(key) !== true,
       storedSpec: (run) => this.shown?.state.runs.get(run)?.source ?? undefined,
-      answer: (query, argument, strong, done) => this.#reads.answer(query, argument, strong, done),
+      answer: (...read) => this.#reads.answer(...read),
       floor,
     });
   }
@@ -733,6 +733,21 @@ export class NodeRuntime {
 
   read: Read = (name, argument, strong, done) =>
     this.#reads.read(name, argument as Json, strong, done as GatewayDone<unknown>);
+
+  /**
+   * Reads a list of a run's modules. The answer is a `LazyAnswer` if the local replica gives it.
+   * @param isLarge Whether it is worth waiting for a replica that is slightly behind.
+   */
+  readLazily<Name extends 'run' | 'results'>(
+    name: Name,
+    runId: string,
+    isLarge: boolean,
+    done: GatewayDone<AnswerOf<Name> | RowAnswerOf<Name>>,
+  ): void {
+    const read = (): void => this.#reads.read(name, runId, false, done as GatewayDone<unknown>, true);
+    if (isLarge) this.#reads.awaitReplica(read);
+    else read();
+  }
 
   // ── Event handlers ──
 

@@ -11,15 +11,32 @@ const LENGTH_PER_STEP = 10;
 /** Objects nested deeper than this are serialised in one piece, including their lists. */
 const DEPTH_MAX = 2;
 
-/** A list whose items are mapped lazily, during serialisation. */
-export class MappedList<T> {
+/** A list whose items are mapped lazily, while it is serialised or iterated. */
+export class MappedList<T, Mapped = unknown> {
   readonly items: readonly T[];
-  readonly make: (item: T) => unknown;
+  readonly make: (item: T) => Mapped;
 
-  constructor(items: readonly T[], make: (item: T) => unknown) {
+  constructor(items: readonly T[], make: (item: T) => Mapped) {
     this.items = items;
     this.make = make;
   }
+
+  get length(): number {
+    return this.items.length;
+  }
+
+  *[Symbol.iterator](): Generator<Mapped, void> {
+    for (const item of this.items) yield this.make(item);
+  }
+}
+
+/** Maps a list lazily, whether or not it is lazy already. */
+export function mappedLazily<T, Mapped>(
+  list: readonly T[] | MappedList<any, T>,
+  make: (item: T) => Mapped,
+): MappedList<any, Mapped> {
+  if (!(list instanceof MappedList)) return new MappedList(list, make);
+  return new MappedList(list.items, (item) => make(list.make(item)));
 }
 
 export type Piece = string | undefined;

@@ -18,6 +18,7 @@ import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import { operation } from '../server/operation.ts';
+import { pickModules, withRun } from '../views/lazy-reads.ts';
 
 export const fileOperations = [
   operation('GET /api/v1/runs/{run}/artifacts', {
@@ -26,7 +27,12 @@ export const fileOperations = [
     query: artifactsQuerySchema,
     answer: runArtifactsSchema,
     handle: async ({ api }, { params, query: { module } }) => {
-      const { runId, moduleList } = await api.run(params.run, { partial: true });
+      const { runId, moduleList } = await withRun(api, params.run, { partial: true }, async (view) => ({
+        runId: view.runId,
+        moduleList: await pickModules(view, ({ name, files, items }) =>
+          Object.keys(files).length > 0 ? { name, files, items } : undefined,
+        ),
+      }));
       // An unknown module selects the first page.
       const found = module?.includes(' (')
         ? await api.moduleOf(runId, module, { partial: true }).catch(() => undefined)

@@ -32,6 +32,7 @@ import { type View, declaredFields } from '../../api/view.ts';
 import { notImplemented } from '../server/problem.ts';
 import { hasSameModules, outdatedRun } from '../../io/submissions/share-reruns.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
+import { withRun } from '../views/lazy-reads.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -74,7 +75,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runView.runViewSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      sendLarge(reply, runView.lazyRunJson(await api.run(run, readOptions(query)))),
+      withRun(api, run, readOptions(query), (view) => sendLarge(reply, runView.lazyRunJson(view))),
   }),
   operation('POST /api/v1/runs/{run}:cancel', {
     summary: 'Cancel a run',
@@ -175,6 +176,8 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runResultsSchema,
     handle: async ({ api }, { params: { run }, query, reply }) => {
+      if (api.withResults !== undefined)
+        return api.withResults(run, readOptions(query), (results) => sendLarge(reply, results));
       if (api.results === undefined) throw notImplemented('This node does not provide results');
       return sendLarge(reply, await api.results(run, readOptions(query)));
     },
@@ -204,7 +207,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runView.moduleListSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      sendLarge(reply, runView.lazyModuleListJson(await api.run(run, readOptions(query)))),
+      withRun(api, run, readOptions(query), (view) => sendLarge(reply, runView.lazyModuleListJson(view))),
   }),
   operation('GET /api/v1/runs/{run}/explain', {
     summary: 'Explain why the ready modules of a run are not running',

@@ -3,9 +3,11 @@
  * order, and running modules are interleaved.
  */
 import { StringDecoder } from 'node:string_decoder';
-import type { LogEvent, LogOptions, ModuleView, NodeApi, RunEvent } from '../../runtime/api.ts';
+import type { LogEvent, LogOptions, ModuleView, RunEvent } from '../../runtime/api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
+import type { ServedApi } from '../../runtime/node-api.ts';
+import { pickModules, withRun } from '../views/lazy-reads.ts';
 
 /** A log event together with its module. */
 export interface RunLogEvent {
@@ -33,15 +35,19 @@ export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> 
 
 /** @throws SkeinError RUN_NOT_FOUND */
 export async function* runLog(
-  api: NodeApi,
+  api: ServedApi,
   run: string,
   { follow, withServices = false, ...options }: RunLogOptions,
 ): AsyncGenerator<RunLogEvent, void, void> {
-  const { runId, phase, moduleList } = await api.run(run, { partial: true });
+  const { runId, phase, started } = await withRun(api, run, { partial: true }, async (view) => ({
+    runId: view.runId,
+    phase: view.phase,
+    started: await pickModules(view, startOfLog),
+  }));
   const servicesIn = (event: LogEvent): readonly string[] =>
     withServices && event.type === 'execution' ? (event.services ?? []) : [];
   if (!follow || isRunFinal(phase)) {
-    for (const module of printing(moduleList)) {
+    for (const module of inStartOrder(started)) {
       const services = new Set<string>();
       for await (const event of api.log(runId, module, options)) {
         for (const service of servicesIn(event)) services.add(service);
@@ -62,7 +68,7 @@ export async function* runLog(
   const ended = api.wait(runId, options.signal).then(
     // Some modules' events may have been missed. When the run ends, add every module that has a
     // log; duplicates are ignored.
-    (view) => readers.finish(printing(view.moduleList)),
+    (view) => readers.finish(inStartOrder(view.moduleList.flatMap((one) => startOfLog(one) ?? []))),
     (error: unknown) => readers.fail(error),
   );
   try {
@@ -86,20 +92,18 @@ function hasLog({ type, module, phase, printed, attempt, items }: RunEvent): boo
   return type === 'module' && module !== '' && items === null && begun;
 }
 
-function printing(modules: readonly ModuleView[]): string[] {
-  return modules
-    .filter(
-      ({ items, phase, tail, tailOmitted, log, earlierExecutions }) =>
-        items === null &&
-        (phase === 'running' ||
-          phase === 'claimed' ||
-          tail !== '' ||
-          tailOmitted === true ||
-          log !== null ||
-          earlierExecutions > 0),
-    )
-    .toSorted((a, b) => a.startedAt - b.startedAt)
-    .map(({ name }) => name);
+type LogStart = Pick<ModuleView, 'name' | 'startedAt'>;
+
+/** Returns undefined if the module has no log. */
+function startOfLog(module: ModuleView): LogStart | undefined {
+  const { name, startedAt, items, phase, tail, tailOmitted, log, earlierExecutions } = module;
+  const isRunning = phase === 'running' || phase === 'claimed';
+  const hasPrinted = tail !== '' || tailOmitted === true || log !== null || earlierExecutions > 0;
+  return items === null && (isRunning || hasPrinted) ? { name, startedAt } : undefined;
+}
+
+function inStartOrder(modules: readonly LogStart[]): string[] {
+  return modules.toSorted((a, b) => a.startedAt - b.startedAt).map(({ name }) => name);
 }
 
 interface Offered {

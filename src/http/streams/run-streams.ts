@@ -5,7 +5,8 @@
  */
 import type { FastifyReply } from 'fastify';
 import { isSkeinError } from '../../errors.ts';
-import type { NodeApi } from '../../runtime/api.ts';
+import type { ServedApi } from '../../runtime/node-api.ts';
+import { withRun } from '../views/lazy-reads.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
@@ -27,7 +28,7 @@ const QUIET_MS = 5000;
 const FINAL_KEPT_MS = 5000;
 
 export class RunStreams {
-  readonly #api: NodeApi;
+  readonly #api: ServedApi;
   readonly #streams: Set<EventStream>;
   readonly #texts = new EventTexts();
   readonly #finals = new Map<string, Promise<readonly Buffer[]>>();
@@ -35,7 +36,7 @@ export class RunStreams {
   readonly #standing: StatusBroadcaster;
 
   /** @param streams All open event streams of this node. */
-  constructor(api: NodeApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
+  constructor(api: ServedApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
     this.#api = api;
     this.#streams = streams;
     this.#standing = standing;
@@ -155,8 +156,9 @@ export class RunStreams {
   async #finalText(runId: string): Promise<readonly Buffer[]> {
     const chunks: Buffer[] = [];
     // A stream cannot report an error, and its client would reconnect forever.
-    const view = await this.#api.run(runId, { partial: true });
-    for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
+    await withRun(this.#api, runId, { partial: true }, async (view) => {
+      for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
+    });
     return chunks;
   }
 }

@@ -1,7 +1,7 @@
 /** Response schemas for runs and their modules. */
 import * as z from 'zod';
 import { passthroughSchemas } from '../../records/json-schema.ts';
-import { MappedList } from '../../core/lib/json-pieces.ts';
+import { mappedLazily, type MappedList } from '../../core/lib/json-pieces.ts';
 import type { ModuleView, RunSummary, RunTable, RunView } from '../../runtime/api.ts';
 import {
   count,
@@ -16,6 +16,7 @@ import { waitKinds } from '../../records/automation/wait.ts';
 import { presenter, declaredFields } from '../../api/view.ts';
 import { runPhases } from '../../core/cell/spec/events.ts';
 import { executionEnds } from '../../core/cell/state/state.ts';
+import type { LazyRunView } from '../../runtime/client/views/views.ts';
 
 const approvers = z
   .array(z.string())
@@ -497,8 +498,8 @@ export function presentRun(run: RunView): RunJson {
 }
 
 /** Returns a `RunJson` whose modules are converted lazily, during serialisation. */
-export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
-  readonly moduleList: MappedList<ModuleView>;
+export function lazyRunJson(run: LazyRunView): Omit<RunJson, 'moduleList'> & {
+  readonly moduleList: MappedList<unknown, ModuleJson>;
 } {
   return {
     ...presentSummary(run),
@@ -511,7 +512,7 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
       packages: run.packages.map((one) => ({ ...one, versions: [...one.versions] })),
     }),
     ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
-    moduleList: new MappedList(run.moduleList, presentModule),
+    moduleList: mappedLazily(run.moduleList, presentModule),
   };
 }
 
@@ -520,10 +521,10 @@ export function presentTable({ run, ...table }: RunTable): RunTableJson {
 }
 
 /** Returns a `ModuleListJson` whose modules are converted lazily, during serialisation. */
-export function lazyModuleListJson({ moduleList }: RunView): Omit<ModuleListJson, 'modules'> & {
-  readonly modules: MappedList<ModuleView>;
+export function lazyModuleListJson({ moduleList }: LazyRunView): Omit<ModuleListJson, 'modules'> & {
+  readonly modules: MappedList<unknown, ModuleJson>;
 } {
-  return { count: moduleList.length, modules: new MappedList(moduleList, presentModule) };
+  return { count: moduleList.length, modules: mappedLazily(moduleList, presentModule) };
 }
 
 /** Written by hand for speed, because a run can have 100,000 modules. */

@@ -36,6 +36,8 @@ import { specBytesAt } from './spec-bytes.ts';
 import { isClientQuery, isClientWrite } from './request-origin.ts';
 import { mayHaveEffects, UnansweredRuns } from './unanswered-runs.ts';
 import type { WriteOptions } from '../api/requests.ts';
+import { parseJsonInSlices } from '../../core/lib/json-slices.ts';
+import type { Slice } from '../../core/lib/slice.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -330,7 +332,7 @@ export class Gateway {
           else if (!this.#attempts.delete(id)) return;
           else {
             floor.raise(cell, answer.index);
-            giveRead(answer.value, done);
+            giveRead(answer.value as Json | SkeinError, done);
           }
         });
         return true;
@@ -356,7 +358,14 @@ export class Gateway {
           message.bytes,
         );
         if (whole === undefined) return 'waiting';
-        done(undefined, jsonOf(whole));
+        if (message.parts === 1) done(undefined, jsonOf(whole));
+        else
+          inTurns(
+            this.#context,
+            (slice) => largeJsonOf(whole, slice),
+            (value) => giveRead(value, done),
+            () => done(stopping()),
+          );
         return 'finished';
       },
       fail: (error) => done(error),
@@ -516,11 +525,23 @@ function jsonOf(bytes: Uint8Array): Json {
   try {
     return JSON.parse(decoder.decode(bytes)) as Json;
   } catch (error) {
-    throw new SkeinError(
-      'FRAME_INVALID',
-      `the response to a read is not valid JSON: ${errorMessage(error)}`,
-    );
+    throw notJson(error);
   }
+}
+
+function* largeJsonOf(bytes: Uint8Array, slice: Slice): Generator<undefined, Json | SkeinError> {
+  try {
+    return (yield* parseJsonInSlices(bytes, slice)) as Json;
+  } catch (error) {
+    return notJson(error);
+  }
+}
+
+function notJson(error: unknown): SkeinError {
+  return new SkeinError(
+    'FRAME_INVALID',
+    `the response to a read is not valid JSON: ${errorMessage(error)}`,
+  );
 }
 
 function unexpected(reply: Reply | undefined): SkeinError {

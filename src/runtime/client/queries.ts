@@ -54,6 +54,7 @@ import { repositoryQueries } from '../../features/repositories/runtime/queries.t
 import { triggerQueries } from '../../features/triggers/runtime/queries.ts';
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import { grantedFenceMs, wantedFenceMs } from '../../core/cell/tables/fence-timeout.ts';
+import { LazyAnswer } from './views/lazy-answer.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -125,10 +126,17 @@ export type QueryName = keyof typeof queries;
 type Answering<Name extends QueryName> = (typeof queries)[Name]['answer'];
 type Final<Result> = Result extends Generator<undefined, infer Last> ? Last : Result;
 export type ArgumentOf<Name extends QueryName> = Parameters<Answering<Name>>[1];
-export type AnswerOf<Name extends QueryName> = Exclude<
+/** What a query's row returns, which may be a `LazyAnswer`. */
+export type RowAnswerOf<Name extends QueryName> = Exclude<
   Final<ReturnType<Answering<Name>>>,
   SkeinError
 >;
+type WholeOf<Result> = Result extends { whole(slice: Slice): Generator<undefined, infer Whole> }
+  ? Whole
+  : Result;
+export type AnswerOf<Name extends QueryName> = WholeOf<RowAnswerOf<Name>>;
+/** The answer of any query. */
+export type AnyAnswer = Json | SkeinError | LazyAnswer<any, any>;
 
 /** Answers a query from the local replica if possible, or from the leader if `strong` is set. */
 export type Read = <Name extends QueryName>(
@@ -152,13 +160,26 @@ export function* answerInSlices(
   slice: Slice,
   packs: LoadedPacks = new Map(),
 ): Generator<undefined, Json | SkeinError> {
+  const answer = yield* answerLazily(state, context, name, argument, slice, packs);
+  return answer instanceof LazyAnswer ? ((yield* answer.whole(slice)) as Json) : answer;
+}
+
+/** The same, but leaves a `LazyAnswer` to the caller. */
+export function* answerLazily(
+  state: CellState,
+  context: QueryContext,
+  name: string,
+  argument: Json,
+  slice: Slice,
+  packs: LoadedPacks,
+): Generator<undefined, AnyAnswer> {
   const row = queryNamed(name);
   if (row === undefined) return new SkeinError('REQUEST_INVALID', `unknown query ${name}`);
   if (!row.argument(argument))
     return new SkeinError('REQUEST_INVALID', `the argument of the query ${name} is not valid`);
   if (row.since !== undefined && !supports(state.level, row.since)) return unavailable(row.since);
   const result = row.answer(state, argument, { context, slice, packs });
-  return (isGenerator(result) ? yield* result : result) as Json | SkeinError;
+  return (isGenerator(result) ? yield* result : result) as AnyAnswer;
 }
 
 export function answerQuery(

@@ -36,18 +36,26 @@ function shownPacks(modules: readonly ModuleRecord[], kind?: PackKind): Cid[] {
   return cids;
 }
 
+/** Requests the packs of a run that a view shows and `packs` lacks, if there are any. */
+export function packsNeeded(
+  run: RunRecord,
+  packs: LoadedPacks,
+  kind?: PackKind,
+): PacksNeeded | undefined {
+  const needed = shownPacks(run.modules, kind).filter((cid) => !packs.has(cid));
+  return needed.length > 0 ? new PacksNeeded(run, needed) : undefined;
+}
+
 /**
  * Returns a run with the values, logs or both that can be read. The others keep their references,
  * which the views report.
  */
-export function readableRun(
+function readableRun(
   run: RunRecord,
   packs: LoadedPacks,
   kind?: PackKind,
 ): RunRecord | PacksNeeded {
-  const needed = shownPacks(run.modules, kind).filter((cid) => !packs.has(cid));
-  if (needed.length > 0) return new PacksNeeded(run, needed);
-  return packs.size === 0 ? run : filledRun(run, packs);
+  return packsNeeded(run, packs, kind) ?? (packs.size === 0 ? run : filledRun(run, packs));
 }
 
 /** The same for one module. */

@@ -14,8 +14,29 @@ import { withGossip, withoutLeader } from '../client/views/explanations.ts';
 import { nodeViews } from '../client/views/node-views.ts';
 import { listOfViews } from '../client/views/run-list.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import type { AnswerOf, RowAnswerOf } from '../client/queries.ts';
+import { LazyAnswer, type Lazy } from '../client/views/lazy-answer.ts';
+import type { LazyRunResults } from '../client/views/results.ts';
+import type { LazyRunView } from '../client/views/views.ts';
+
+/** A run with more modules than this is read from the local replica, even if that means waiting. */
+const LARGE_RUN_MODULES = 1000;
+
+type Use<View, T> = (view: View) => T | PromiseLike<T>;
 
 export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
+  /** Only the lookup needs the requested consistency, because no later read sees an older state. */
+  async function readLazily<Name extends 'run' | 'results'>(
+    name: Name,
+    run: string,
+    options: ReadOptions,
+  ): Promise<AnswerOf<Name> | RowAnswerOf<Name>> {
+    const { runId, modules } = await client.summary(run, options);
+    const isLarge = modules.total > LARGE_RUN_MODULES;
+    // The read is not aborted, because nobody would close its answer.
+    return promised(undefined, (done) => runtime.readLazily(name, runId, isLarge, done));
+  }
+
   return {
     summary: (run, options) => client.summary(run, options),
     spec: (run, options) => client.read('spec', run, options),
@@ -44,6 +65,22 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
     },
 
     run: (run, options) => readRun(client, run, options),
+
+    /** Like `run`, but the modules may be built on demand until the result of `use` has settled. */
+    async withRun<T>(run: string, options: ReadOptions, use: Use<LazyRunView, T>): Promise<T> {
+      const view = await readLazily('run', run, options);
+      if (view instanceof LazyAnswer) return useOnce(view, options, use);
+      if (options.partial !== true) requireValues(view.moduleList);
+      return use(view);
+    },
+
+    /** The same for `results`. */
+    async withResults<T>(run: string, options: ReadOptions, use: Use<LazyRunResults, T>): Promise<T> {
+      const results = await readLazily('results', run, options);
+      if (results instanceof LazyAnswer) return useOnce(results, options, use);
+      if (options.partial !== true) requireValues(results.rows);
+      return use(results);
+    },
 
     async moduleOf(run, module, options = {}) {
       const view = await client.read('module', { run, module }, options);
@@ -79,6 +116,19 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
       return { ...explained, groups: led ? groups : groups.map(withoutLeader) };
     },
   } satisfies Resource;
+}
+
+async function useOnce<Whole, Key extends keyof Whole, T>(
+  answer: LazyAnswer<Whole, Key>,
+  { partial }: ReadOptions,
+  use: Use<Lazy<Whole, Key>, T>,
+): Promise<T> {
+  try {
+    if (partial !== true) requireValues(answer.lackingValues);
+    return await use(answer.value);
+  } finally {
+    answer.close();
+  }
 }
 
 function hasGit({ git }: RunSummary, wanted: NonNullable<RunListOptions['git']>): boolean {

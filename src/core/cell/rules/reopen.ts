@@ -166,9 +166,10 @@ function reset(state: CellState, module: ModuleRecord, events: CellEvent[]): voi
   totals.tailsLength -= storedLength(outcome);
   raiseGeneration(state, module, module.generation + 1);
   const failures = Math.min(module.failures, specOf(module).retry.attempts - 1);
-  Object.assign(module, { outcome: null, holders: [], acceptedFence: 0, reusedFrom: 0, failures });
-  Object.assign(module, { countedFence: module.fence, finishedAt: 0, notBefore: 0 });
-  if (specOf(module).wait !== undefined) editModule(state, module).startedAt = 0;
+  const writable = editModule(state, module);
+  Object.assign(writable, { outcome: null, holders: [], acceptedFence: 0, reusedFrom: 0, failures });
+  Object.assign(writable, { countedFence: module.fence, finishedAt: 0, notBefore: 0 });
+  if (specOf(module).wait !== undefined) writable.startedAt = 0;
   setPhase(state, module, run.expansions.has(index) ? 'expanded' : 'waiting', '');
   events.push(moduleEvent(state, module));
   if (result !== undefined) keepResult(state, run, result);
@@ -178,5 +179,6 @@ export function raiseGeneration(state: CellState, module: ModuleRecord, generati
   if (generation <= module.generation) return;
   editRun(state, module.run).remade += generation - module.generation;
   // A snapshot has only the phase of a module without any timestamp.
-  Object.assign(module, { generation, readyAt: module.readyAt || module.startedAt || state.now });
+  const readyAt = module.readyAt || module.startedAt || state.now;
+  Object.assign(editModule(state, module), { generation, readyAt });
 }

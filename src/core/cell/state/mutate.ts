@@ -1,6 +1,7 @@
 /**
  * Mutates runs, modules and sessions. The `edit…` functions return the writable view of a record
- * and mark its run as changed, so that the next snapshot encodes it again.
+ * and mark its run as changed, so that the next snapshot encodes it again. Call `editModule`
+ * before the first change, because views in progress keep what the module was.
  */
 import { supports } from '../spec/level.ts';
 import { storedLength, withoutTail, workerTail } from './execution-log.ts';
@@ -34,6 +35,7 @@ import { sessionById } from './accessors.ts';
 import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
 import { chargeUser } from './users/slots.ts';
 import { wasQueued } from './ahead/queued.ts';
+import { preserveForReaders } from './reading/frozen-run.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -44,6 +46,7 @@ export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
 
 export function editModule(state: CellState, module: ModuleRecord): Writable<ModuleRecord> {
   editRun(state, module.run);
+  preserveForReaders(module);
   return module;
 }
 

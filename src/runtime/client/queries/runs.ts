@@ -14,16 +14,16 @@ import { Explainer } from '../../../core/plan/explain/explain.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { ModuleExplanation, RunListOptions } from '../../api.ts';
 import { moduleLogs } from '../../logs/view.ts';
-import { readableModule, readableRun, withAllLogs, withValuesOfRuns } from '../../packs/filled.ts';
+import { packsNeeded, readableModule, withAllLogs, withValuesOfRuns } from '../../packs/filled.ts';
 import { runProgress } from '../../progress/view.ts';
 import { dryRun } from '../views/dry-run.ts';
 import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
 import { adviceField } from '../views/usage.ts';
-import { runResults } from '../views/results.ts';
+import { lazyRunResults } from '../views/results.ts';
 import { listOfRuns } from '../views/run-list.ts';
 import { runTable } from '../views/run-table.ts';
-import { listRuns, moduleView, runSummary, runViewInSlices } from '../views/views.ts';
+import { lazyRunView, listRuns, moduleView, runSummary } from '../views/views.ts';
 import { modulePositions, moduleQuery, runQuery } from './find.ts';
 import { type QueryTools, fields, listOf, nothing, query, text } from './query.ts';
 import { keptRuns } from '../../../core/cell/retention/kept.ts';
@@ -48,19 +48,18 @@ export const runQueries = {
     summary: runSummary(state, run),
   })),
   run: runQuery((state, run, { context, slice, packs }) => {
-    const whole = readableRun(run, packs);
-    if (whole instanceof SkeinError) return whole;
+    const needed = packsNeeded(run, packs);
+    if (needed !== undefined) return needed;
     const explainer = new Explainer(state, context());
     const explain = ({ index }: ModuleRecord): string => explainer.summary(run.modules[index]!);
-    return runViewInSlices(state, whole, explain, slice);
+    return lazyRunView(state, run, explain, slice, packs);
   }),
   spec: runQuery((state, run, { slice }) => keptSpec(state, run, slice)),
   table: runQuery((state, run, { slice }) => runTable(state, run, slice)),
   results: runQuery(function* (state, run, { slice, packs }) {
-    const spec = yield* keptSpec(state, run, slice);
-    const whole = readableRun(run, packs, 'values');
-    if (whole instanceof SkeinError) return whole;
-    return yield* runResults(whole, spec instanceof SkeinError ? undefined : spec, slice);
+    const kept = yield* keptSpec(state, run, slice);
+    const spec = kept instanceof SkeinError ? undefined : kept;
+    return packsNeeded(run, packs, 'values') ?? (yield* lazyRunResults(run, spec, slice, packs));
   }),
   progress: runQuery((state, run, { context }) => {
     const { now = state.now, progress = () => undefined, outlook } = context();

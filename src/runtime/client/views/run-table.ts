@@ -17,12 +17,13 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
-import { copyOfRun, nodeName, runSummary, shownNode, shownPhase } from './views.ts';
+import { nodeName, runSummary, shownNode, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
 import { approversField } from '../../waits/views.ts';
 import { pinnedPackages } from '../../../core/cell/images/package-pins.ts';
+import { ShownRun } from './shown-run.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -31,7 +32,7 @@ type Columns<Table extends { readonly [name: string]: readonly unknown[] | undef
 /**
  * Building one row counts as this many steps of a `Slice`, the work budget for one event loop turn.
  */
-const ROW_STEPS = 10;
+const ROW_STEPS = 20;
 
 /**
  * Builds the table over several event loop turns. It shows the run as it was at the time of the
@@ -77,10 +78,10 @@ export function* runTable(
   const artifacts = { count: 0, size: 0 };
   const summaries: NonNullable<RunTable['summaries']>[number][] = [];
   let hasResults = false;
-  const { length } = run.modules;
-  let seen = run;
-  for (let i = 0; i < length; i++) {
-    const module = seen.modules[i]!;
+  const shown = new ShownRun(run);
+  yield* shown.fillLists(run.spec, slice);
+  for (let i = 0; i < shown.run.modules.length; i++) {
+    const module = shown.module(i);
     const { outcome } = module;
     const name = moduleName(module);
     columns.name.push(name);
@@ -126,10 +127,9 @@ export function* runTable(
         tail: outcome?.tail ?? '',
         note: shownNote(module.note),
       });
-    if (!slice.spent(ROW_STEPS)) continue;
-    if (seen === run) seen = copyOfRun(run);
-    yield undefined;
+    if (slice.spent(ROW_STEPS)) yield undefined;
   }
+  shown.close();
   const { params } = run.spec;
   return {
     sequence,

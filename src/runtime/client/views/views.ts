@@ -15,7 +15,6 @@ import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
   countOf,
-  isFinal,
   isRunFinal,
   type CellState,
   type ModuleRecord,
@@ -58,6 +57,11 @@ import {
   withoutLock,
 } from '../../../core/cell/images/package-pins.ts';
 import { shownValues } from '../../../core/lib/values/shown-values.ts';
+import type { LoadedPacks } from '../../../core/cell/state/packs/contents.ts';
+import type { ValuesOwner } from '../../../core/cell/state/packs/unavailable.ts';
+import { MappedList } from '../../../core/lib/json-pieces.ts';
+import { LazyAnswer, type Lazy } from './lazy-answer.ts';
+import { ShownRun } from './shown-run.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -160,9 +164,11 @@ const FAILURE_LENGTH_MAX = 200;
 function failureOf(run: RunRecord): Pick<RunSummary, 'failure'> {
   if (run.phase !== 'failed') return {};
   // The error of an item says more than that of its `foreach` module.
-  const [failed] = run.modules
-    .filter((module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0)
-    .toSorted((a, b) => a.finishedAt - b.finishedAt);
+  let failed: ModuleRecord | undefined;
+  for (const module of run.modules) {
+    if (!isFault(module) || (run.expansions.get(module.index)?.failed ?? 0) > 0) continue;
+    if (failed === undefined || module.finishedAt < failed.finishedAt) failed = module;
+  }
   const error = shownError(failed?.outcome?.error);
   if (failed === undefined || error === null) return {};
   const message = error.message.slice(0, FAILURE_LENGTH_MAX).toWellFormed();
@@ -216,40 +222,45 @@ export function nodeName(state: CellState, node: NodeId | ''): string {
  */
 const VIEW_STEPS = 50;
 const EXPLAINED_STEPS = 100;
+/** Checking a module's values and log counts as this many steps. */
+const CHECK_STEPS = 5;
+
+export type LazyRunView = Lazy<RunView, 'moduleList'>;
 
 /**
- * Builds a run's view over several event loop turns. It shows the run as it was at the time of the
- * call, even if the run changes in the meantime.
+ * Returns a run's view, whose modules are built on demand. It shows the run as it was at the time
+ * of the call, even if the run changes in the meantime.
  * @param explain Describes why an unfinished module is in its current phase.
  */
-export function* runViewInSlices(
+export function* lazyRunView(
   state: CellState,
   run: RunRecord,
   explain: (module: ModuleRecord) => string,
   slice: Slice,
-): Generator<undefined, RunView> {
+  packs?: LoadedPacks,
+): Generator<undefined, LazyAnswer<RunView, 'moduleList'>> {
   const summary = runSummary(state, run);
-  const moduleList: ModuleView[] = [];
-  const { length } = run.modules;
-  let seen = run;
-  // `module` may belong to a snapshot of the run, but `explain` needs the live record. Skip the
-  // explanation if the module's phase has changed since the snapshot.
+  const shown = new ShownRun(run, packs);
+  const seen = shown.run;
+  yield* shown.fillLists(seen.spec, slice);
+  const lackingValues: ValuesOwner[] = [];
+  let logsLength = 0;
+  for (const { index, outcome } of seen.modules) {
+    const lacking = shown.lackingValues(index);
+    if (lacking !== undefined) lackingValues.push(lacking);
+    logsLength += storedLength(outcome?.packedLog ? shown.module(index).outcome : outcome);
+    if (slice.spent(CHECK_STEPS)) yield undefined;
+  }
+  // `explain` needs the live record, so skip the explanation if the module's phase has changed.
   const explainUnmoved = (module: ModuleRecord): string => {
     const current = run.modules[module.index]!;
     return current.phase === module.phase ? explain(current) : '';
   };
-  for (let i = 0; i < length; i++) {
-    const module = seen.modules[i]!;
-    moduleList.push(moduleView(state, seen, module, explainUnmoved));
-    if (!slice.spent(VIEW_STEPS + (isFinal(module.phase) ? 0 : EXPLAINED_STEPS))) continue;
-    if (seen === run) seen = copyOfRun(run);
-    yield undefined;
-  }
   const { params, origin, unplaceable } = seen.spec;
   const images = seen.images.filter((pin) => !isPackagePin(pin)).map(withoutLock);
   const packages = pinnedPackages(seen.images);
   const spelledParams = origin?.written ?? {};
-  return {
+  const value: LazyRunView = {
     ...summary,
     policy: runPolicy(seen.spec),
     params,
@@ -257,28 +268,31 @@ export function* runViewInSlices(
     ...(images.length > 0 && { images }),
     ...(packages.length > 0 && { packages }),
     ...(unplaceable && { unplaceable }),
-    ...(supports(state.level, 'packs') && hasManyWholeLogs(seen) && { logsComplete: true }),
-    moduleList,
+    ...(supports(state.level, 'packs') && areManyWholeLogs(logsLength) && { logsComplete: true }),
+    moduleList: new MappedList(seen.modules, ({ index }) =>
+      moduleView(state, seen, shown.module(index), explainUnmoved),
+    ),
   };
+  const entrySteps = VIEW_STEPS + (isRunFinal(seen.phase) ? 0 : EXPLAINED_STEPS);
+  return new LazyAnswer({ value, entrySteps, lackingValues, close: () => shown.close() });
 }
 
 /** A run whose logs were dropped below level 6 has filled its budget to within one log. */
-function hasManyWholeLogs({ modules }: RunRecord): boolean {
-  const length = modules.reduce((sum, { outcome }) => sum + storedLength(outcome), 0);
+function areManyWholeLogs(length: number): boolean {
   const room = SUMMARY_TAILS_LENGTH_MAX - length;
   const mayBeCut = room >= 0 && room < TAIL_LENGTH_MAX + LOG_INDEX_INLINE_LENGTH_MAX;
   return length > SUMMARY_TAILS_LENGTH_MAX / 16 && !mayBeCut;
 }
 
-/**
- * Returns a snapshot of a run that later changes do not affect. A shallow copy is enough, because
- * other referenced objects are replaced instead of mutated.
- */
-export function copyOfRun(run: RunRecord): RunRecord {
-  const modules: ModuleRecord[] = [];
-  const copy: RunRecord = { ...run, modules, expansions: new Map(run.expansions) };
-  for (const module of run.modules) modules.push({ ...module, run: copy });
-  return copy;
+/** Builds all of a run's view over several event loop turns. */
+export function* runViewInSlices(
+  state: CellState,
+  run: RunRecord,
+  explain: (module: ModuleRecord) => string,
+  slice: Slice,
+): Generator<undefined, RunView> {
+  const view = yield* lazyRunView(state, run, explain, slice);
+  return yield* view.whole(slice);
 }
 
 export function runView(
