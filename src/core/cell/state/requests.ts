@@ -169,11 +169,12 @@ function oldestKeys({ requests, runs }: CellState, count: number): string[] {
       .map(([key]) => key);
   let oldest: string | undefined;
   let time = Infinity;
-  for (const [key, entry] of requests) {
-    if (entry.time >= time || isLive(entry)) continue;
+  // This runs for every new run once the table is full. `for…of` would allocate a pair per key.
+  requests.forEach((entry, key) => {
+    if (entry.time >= time || isLive(entry)) return;
     oldest = key;
     time = entry.time;
-  }
+  });
   return oldest === undefined ? [] : [oldest];
 }
 

@@ -8,6 +8,7 @@ import { HISTORY_KEY_LENGTH } from '../../../records/history.ts';
 import type { HistoryPlace, StoredSummary } from '../../../runtime/api/history.ts';
 import { crc32c } from '../../../runtime/storage/crc.ts';
 import { cellOf, columnNames } from './columns.ts';
+import { mapInSlices, runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 
 const FORMAT = 'skein-history';
 const FORMAT_VERSION = 1;
@@ -16,6 +17,8 @@ export const HEADER_BYTES_MAX = 1024;
 const NEWLINE = 0x0a;
 /** The length of the numbers in a line of the index. */
 const NUMBERS_BYTES_MAX = 72;
+/** Encoding one line costs this many `Slice` steps. */
+const LINE_STEPS = 10;
 const NOT_ASCII = /[\x80-\uffff]/;
 
 const sectionNames = ['index', ...columnNames, 'summaries'] as const;
@@ -101,17 +104,28 @@ export interface EncodedSegment extends Omit<HistorySegment, 'cid' | 'size'> {
  * @param unsorted At least one row.
  */
 export function encodeSegment(id: string, unsorted: readonly Row[]): EncodedSegment {
+  return runToCompletion((slice) => encodeSegmentInSlices(id, unsorted, slice));
+}
+
+export function* encodeSegmentInSlices(
+  id: string,
+  unsorted: readonly Row[],
+  slice: Slice,
+): Generator<undefined, EncodedSegment> {
   const rows = unsorted.toSorted(byPlace);
+  if (slice.spent(rows.length * LINE_STEPS)) yield undefined;
   const summaries = encodeLines(rows.map(({ summary }) => summary));
+  if (slice.spent(rows.length * LINE_STEPS)) yield undefined;
   let offset = 0;
-  const index = rows.map(({ submittedAt, finishedAt, isDecisive, version, keys }) => {
+  const indexLine = ({ submittedAt, finishedAt, isDecisive, version, keys }: Row): string => {
     const end = summaries.indexOf(NEWLINE, offset) + 1;
     const extent = `${offset} ${end - offset} ${crc32c(summaries, offset, end)}`;
     offset = end;
     return `${submittedAt} ${finishedAt} ${Number(isDecisive)} ${version} ${extent} ${keys.join(' ')}`;
-  });
+  };
+  const index = yield* mapInSlices(rows, indexLine, LINE_STEPS, slice);
   const columns = columnNames.map((_, at) => rows.map(({ cells }) => cells[at]!));
-  const texts = [index, ...columns].map(encodeLines);
+  const texts = yield* mapInSlices([index, ...columns], encodeLines, rows.length, slice);
   // Each summary has its own checksum, so their section needs none.
   const extents = [...texts.map((bytes) => [bytes.length, crc32c(bytes)]), [offset, 0]];
   const sections = sectionNames.map((name, at) => [name, ...extents[at]!]);

@@ -10,7 +10,8 @@ import {
   type MemberCopiesInit,
 } from '../../../runtime/member/member-copies.ts';
 import { groupsOf } from './compaction.ts';
-import { encodeSegment, type Row } from './format.ts';
+import { encodeSegmentInSlices, type EncodedSegment, type Row } from './format.ts';
+import { inTurns } from '../../../runtime/turns.ts';
 
 export interface SegmentWriterInit extends MemberCopiesInit {
   readonly store: StateBlobAccess;
@@ -32,7 +33,13 @@ export class SegmentWriter {
     const { context, store } = this.#init;
     const segments: HistorySegment[] = [];
     for (const group of groupsOf(rows)) {
-      const { bytes, ...facts } = encodeSegment(context.newWriteId(), group);
+      const { bytes, ...facts } = yield* wait<EncodedSegment>((done) =>
+        inTurns(
+          context,
+          (slice) => encodeSegmentInSlices(context.newWriteId(), group, slice),
+          done,
+        ),
+      );
       const blob = yield* store.write(bytes);
       if (blob instanceof Error) return blob;
       const error = yield* copyToMembers(this.#init, blob.cid);
