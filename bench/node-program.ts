@@ -158,7 +158,9 @@ const node = await createNode({
     },
   },
 });
-// Write the compile cache now, because benchmark nodes are killed and never exit normally.
+// Write the compile cache now, because benchmark nodes are killed and never exit normally. It gets
+// a turn of its own, so that it does not count towards the node's start.
+await sleep(5);
 flushCompileCache();
 const claims: number[] = [];
 let unwatch: (() => void) | undefined;

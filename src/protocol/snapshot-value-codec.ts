@@ -8,6 +8,7 @@ import type { Slice } from '../core/lib/slice.ts';
 import { errorMessage } from '../errors.ts';
 import { invalid } from './reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
+import { CborCursor } from './wire-cbor.ts';
 
 export function encodeSnapshotValue(plain: EncodedValue): Uint8Array {
   return encode(plain);
@@ -63,9 +64,60 @@ export function decodeSnapshotValue(bytes: Uint8Array): EncodedValue {
   } catch (error) {
     throw invalid(`not CBOR: ${errorMessage(error)}`);
   }
-  if (!isPlain(value))
-    throw invalid('expected only lists, strings, numbers, booleans, null and bytes');
+  return checkedPlain(value);
+}
+
+/** A section of up to this many bytes is decoded at once. */
+const BYTES_AT_ONCE = 16 * 1024;
+const BYTES_PER_STEP = 2;
+/** Short lists are searched for long ones down to this level of nesting. */
+const DECODED_LEVELS = 6;
+
+/**
+ * Like `decodeSnapshotValue`, in slices.
+ * @throws SkeinError FRAME_INVALID, in any slice.
+ */
+export function* decodeSnapshotValueInSlices(
+  bytes: Uint8Array,
+  slice: Slice,
+): Generator<undefined, EncodedValue> {
+  if (bytes.length <= BYTES_AT_ONCE) {
+    slice.spent(bytes.length / BYTES_PER_STEP);
+    return decodeSnapshotValue(bytes);
+  }
+  const cursor = new CborCursor(bytes);
+  const value = yield* read(cursor, DECODED_LEVELS, slice);
+  if (!cursor.ended) throw invalid('unexpected trailing data');
   return value;
+}
+
+function* read(
+  cursor: CborCursor,
+  levels: number,
+  slice: Slice,
+): Generator<undefined, EncodedValue> {
+  if (levels === 0 || !cursor.isAtList) return readWhole(cursor, slice);
+  const length = cursor.list();
+  const items: EncodedValue[] = [];
+  while (items.length < length) {
+    items.push(
+      length > ITEMS_AT_ONCE ? readWhole(cursor, slice) : yield* read(cursor, levels - 1, slice),
+    );
+    if (slice.over) yield undefined;
+  }
+  return items;
+}
+
+function readWhole(cursor: CborCursor, slice: Slice): EncodedValue {
+  const before = cursor.position;
+  const value = checkedPlain(cursor.value());
+  slice.spent((cursor.position - before) / BYTES_PER_STEP);
+  return value;
+}
+
+function checkedPlain(value: unknown): EncodedValue {
+  if (isPlain(value)) return value;
+  throw invalid('expected only lists, strings, numbers, booleans, null and bytes');
 }
 
 function isPlain(value: unknown): value is EncodedValue {

@@ -14,14 +14,19 @@ export const wireCbor: DecodeOptions = {
   allowBigInt: false,
 };
 
+/** The top three bits of the first byte of a list. */
+const LIST_MAJOR_TYPE = 4;
+
 /**
  * Decodes CBOR one item at a time. It accepts exactly the same input as cborg's `decode`. Every
  * method throws SkeinError FRAME_INVALID on bad input.
  */
 export class CborCursor {
+  readonly #bytes: Uint8Array;
   readonly #tokens: Tokenizer;
 
   constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
     // Convert a Buffer to a plain Uint8Array, or byte strings would be decoded as Buffers too.
     this.#tokens = new Tokenizer(
       new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength),
@@ -35,6 +40,11 @@ export class CborCursor {
 
   get ended(): boolean {
     return this.#tokens.done();
+  }
+
+  /** Whether the next item is a list. */
+  get isAtList(): boolean {
+    return this.#bytes[this.position]! >>> 5 === LIST_MAJOR_TYPE;
   }
 
   /** Decodes the next complete item. */

@@ -115,9 +115,9 @@ export class CellDisk {
    * @returns The log to open, if there is one.
    * @throws SkeinError LOG_NEWER or DISK_FAILED, without having changed anything.
    */
-  recover(): Recovered | undefined {
+  recover(read?: Recovered): Recovered | undefined {
     const { self, ports, init } = this.#context;
-    const found = inspectStorage(self, ports.disk);
+    const found = inspectStorage(self, ports.disk, read);
     this.#previous = readPrevious(ports.disk);
     if (found.type === 'blank') {
       if (found.reason !== '')

@@ -79,6 +79,7 @@ import { CutOff } from './cluster/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
 import type { ShareMessage } from '../protocol/blob-codec.ts';
 import { soleVoterMs } from './fencing/sole-voter.ts';
+import type { Preloaded } from './member/preload.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -465,11 +466,12 @@ export class NodeRuntime {
 
   /**
    * Recovers the on-disk state and starts listening.
+   * @param preloaded What `preload` has read from the same files. Without it, that takes one turn.
    * @throws SkeinError LOG_NEWER or DISK_FAILED if the log cannot be read at all.
    */
-  start(): void {
+  start(preloaded?: Preloaded): void {
     const { transport } = this.context.ports;
-    const recovered = this.host.recover();
+    const recovered = this.host.recover(preloaded);
     this.context.keyWait.start(() => otherMembers(this.context, this.host, recovered));
     this.blobs.start();
     this.caches.start();
@@ -744,7 +746,8 @@ export class NodeRuntime {
     isLarge: boolean,
     done: GatewayDone<AnswerOf<Name> | RowAnswerOf<Name>>,
   ): void {
-    const read = (): void => this.#reads.read(name, runId, false, done as GatewayDone<unknown>, true);
+    const read = (): void =>
+      this.#reads.read(name, runId, false, done as GatewayDone<unknown>, true);
     if (isLarge) this.#reads.awaitReplica(read);
     else read();
   }

@@ -3,6 +3,7 @@
  * validation happens before the node accepts connections, and everything opened is closed again if
  * a later step fails.
  */
+import { setImmediate } from 'node:timers/promises';
 import { supports } from '../core/cell/spec/level.ts';
 import { loadAverage } from '../executor/capabilities/capabilities.ts';
 import { measureHostUsage } from '../executor/capabilities/host-usage.ts';
@@ -31,6 +32,8 @@ import { openPorts, type Ports } from './ports.ts';
 import type { NodeExit, RunningNode } from './running-node.ts';
 import { createRuntime, type LatePorts } from './runtime.ts';
 import { closeAll, stopper, type Parts } from './shutdown.ts';
+import { inSlices } from '../io/in-slices.ts';
+import { preload } from '../runtime/member/preload.ts';
 
 const LOAD_EVERY_MS = 2000;
 
@@ -60,6 +63,9 @@ async function assemble(
   const { transport, blobStore } = ports;
   const services = await startServices(basis, ports, exit.resolve);
   const { runtime, api, blobs, auditOutbox, triggers, repositories } = services;
+  await setImmediate();
+  const preloaded = await inSlices((slice) => preload(runtime.context, slice));
+  await setImmediate();
   const http = access && (await serveHttp(basis, access, transport, services));
   if (http !== undefined) {
     opened.push(() => http.close());
@@ -71,7 +77,7 @@ async function assemble(
   extras.beforeJoin?.();
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
-  runtime.start();
+  runtime.start(preloaded);
   auditOutbox.start();
   tracer?.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);

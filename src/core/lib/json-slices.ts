@@ -11,10 +11,8 @@ const DEPTH_MAX = 3;
 const SCANNED_BYTES_PER_STEP = 20;
 const PARSED_BYTES_PER_STEP = 5;
 
-const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = Array.from(
-  '"\\,:[]{}',
-  (character) => character.charCodeAt(0),
-);
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] =
+  Array.from('"\\,:[]{}', (character) => character.charCodeAt(0));
 
 const decoder = new TextDecoder();
 

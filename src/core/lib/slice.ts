@@ -38,3 +38,18 @@ export function runToCompletion<T>(work: (slice: Slice) => Generator<undefined, 
   for (let next = generator.next(); ; next = generator.next())
     if (next.done === true) return next.value;
 }
+
+/** Like `list.map`, where each item costs `steps`. */
+export function* mapInSlices<T, Mapped>(
+  list: readonly T[],
+  make: (item: T, index: number) => Mapped,
+  steps: number,
+  slice: Slice,
+): Generator<undefined, Mapped[]> {
+  const mapped: Mapped[] = [];
+  for (let index = 0; index < list.length; index++) {
+    mapped.push(make(list[index]!, index));
+    if (slice.spent(steps)) yield undefined;
+  }
+  return mapped;
+}

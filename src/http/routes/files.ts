@@ -27,12 +27,17 @@ export const fileOperations = [
     query: artifactsQuerySchema,
     answer: runArtifactsSchema,
     handle: async ({ api }, { params, query: { module } }) => {
-      const { runId, moduleList } = await withRun(api, params.run, { partial: true }, async (view) => ({
-        runId: view.runId,
-        moduleList: await pickModules(view, ({ name, files, items }) =>
-          Object.keys(files).length > 0 ? { name, files, items } : undefined,
-        ),
-      }));
+      const { runId, moduleList } = await withRun(
+        api,
+        params.run,
+        { partial: true },
+        async (view) => ({
+          runId: view.runId,
+          moduleList: await pickModules(view, ({ name, files, items }) =>
+            Object.keys(files).length > 0 ? { name, files, items } : undefined,
+          ),
+        }),
+      );
       // An unknown module selects the first page.
       const found = module?.includes(' (')
         ? await api.moduleOf(runId, module, { partial: true }).catch(() => undefined)

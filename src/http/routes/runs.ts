@@ -207,7 +207,9 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runView.moduleListSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      withRun(api, run, readOptions(query), (view) => sendLarge(reply, runView.lazyModuleListJson(view))),
+      withRun(api, run, readOptions(query), (view) =>
+        sendLarge(reply, runView.lazyModuleListJson(view)),
+      ),
   }),
   operation('GET /api/v1/runs/{run}/explain', {
     summary: 'Explain why the ready modules of a run are not running',

@@ -16,11 +16,17 @@ import {
   type CellState,
   type Long,
 } from '../../core/cell/cell.ts';
-import type { Command } from '../../core/cell/spec/types.ts';
+import type { CellEvent, Command } from '../../core/cell/spec/types.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import { completedBy } from '../../core/cell/packs/parts.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
+import {
+  allWithLongLists,
+  prepareLongLists,
+  startedWithLongLists,
+  type ModulePlace,
+} from '../../core/cell/state/reading/long-lists.ts';
 
 /**
  * Applying an entry costs 50 steps of the `Slice` work budget, plus one per BYTES_PER_STEP bytes.
@@ -28,6 +34,8 @@ import { stepsPerTurn } from '../turns.ts';
  */
 const ENTRY_STEPS = 50;
 const BYTES_PER_STEP = 8;
+/** An entry with more events than this is the last one of its turn. */
+const MANY_EVENTS = 2000;
 
 export interface ApplierHooks {
   /** Returns a committed entry. */
@@ -80,6 +88,7 @@ export class Applier {
     this.#index = index;
     this.#upTo = index;
     this.#stepsPerSlice = stepsPerTurn(context);
+    this.#prepare(allWithLongLists(state));
   }
 
   get state(): CellState {
@@ -121,6 +130,7 @@ export class Applier {
     this.#work = undefined;
     if (this.#current !== undefined) this.#waiting.unshift(this.#current);
     this.#current = undefined;
+    this.#prepare(allWithLongLists(state));
   }
 
   stop(): void {
@@ -198,6 +208,20 @@ export class Applier {
 
   #ended(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {
     this.#index = entry.index;
+    const events = applied?.events ?? [];
+    // A short entry can change all the items of a run.
+    if (events.length > MANY_EVENTS || events.some(isLongExpansion)) this.#slice.refill(0);
+    this.#prepare(startedWithLongLists(this.#state, events));
     this.#hooks.applied(entry, command, applied);
   }
+
+  /** Fills the memos of these modules before the next entry is applied. */
+  #prepare(places: readonly ModulePlace[]): void {
+    if (places.length > 0)
+      this.#waiting.push((state, _index, slice) => prepareLongLists(state, places, slice));
+  }
+}
+
+function isLongExpansion(event: CellEvent): boolean {
+  return event.type === 'expanded' && event.count > MANY_EVENTS;
 }

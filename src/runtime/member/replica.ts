@@ -69,6 +69,8 @@ export interface ReplicaInit {
   readonly cell: CellId;
   readonly log: LogStore;
   readonly recovered: Recovered;
+  /** The state of the recovered snapshot, if the caller has restored it already. */
+  readonly state?: CellState | undefined;
   readonly hooks: ReplicaHooks;
 }
 
@@ -149,7 +151,7 @@ export class Replica {
     this.#foundAt = { index: lastIndex, term: this.raft.termAt(lastIndex) ?? 0 };
     this.#applier = new Applier(
       context,
-      restoreImage(recovered.snapshot?.sections, mutants),
+      init.state ?? restoreImage(recovered.snapshot?.sections, mutants),
       this.raft.snapshot.index,
       {
         entry: (index) => this.raft.entry(index)!,

@@ -5,15 +5,16 @@
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
 import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
-import type { Slice } from '../../core/lib/slice.ts';
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
-import { headerOf } from '../../core/cell/snapshot/restore.ts';
-import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
+import { fromSectionsInSlices, headerOf } from '../../core/cell/snapshot/restore.ts';
+import { toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import {
   decodeSnapshotValue,
+  decodeSnapshotValueInSlices,
   encodeSnapshotValueInSlices,
 } from '../../protocol/snapshot-value-codec.ts';
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
@@ -111,13 +112,27 @@ export function restoreImage(
   sections: readonly Uint8Array[] | undefined,
   mutants?: Mutants<CellMutant>,
 ): CellState {
+  return runToCompletion((slice) => restoreImageInSlices(sections, mutants, slice));
+}
+
+/**
+ * The same in slices. It holds the decoded form of only one run at a time.
+ * @throws SkeinError LOG_DAMAGED, in any slice.
+ */
+export function* restoreImageInSlices(
+  sections: readonly Uint8Array[] | undefined,
+  mutants: Mutants<CellMutant> | undefined,
+  slice: Slice,
+): Generator<undefined, CellState> {
   const header = sections?.[0];
   const hooks = mutants === undefined ? cellHooks : { ...cellHooks, mutants };
   if (sections === undefined || header === undefined) return createCell(hooks);
-  const runs: EncodedValue[] = [];
+  function* runs(rest: readonly Uint8Array[]): Generator<EncodedValue | undefined, void> {
+    for (const section of rest) yield yield* decodeSnapshotValueInSlices(section, slice);
+  }
   try {
-    for (const section of sections.slice(1)) runs.push(decodeSnapshotValue(section));
-    return fromSections(decodeSnapshotValue(header), runs, hooks);
+    const decoded = yield* decodeSnapshotValueInSlices(header, slice);
+    return yield* fromSectionsInSlices(decoded, runs(sections.slice(1)), hooks, slice);
   } catch (error) {
     if (isSkeinError(error, 'FRAME_INVALID'))
       throw new SkeinError(

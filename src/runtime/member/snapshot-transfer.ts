@@ -206,7 +206,7 @@ export class SnapshotReceiver {
 function split(stream: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   let at = 0;
   return sizes.map((size) => {
-    const section = stream.slice(at, at + size);
+    const section = stream.subarray(at, at + size);
     at += size;
     return section;
   });

@@ -14,7 +14,7 @@ import { wait, type Flow } from '../flow.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
-import { restoreImage, SnapshotImage } from './snapshot-image.ts';
+import { restoreImageInSlices, SnapshotImage } from './snapshot-image.ts';
 
 /** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
@@ -28,7 +28,7 @@ export function* wholeState(
   { snapshot, entries }: Recovered,
   slice: Slice,
 ): Generator<undefined, CellState> {
-  const state = restoreImage(snapshot?.sections, context.init.mutants);
+  const state = yield* restoreImageInSlices(snapshot?.sections, context.init.mutants, slice);
   for (const entry of entries) {
     if (entry.index <= state.appliedIndex) continue;
     if (entry.kind === 'noop' || entry.kind === 'config') skip(state, entry.index);

@@ -50,11 +50,7 @@ export function packsNeeded(
  * Returns a run with the values, logs or both that can be read. The others keep their references,
  * which the views report.
  */
-function readableRun(
-  run: RunRecord,
-  packs: LoadedPacks,
-  kind?: PackKind,
-): RunRecord | PacksNeeded {
+function readableRun(run: RunRecord, packs: LoadedPacks, kind?: PackKind): RunRecord | PacksNeeded {
   return packsNeeded(run, packs, kind) ?? (packs.size === 0 ? run : filledRun(run, packs));
 }
 

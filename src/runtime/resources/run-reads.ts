@@ -75,7 +75,11 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
     },
 
     /** The same for `results`. */
-    async withResults<T>(run: string, options: ReadOptions, use: Use<LazyRunResults, T>): Promise<T> {
+    async withResults<T>(
+      run: string,
+      options: ReadOptions,
+      use: Use<LazyRunResults, T>,
+    ): Promise<T> {
       const results = await readLazily('results', run, options);
       if (results instanceof LazyAnswer) return useOnce(results, options, use);
       if (options.partial !== true) requireValues(results.rows);

@@ -42,12 +42,13 @@ export type Inspected =
     };
 
 /**
+ * @param read The log, if the caller has read it already.
  * @throws SkeinError LOG_NEWER if a newer version wrote the log, or DISK_FAILED if a file cannot be
  * read at all.
  */
-export function inspectStorage(node: NodeId, disk: DiskReader): Inspected {
+export function inspectStorage(node: NodeId, disk: DiskReader, read?: Recovered): Inspected {
   try {
-    return inspect(node, disk);
+    return inspect(node, disk, read);
   } catch (error) {
     if (error instanceof SkeinError || !(error instanceof Error) || !('code' in error)) throw error;
     throw new SkeinError(
@@ -59,12 +60,12 @@ export function inspectStorage(node: NodeId, disk: DiskReader): Inspected {
   }
 }
 
-function inspect(node: NodeId, disk: DiskReader): Inspected {
+function inspect(node: NodeId, disk: DiskReader, read: Recovered | undefined): Inspected {
   const files = disk.list();
   const isDropped = !files.includes(IDENTITY_FILE) && files.includes(DROPPED_FILE);
   if (isDropped || files.includes(LEAVING_FILE)) return { type: 'blank', reason: '' };
   const identity = identityOn(disk);
-  const recovered = recoverLog(disk);
+  const recovered = read ?? recoverLog(disk);
   refuseNewer(recovered);
   const named = 'reason' in identity ? '' : identity.cellId;
   if (recovered.damage !== undefined) {

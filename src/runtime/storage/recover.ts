@@ -25,7 +25,8 @@ import {
 } from './names.ts';
 import { LogReplay } from './replay.ts';
 import { scanSegment, type Expected, type SegmentScan } from './scan.ts';
-import { decodeSnapshot, type Snapshot } from './snapshot-file.ts';
+import { CRC_BYTES_PER_STEP, decodeSnapshotInSlices, type Snapshot } from './snapshot-file.ts';
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 
 export interface Damage {
   readonly file: string;
@@ -100,11 +101,19 @@ interface LogRead {
 }
 
 export function recoverLog(disk: DiskReader): Recovered {
+  return runToCompletion((slice) => recoverLogInSlices(disk, slice));
+}
+
+/** The files must not change until the generator has finished. */
+export function* recoverLogInSlices(
+  disk: DiskReader,
+  slice: Slice,
+): Generator<undefined, Recovered> {
   const files = listStorage(disk);
   const run = newestRun(files.segments);
-  const log = readLog(disk, run);
+  const log = yield* readLog(disk, run, slice);
   const skipped: string[] = [];
-  const snapshot = newestSnapshot(disk, files.snapshots, log.replay, skipped);
+  const snapshot = yield* newestSnapshot(disk, files.snapshots, log.replay, skipped, slice);
   const damage = log.damage ?? gap(files.snapshots, snapshot, log, skipped);
   const reset =
     snapshot !== undefined && isAhead(snapshot.meta, log.replay) ? snapshot.meta : undefined;
@@ -145,7 +154,11 @@ function newestRun(segments: readonly SegmentFile[]): readonly SegmentFile[] {
   return segments.slice(Math.max(first, 0));
 }
 
-function readLog(disk: DiskReader, run: readonly SegmentFile[]): LogRead {
+function* readLog(
+  disk: DiskReader,
+  run: readonly SegmentFile[],
+  slice: Slice,
+): Generator<undefined, LogRead> {
   const next = run[0] === undefined || run[0].sequence === 1 ? { sequence: 1, link: 0 } : undefined;
   const log: LogRead = {
     replay: new LogReplay(),
@@ -159,6 +172,7 @@ function readLog(disk: DiskReader, run: readonly SegmentFile[]): LogRead {
   for (const segment of run) {
     const scan = scanSegment(disk.read(segment.file), log.next);
     replaySegment(log, segment, scan);
+    if (slice.spent(scan.end / CRC_BYTES_PER_STEP)) yield undefined;
     if (log.damage !== undefined) break;
     const isLast = segment === run.at(-1);
     if (scan.fault === undefined && scan.frames.length > 0) continue;
@@ -213,15 +227,16 @@ function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: 
 }
 
 /** Returns the newest intact snapshot that the log can continue from. */
-function newestSnapshot(
+function* newestSnapshot(
   disk: DiskReader,
   files: readonly SnapshotFile[],
   log: LogReplay,
   skipped: string[],
-): Snapshot | undefined {
+  slice: Slice,
+): Generator<undefined, Snapshot | undefined> {
   for (const { file, index, term } of files) {
     if (index < log.base.index) return undefined;
-    const snapshot = readSnapshot(disk, file);
+    const snapshot = yield* readSnapshot(disk, file, slice);
     if (snapshot !== undefined && snapshot.meta.index === index && snapshot.meta.term === term)
       return snapshot;
     skipped.push(file);
@@ -229,9 +244,13 @@ function newestSnapshot(
   return undefined;
 }
 
-function readSnapshot(disk: DiskReader, file: string): Snapshot | undefined {
+function* readSnapshot(
+  disk: DiskReader,
+  file: string,
+  slice: Slice,
+): Generator<undefined, Snapshot | undefined> {
   try {
-    return decodeSnapshot(disk.read(file));
+    return yield* decodeSnapshotInSlices(disk.read(file), slice);
   } catch (error) {
     if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
     return undefined;

@@ -16,9 +16,13 @@ import { decodeConfig, encodeConfig } from '../../protocol/entry-codec.ts';
 import { SNAPSHOT_BYTES_MAX } from '../../protocol/limits.ts';
 import { invalid } from '../../protocol/reader.ts';
 import { crc32c } from './crc.ts';
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 
 /** The bytes assembled and written at a time, which is about 1 ms of work. */
 export const SNAPSHOT_SLICE_BYTES = 512 * 1024;
+
+/** The bytes that are checked per step of a `Slice`. */
+export const CRC_BYTES_PER_STEP = 50;
 
 /** The magic number of a snapshot file: "SKS1" in little-endian ASCII. */
 const MAGIC = 0x31534b53;
@@ -104,6 +108,13 @@ function* parts({ meta, sections }: Snapshot): Generator<Uint8Array | 'crc'> {
  * @throws SkeinError FRAME_INVALID if any data is corrupt, missing or extra.
  */
 export function decodeSnapshot(bytes: Uint8Array): Snapshot {
+  return runToCompletion((slice) => decodeSnapshotInSlices(bytes, slice));
+}
+
+export function* decodeSnapshotInSlices(
+  bytes: Uint8Array,
+  slice: Slice,
+): Generator<undefined, Snapshot> {
   if (bytes.length > SNAPSHOT_BYTES_MAX) throw invalid('snapshot is over the size limit');
   const reader = new ByteReader(bytes);
   const { meta, count, crc: headCrc } = readHeader(reader);
@@ -113,7 +124,13 @@ export function decodeSnapshot(bytes: Uint8Array): Snapshot {
   for (let i = 0; i < count; i++) {
     const start = reader.position;
     sections.push(reader.take(reader.u32()));
-    crc = checkCrc(reader, start, crc);
+    let from = start;
+    for (; reader.position - from > SNAPSHOT_SLICE_BYTES; from += SNAPSHOT_SLICE_BYTES) {
+      crc = crc32c(bytes, from, from + SNAPSHOT_SLICE_BYTES, crc);
+      if (slice.spent(SNAPSHOT_SLICE_BYTES / CRC_BYTES_PER_STEP)) yield undefined;
+    }
+    if (slice.spent((reader.position - from) / CRC_BYTES_PER_STEP)) yield undefined;
+    crc = checkCrc(reader, from, crc);
   }
   reader.expectEnd();
   return { meta, sections };

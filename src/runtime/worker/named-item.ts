@@ -7,6 +7,7 @@ import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/foreach-sp
 import { valueNames, rowNames } from '../../core/cell/state/names/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
+import { isRecord } from '../../records/json.ts';
 
 /**
  * The maximum length of an item's name in an error. An item can be a long text or a whole object.
@@ -43,6 +44,9 @@ function itemText(
   // A worker does not know the other items of a list that a module produced.
   if (foreach?.source.type !== 'list') return valueNames([written], ITEM_LENGTH_MAX)[0]!;
   const { source } = foreach;
+  const own = (source.written ?? source.values)[index];
+  // Only the name of a map depends on the other items.
+  if (!rows && own !== undefined && !isRecord(own)) return valueNames([own], ITEM_LENGTH_MAX)[0]!;
   const names =
     namesOfLists.get(foreach) ??
     (rows ? rowNames : valueNames)(

@@ -14,6 +14,7 @@ import { Applier } from '../../../src/runtime/member/applier.ts';
 import { PendingReads } from '../../../src/runtime/member/pending-reads.ts';
 import { restoreImage, SnapshotImage } from '../../../src/runtime/member/snapshot-image.ts';
 import { cellName, module, spec, start } from '../../core/cell/support/cells.ts';
+import { over } from '../../core/cell/support/foreach-cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const genesis: Command = {
@@ -187,4 +188,22 @@ test('a linearizable read is answered once its read index is confirmed and appli
   reads.failAll();
   reads.applied(9);
   assert.deepEqual(log, ['early 5', 'refused undefined', 'late 7', 'lost undefined']);
+});
+
+test('the expansion of a long list ends its turn, and its memos are filled before the next entry', () => {
+  const values = Array.from({ length: 5000 }, (_, at) => at);
+  const each = module('each', [], over({ type: 'list', values }));
+  const long: Command = { type: 'submit', now: start, requestKey: 'long', spec: spec([each]) };
+  const fixture = new Fixture([genesis, long, drain]);
+  const hashes: string[] = [];
+  fixture.onApplied = () => {
+    for (const run of fixture.applier.state.runs.values()) hashes.push(run.modules[0]!.inputsHash);
+  };
+  fixture.applier.commit(3);
+  assert.equal(fixture.log.at(-1), '2 submit run');
+  fixture.fake.pass();
+  assert.deepEqual(
+    hashes.map((hash) => hash !== ''),
+    [false, true],
+  );
 });

@@ -167,7 +167,13 @@ function reset(state: CellState, module: ModuleRecord, events: CellEvent[]): voi
   raiseGeneration(state, module, module.generation + 1);
   const failures = Math.min(module.failures, specOf(module).retry.attempts - 1);
   const writable = editModule(state, module);
-  Object.assign(writable, { outcome: null, holders: [], acceptedFence: 0, reusedFrom: 0, failures });
+  Object.assign(writable, {
+    outcome: null,
+    holders: [],
+    acceptedFence: 0,
+    reusedFrom: 0,
+    failures,
+  });
   Object.assign(writable, { countedFence: module.fence, finishedAt: 0, notBefore: 0 });
   if (specOf(module).wait !== undefined) writable.startedAt = 0;
   setPhase(state, module, run.expansions.has(index) ? 'expanded' : 'waiting', '');

@@ -227,13 +227,12 @@ function* takeOver(
       (own.effectful || !mixed.has(index)) &&
       needs.every((need) => taken[need] === 1) &&
       holdsAgain(own, before);
-    const items = standing ? takeItems(state, run, earlier, index) : 0;
+    const items = standing ? yield* takeItems(state, run, earlier, index, slice) : 0;
     if (standing && isWhole(state, source, own) && items === 'all') {
       taken[index] = 1;
       take(state, run, run.modules[index]!, source);
     }
-    if (slice.spent(MODULE_STEPS * (1 + (before.expansions.get(index)?.count ?? 0)) + needs.length))
-      yield undefined;
+    if (slice.spent(MODULE_STEPS + needs.length)) yield undefined;
   }
   if (run.waves !== null) nextWave(run.waves);
   for (const module of run.modules) {
@@ -305,12 +304,13 @@ function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSp
  * the same, unless it was rebuilt after the items had started.
  * @returns `all` if no item has to run again, or the module had none.
  */
-function takeItems(
+function* takeItems(
   state: CellState,
   run: Writable<RunRecord>,
   { before, again }: Earlier,
   template: number,
-): 'all' | 'some' {
+  slice: Slice,
+): Generator<undefined, 'all' | 'some'> {
   const old = before.expansions.get(template);
   if (old === undefined) return 'all';
   // A list of nodes is kept, unless the module ran on none of them.
@@ -331,6 +331,7 @@ function takeItems(
     itemsOf(before, old).some(({ phase }) => phase === 'cancelled');
   if (isAnswered && !asksAgain) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
+    if (slice.spent(MODULE_STEPS)) yield undefined;
     const source = before.modules[old.first + item]!;
     const module = run.modules[expansion.first + item]!;
     const isLeftOut =

@@ -75,7 +75,8 @@ export function describeUnusable({ name, count }: Pick<SealedSecret, 'name' | 'c
  * run do not count: those whose result is reused, and those whose `if` is already false.
  */
 export function secretsProblem(state: CellState, run: RunRecord): string | undefined {
-  const open = run.modules.filter(({ phase }) => !isFinal(phase));
+  const hasSecrets = run.spec.modules.some(({ secrets }) => secrets !== undefined);
+  const open = hasSecrets ? run.modules.filter(({ phase }) => !isFinal(phase)) : [];
   return specSecretsProblem(state, run.spec, trustedTriggerOf(run.spec), open.map(specOf));
 }
 

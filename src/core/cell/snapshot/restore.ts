@@ -36,13 +36,13 @@ import { readMergeFields } from './merge-fields.ts';
 import { readBeginning, readMemory, readOutcome, readPackRef } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
 import { raiseMemory } from '../state/raised-memory.ts';
-import { newRun } from '../state/run-record.ts';
-import { specProblem } from '../spec/run-spec.ts';
+import { newRunInSlices } from '../state/run-record.ts';
+import { checkInSlices } from '../spec/run-spec.ts';
 import { capabilitiesFit } from '../rules/sessions.ts';
 import { addPermit, takePermits } from '../state/permits.ts';
 import { addSource } from '../state/stored-specs.ts';
 import { textsOf } from '../spec/record-encoding.ts';
-import { readSpec } from '../spec/spec-encoding.ts';
+import { readSpecInSlices } from '../spec/spec-encoding.ts';
 import {
   createCell,
   executionEnds,
@@ -76,6 +76,11 @@ import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
 import { chargeUser } from '../state/users/slots.ts';
 import { codesOfOldNote } from '../state/note-codes.ts';
 import { weightOf } from '../retention/load.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
+
+/** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
+const RUN_STEPS = 200;
+const MODULE_STEPS = 20;
 
 /**
  * Restores a cell from a snapshot.
@@ -88,17 +93,35 @@ export function fromSections(
   runs: readonly EncodedValue[],
   hooks: CellHooks,
 ): CellState {
+  return runToCompletion((slice) => fromSectionsInSlices(header, runs, hooks, slice));
+}
+
+/**
+ * The same in slices.
+ * @param runs May decode each section when it is requested. It yields undefined to end a slice.
+ */
+export function* fromSectionsInSlices(
+  header: EncodedValue,
+  runs: Iterable<EncodedValue | undefined>,
+  hooks: CellHooks,
+  slice: Slice,
+): Generator<undefined, CellState> {
   const state = createCell(hooks);
   try {
     const expected = readHeader(state, new EncodedReader(header, 'header'));
-    const records = runs.map((plain) => readRun(state, new EncodedReader(plain, 'run')));
+    if (slice.spent(state.requests.size * MODULE_STEPS)) yield undefined;
+    const records: RunRecord[] = [];
+    for (const plain of runs) {
+      if (plain === undefined) yield undefined;
+      else records.push(yield* readRun(state, new EncodedReader(plain, 'run'), slice));
+    }
     for (const run of records.sort((a, b) => a.number - b.number)) {
       if (state.runs.has(run.number)) throw damaged(`run ${run.number} appears twice`);
       state.runs.set(run.number, run);
     }
     if (state.runs.size !== expected)
       throw damaged(`found ${state.runs.size} runs, but the header lists ${expected}`);
-    derive(state);
+    yield* derive(state, slice);
   } catch (error) {
     if (error instanceof SkeinError) throw error;
     // Malformed data that no explicit check catches is still damage, not a bug in this reader.
@@ -136,13 +159,15 @@ export function fromPieces(
     const state = createCell(hooks);
     readHeader(state, new EncodedReader(header, 'header'), 'pieces');
     for (const plain of some) {
-      const run = readRun(state, new EncodedReader(plain, 'run'));
+      const run = runToCompletion((slice) =>
+        readRun(state, new EncodedReader(plain, 'run'), slice),
+      );
       for (const module of run.modules) giveUpLost(state, module);
       state.runs.set(run.number, run);
     }
     for (const [key, { run }] of state.requests)
       if (!state.runs.has(run)) state.requests.delete(key);
-    derive(state);
+    runToCompletion((slice) => derive(state, slice));
     return state;
   };
   const fits = (some: readonly EncodedValue[]): boolean => {
@@ -380,7 +405,9 @@ export function readForeignRun(
   source.level = level;
   source.cellId = place.home.cell;
   source.appliedIndex = INDEX_MAX;
-  const run = readRun(source, new EncodedReader(plain, 'run'), place);
+  const run = runToCompletion((slice) =>
+    readRun(source, new EncodedReader(plain, 'run'), slice, place),
+  );
   if (run.waves !== null) deriveWaves(run, run.waves);
   for (const module of run.modules) {
     (module as Writable<ModuleRecord>).waitingOn = countUnmet(module);
@@ -406,11 +433,17 @@ export function insertRun(state: CellState, run: RunRecord): void {
       module.cacheKey = '';
     keys.add(cacheKey);
   }
-  deriveRun(state, run);
+  runToCompletion((slice) => deriveRun(state, run, slice));
   if (isRunFinal(run.phase)) addFinished(state, run);
 }
 
-function readRun(state: CellState, reader: EncodedReader, place?: Place): RunRecord {
+function* readRun(
+  state: CellState,
+  reader: EncodedReader,
+  slice: Slice,
+  place?: Place,
+): Generator<undefined, RunRecord> {
+  if (slice.spent(RUN_STEPS)) yield undefined;
   const stored = reader.count();
   const revision = reader.count();
   const { home, number } = place ?? { home: originOf(state, stored), number: stored };
@@ -424,12 +457,12 @@ function readRun(state: CellState, reader: EncodedReader, place?: Place): RunRec
   const reason = reader.text();
   const paused = readPause(reader.listOrNull());
   const summary = reader.flag();
-  const spec = readSpec(reader.list(), summary);
-  const problem = specProblem(spec);
-  if (problem !== undefined)
-    throw damaged(`the spec of run ${number} is invalid: ${problem.message}`);
+  const spec = yield* readSpecInSlices(reader.list(), summary, slice);
+  const checked = yield* checkInSlices(spec, slice);
+  if ('code' in checked) throw damaged(`the spec of run ${number} is invalid: ${checked.message}`);
   if (state.cellId === '') throw damaged('there are runs but no cell id');
-  const run: Writable<RunRecord> = newRun(home, number, spec, requestKey, submittedAt, revision);
+  const given = { home, number, spec, requestKey, at: submittedAt, revision };
+  const run: Writable<RunRecord> = yield* newRunInSlices(given, checked, slice);
   if ((phase === 'paused') !== (paused !== null))
     throw damaged(
       `run ${number} is ${phase}, but has ${paused === null ? 'no' : 'a'} pause record`,
@@ -446,12 +479,16 @@ function readRun(state: CellState, reader: EncodedReader, place?: Place): RunRec
   const expansions = reader.list();
   const modules = reader.list();
   readExpansions(run, expansions, modules.length);
+  if (slice.spent(run.modules.length)) yield undefined;
   if (modules.length !== run.modules.length)
     throw damaged(
       `run ${number} has ${modules.length} modules, but its spec has ${run.modules.length}`,
     );
   const nodes = textsOf(reader.list()) as NodeId[];
-  modules.forEach((plain, i) => readModule(state, run.modules[i]!, plain, nodes));
+  for (const module of run.modules) {
+    readModule(state, module, modules[module.index]!, nodes);
+    if (slice.spent(2 * MODULE_STEPS)) yield undefined;
+  }
   run.source = reader.bytesOrNull();
   run.rerunOf = reader.count();
   if (run.rerunOf !== 0) run.rerunOfId = publicIdOf(state, run.rerunOf);
@@ -663,11 +700,11 @@ function readHedge(reader: EncodedReader): HedgeClaim {
  * Rebuilds all derived fields, and checks them against the stored fields where the two could
  * disagree.
  */
-function derive(state: CellState): void {
+function* derive(state: CellState, slice: Slice): Generator<undefined, void> {
   let awaitingCopies = 0;
   for (const run of state.runs.values()) {
     if (run.waves !== null) deriveWaves(run, run.waves);
-    deriveRun(state, run);
+    yield* deriveRun(state, run, slice);
     awaitingCopies += run.awaitingCopies;
   }
   for (const run of state.runs.values()) {
@@ -684,9 +721,12 @@ function derive(state: CellState): void {
     addFinished(state, run);
 }
 
-function deriveRun(state: CellState, run: RunRecord): void {
+function* deriveRun(state: CellState, run: RunRecord, slice: Slice): Generator<undefined, void> {
   indexRun(state, run);
-  for (const module of run.modules) deriveModule(state, run, module);
+  for (const module of run.modules) {
+    deriveModule(state, run, module);
+    if (slice.spent(MODULE_STEPS)) yield undefined;
+  }
   const final = isRunFinal(run.phase);
   if (run.source !== null && !final)
     throw damaged(

@@ -28,9 +28,9 @@ import { EVENT_NAME } from '../../../records/automation/wait.ts';
 import { WAITS_PER_RUN_MAX } from '../../../records/automation/wait-limits.ts';
 import { shareInputsProblem } from './shares/share-inputs.ts';
 
-/** Checking a module costs 50 `Slice` steps, plus one per 64 characters of text. */
+/** Checking a module costs 50 `Slice` steps, plus one per 16 characters of text. */
 const MODULE_STEPS = 50;
-const TEXT_PER_STEP = 64;
+const TEXT_PER_STEP = 16;
 
 export interface SpecProblem {
   readonly code: ErrorCode;

@@ -3,7 +3,7 @@
  * keys.
  */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
-import type { Slice } from '../../lib/slice.ts';
+import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
 import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
 import { runRest } from '../../../records/run.ts';
 import { recordCodecOf, readRecord, recordText } from './record-encoding.ts';
@@ -50,14 +50,22 @@ export function* encodeSpecInSlices(
  * @throws SkeinError LOG_DAMAGED
  */
 export function readSpec(plain: EncodedValue, summary: boolean): RunSpec {
+  return runToCompletion((slice) => readSpecInSlices(plain, summary, slice));
+}
+
+export function* readSpecInSlices(
+  plain: EncodedValue,
+  summary: boolean,
+  slice: Slice,
+): Generator<undefined, RunSpec> {
   const reader = new EncodedReader(plain, 'spec');
   const name = reader.text();
   const params = readRecord(reader) as RunSpec['params'];
   const env = readRecord(reader) as RunSpec['env'];
   const bundles = readRecord(reader) as RunSpec['bundles'];
-  const modules = reader
-    .list()
-    .map((item) => readModule(new EncodedReader(item, 'module spec'), summary));
+  const read = (item: EncodedValue): ModuleSpec =>
+    readModule(new EncodedReader(item, 'module spec'), summary);
+  const modules = yield* mapInSlices(reader.list(), read, 2 * MODULE_STEPS, slice);
   const rest = restPlain.read(reader);
   reader.end();
   return { name, params, env, bundles, modules, ...rest };

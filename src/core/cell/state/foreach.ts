@@ -163,7 +163,8 @@ export function valuesOfNeed(
   const items = producersOf(run, position).filter(
     (item) => run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item)),
   );
-  const names = new Set(items.flatMap((item) => Object.keys(item.outcome?.values ?? {})));
+  const names = new Set<string>();
+  for (const item of items) for (const name in item.outcome?.values) names.add(name);
   const values = Object.fromEntries(
     Array.from(names)
       .sort()

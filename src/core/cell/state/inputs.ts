@@ -14,6 +14,10 @@ import { hashItem, isOnlyList, itemsOf, producersOf } from './foreach.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
 import type { ModuleSpec, Outcome } from '../spec/types.ts';
 import { hasherOfValues } from '../../lib/values/output-values.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
+
+/** The digest of one item's outputs costs this many `Slice` steps. */
+const DIGEST_STEPS = 40;
 
 const emptyDigest = new Hasher().text('').digest();
 const noInputs = new Hasher().word(0).hex();
@@ -30,6 +34,19 @@ export function valuesDigestOf(state: CellState, module: ModuleRecord): readonly
         : gatheredDigest(state, itemsOf(module.run, expansion));
   remember(state, module, digest);
   return digest;
+}
+
+function* valuesDigestInSlices(
+  state: CellState,
+  module: ModuleRecord,
+  slice: Slice,
+): Generator<undefined, readonly number[]> {
+  const expansion = module.valuesDigest === null && module.run.expansions.get(module.index);
+  for (const item of expansion ? itemsOf(module.run, expansion) : []) {
+    valuesDigestOf(state, item);
+    if (slice.spent(DIGEST_STEPS)) yield undefined;
+  }
+  return valuesDigestOf(state, module);
 }
 
 /** Whether a dependency ended without succeeding, in a run where its dependants may still run. */
@@ -65,19 +82,20 @@ function gatheredDigest(state: CellState, items: readonly ModuleRecord[]): reado
  * Returns the digest of a dependency's outputs, omitting the list that the module's `foreach`
  * iterates over. A changed list entry then changes the hash of only one item.
  */
-function digestBesideList(
+function* digestBesideList(
   state: CellState,
   spec: ModuleSpec,
   need: number,
   run: RunRecord,
-): readonly number[] {
+  slice: Slice,
+): Generator<undefined, readonly number[]> {
   const record = run.modules[need]!;
   if (
     spec.foreach === undefined ||
     !('module' in spec.foreach.source) ||
     spec.foreach.source.module !== need
   )
-    return valuesDigestOf(state, record);
+    return yield* valuesDigestInSlices(state, record, slice);
   const hasher = new Hasher();
   for (const producer of producersOf(run, need)) {
     const { outcome } = producer;
@@ -85,6 +103,7 @@ function digestBesideList(
       ? withoutResult(producer)
       : outcomeDigest(outcome === null ? null : besideList(spec, need, outcome));
     for (const word of digest) hasher.word(word);
+    if (slice.spent(2 * DIGEST_STEPS)) yield undefined;
   }
   return hasher.digest();
 }
@@ -125,12 +144,29 @@ export function inputsHashOfModule(state: CellState, module: ModuleRecord): stri
   if (module.inputsHash !== '') return module.inputsHash;
   // A finished run drops its `foreach` lists, and no longer accepts results anyway.
   if (openNeeds(module) !== 0 || (module.item !== -1 && module.run.summary)) return '';
-  const hash = module.item === -1 ? needsHash(state, module) : itemHash(state, module);
+  const hash =
+    module.item === -1
+      ? runToCompletion((slice) => needsHash(state, module, slice))
+      : itemHash(state, module);
   (module as { inputsHash: string }).inputsHash = hash;
   return hash;
 }
 
-function needsHash(state: CellState, { run, index }: ModuleRecord): string {
+/** Computes the inputs hash of a module that is not an item, so that later calls find it. */
+export function* prepareInputsHash(
+  state: CellState,
+  module: ModuleRecord,
+  slice: Slice,
+): Generator<undefined, void> {
+  if (module.inputsHash !== '' || openNeeds(module) !== 0) return;
+  (module as { inputsHash: string }).inputsHash = yield* needsHash(state, module, slice);
+}
+
+function* needsHash(
+  state: CellState,
+  { run, index }: ModuleRecord,
+  slice: Slice,
+): Generator<undefined, string> {
   const spec = run.spec.modules[index]!;
   const submitted = filesOf(spec).inputs.flatMap((input) => {
     const files = 'param' in input ? filesOfParam(run.spec.params, input.param) : undefined;
@@ -140,7 +176,7 @@ function needsHash(state: CellState, { run, index }: ModuleRecord): string {
   if (needs.length === 0 && submitted.length === 0) return noInputs;
   const hasher = new Hasher().word(needs.length);
   for (const need of needs)
-    for (const word of digestBesideList(state, spec, need, run)) hasher.word(word);
+    for (const word of yield* digestBesideList(state, spec, need, run, slice)) hasher.word(word);
   for (const content of submitted) hasher.text(content);
   return hasher.hex();
 }

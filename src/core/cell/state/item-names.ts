@@ -18,8 +18,12 @@ import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../spec/types.ts';
-import { legacyValueName, valueNames, rowNames } from './names/value-names.ts';
+import { legacyValueName, valueNamesInSlices, rowNamesInSlices } from './names/value-names.ts';
 import { nodeOfItem } from './lists/node-lists.ts';
+import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
+
+/** One pass over one name costs this many `Slice` steps. */
+const NAME_STEPS = 10;
 
 /** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
@@ -86,7 +90,8 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
 
 /** Returns the names that `level` gives to the items of a list. They may repeat. */
 export function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
-  return namesFrom(run.spec.modules[template]!, namedValues(run, template), level);
+  const values = namedValues(run, template);
+  return runToCompletion((slice) => namesFrom(run.spec.modules[template]!, values, level, slice));
 }
 
 /** Returns what the names of a list are derived from: its values, or the names of its files. */
@@ -101,16 +106,18 @@ function namedValues(run: RunRecord, template: number): readonly Json[] {
   );
 }
 
-function namesFrom(
+function* namesFrom(
   { foreach, rows }: ModuleSpec,
   values: readonly Json[],
   level: number,
-): readonly string[] {
+  slice: Slice,
+): Generator<undefined, readonly string[]> {
   if (isFiles(foreach!.source)) return values as readonly string[];
   const order = fieldsOfItems(foreach);
-  if (rows !== undefined) return rowNames(values, ITEM_NAME_LENGTH_MAX, order);
+  if (rows !== undefined)
+    return yield* rowNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice);
   return supports(level, 'shortItemNames')
-    ? valueNames(values, ITEM_NAME_LENGTH_MAX, order)
+    ? yield* valueNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice)
     : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
 }
 
@@ -125,13 +132,32 @@ const areDistinct = new WeakSet<readonly string[]>();
  */
 function distinctNamesOf(run: RunRecord, template: number, level: number): readonly string[] {
   if (!supports(level, 'shortItemNames')) return distinct(namesOf(run, template, level));
+  return runToCompletion((slice) => memoisedNames(run, template, level, slice));
+}
+
+/** Names the items of a `foreach` module in slices, so that later calls find the names. */
+export function* prepareItemNames(
+  { run, index }: ModuleRecord,
+  level: number,
+  slice: Slice,
+): Generator<undefined, void> {
+  if (supports(level, 'shortItemNames')) yield* memoisedNames(run, index, level, slice);
+}
+
+function* memoisedNames(
+  run: RunRecord,
+  template: number,
+  level: number,
+  slice: Slice,
+): Generator<undefined, readonly string[]> {
   const foreach = run.spec.modules[template]!.foreach!;
   const values = namedValues(run, template);
+  if (slice.spent(values.length)) yield undefined;
   const last = lastNames.get(foreach);
   if (last?.values.length === values.length && last.values.every((one, at) => one === values[at]))
     return last.names;
-  const plain = namesFrom(run.spec.modules[template]!, values, level);
-  const names = distinct(plain);
+  const plain = yield* namesFrom(run.spec.modules[template]!, values, level, slice);
+  const names = yield* distinctInSlices(plain, slice);
   if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
   lastNames.set(foreach, { values, names });
   return names;
@@ -161,13 +187,18 @@ export function itemByLongerPath(run: RunRecord, title: string): ModuleRecord | 
  * each item.
  */
 export function distinct(names: readonly string[]): readonly string[] {
+  return runToCompletion((slice) => distinctInSlices(names, slice));
+}
+
+function distinctInSlices(names: readonly string[], slice: Slice): Generator<undefined, string[]> {
   const used = new Set<string>();
-  return names.map((name, at) => {
+  const ownName = (name: string, at: number): string => {
     const own =
       name !== '' && used.has(name) ? `${clip(name, ITEM_NAME_LENGTH_MAX - 6)} #${at}` : name;
     used.add(own);
     return own;
-  });
+  };
+  return mapInSlices(names, ownName, NAME_STEPS, slice);
 }
 
 /**

@@ -213,7 +213,7 @@ export function newModule(
 // V8 first stores these fields as small integers. The first time or large fence in one of them
 // would make it rebuild every existing record on its next use, which takes up to a second for the
 // items of a long list. A record with other values makes V8 choose a general layout from the start.
-Object.assign(newModule(null!, 0, null!, null!, { template: 0, number: 0 }), {
+const generalLayout = Object.assign(newModule(null!, 0, null!, null!, { template: 0, number: 0 }), {
   memoryRaised: null,
   fence: null,
   countedFence: null,
@@ -227,3 +227,5 @@ Object.assign(newModule(null!, 0, null!, null!, { template: 0, number: 0 }), {
   finishedAt: null,
   reusedFrom: null,
 });
+// V8 forgets a layout once no object has it, so the record must stay reachable.
+Object.assign(newModule, { generalLayout });

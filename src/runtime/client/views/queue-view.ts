@@ -169,9 +169,14 @@ function oldestReady(runs: readonly RunRecord[]): QueueView['oldest'] {
   for (const run of runs) {
     if (countOf(run, 'ready') === 0 || (oldest !== undefined && run.submittedAt >= oldest.since))
       continue;
+    // The items of a list are consecutive, and have the same dependencies.
+    let template = -1;
+    let unblockedAt = 0;
     for (const module of run.modules) {
       if (module.phase !== 'ready') continue;
-      const since = readySince(module);
+      if (module.template !== template) unblockedAt = unblockedSince(module);
+      template = module.template;
+      const since = Math.max(unblockedAt, module.notBefore);
       if (oldest === undefined || since < oldest.since) oldest = { module, since };
     }
   }
@@ -186,15 +191,12 @@ function oldestReady(runs: readonly RunRecord[]): QueueView['oldest'] {
   };
 }
 
-/**
- * Returns when a module became ready: the latest of its run's submission, its last dependency
- * finishing and its retry time.
- */
-function readySince(module: ModuleRecord): number {
-  const { run, notBefore } = module;
+/** Returns the later of the submission of a module's run and the end of its last dependency. */
+function unblockedSince(module: ModuleRecord): number {
+  const { run } = module;
   return specOf(module).needs.reduce(
     (latest, need) => Math.max(latest, run.modules[need]!.finishedAt),
-    Math.max(run.submittedAt, notBefore),
+    run.submittedAt,
   );
 }
 

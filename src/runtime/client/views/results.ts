@@ -72,7 +72,7 @@ export function* lazyRunResults(
     const module = shown.module(index);
     return rowOf(module, fieldsAt(index), values.get(module.template)?.[module.item]);
   });
-  return new LazyAnswer({
+  return new LazyAnswer<RunResults, 'rows'>({
     value: { runId: run.runId, itemKeys: [...itemKeys], rows },
     entrySteps: ROW_STEPS,
     lackingValues,

@@ -274,7 +274,12 @@ export function* lazyRunView(
     ),
   };
   const entrySteps = VIEW_STEPS + (isRunFinal(seen.phase) ? 0 : EXPLAINED_STEPS);
-  return new LazyAnswer({ value, entrySteps, lackingValues, close: () => shown.close() });
+  return new LazyAnswer<RunView, 'moduleList'>({
+    value,
+    entrySteps,
+    lackingValues,
+    close: () => shown.close(),
+  });
 }
 
 /** A run whose logs were dropped below level 6 has filled its budget to within one log. */

@@ -27,6 +27,16 @@ import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { claimBytes } from '../../../../src/runtime/leader/claim-size.ts';
 import { hooks, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end, over, valueOf } from '../support/foreach-cells.ts';
+import { applyInSlices } from '../../../../src/core/cell/cell.ts';
+import {
+  allWithLongLists,
+  prepareLongLists,
+} from '../../../../src/core/cell/state/reading/long-lists.ts';
+import {
+  restoreImageInSlices,
+  SnapshotImage,
+} from '../../../../src/runtime/member/snapshot-image.ts';
+import { inSmallSlices } from '../../../support/slices.ts';
 
 const LONG = 10_001;
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
@@ -244,4 +254,62 @@ test('the key of a module behind a long list without outputs is computed over se
   assert.equal(runBehind(numbers(LONG)), 'claimed');
   assert.equal(runBehind(numbers(LONG)), 'succeeded');
   assert.equal(runBehind(numbers(LONG).with(5000, -1)), 'claimed');
+});
+
+const ITEMS = 2500;
+
+/** Returns a run whose items have ended, and whose module `gather` is ready. */
+function gathering(): { cell: TestCell; run: RunNumber; session: number } {
+  const [cell, session] = cellAt(6);
+  const run = cell.submit([overList(ITEMS), module('gather', [0])]);
+  endItems(cell, run, session, 0, succeeded({ n: 1 }));
+  return { cell, run, session };
+}
+
+test('preparing long lists in slices changes neither the inputs hash nor the final state', () => {
+  const [plain, prepared] = [gathering(), gathering()];
+  const { state } = prepared.cell;
+  const places = allWithLongLists(state);
+  const { slices } = inSmallSlices((slice) => prepareLongLists(state, places, slice));
+  assert.ok(slices > 100, `${slices} slices`);
+  assert.equal(
+    prepared.cell.module(prepared.run, 1).inputsHash,
+    inputsHashOf(plain.cell.state, plain.run, 1),
+  );
+  for (const { cell, run, session } of [plain, prepared])
+    cell.result(run, 1, cell.claim(run, 1, session), succeeded());
+  assert.equal(prepared.cell.phase(prepared.run), 'succeeded');
+  assert.equal(stateHash(state), stateHash(plain.cell.state));
+});
+
+test('a snapshot with a long list is restored in slices, to the same state', () => {
+  const { state } = gathering().cell;
+  const sections = runToCompletion((slice) => new SnapshotImage().encode(state, slice));
+  const restore = (given: readonly Uint8Array[]) =>
+    inSmallSlices((slice) => restoreImageInSlices(given, undefined, slice));
+  const { result, slices } = restore(sections);
+  assert.equal(stateHash(result), stateHash(state));
+  assert.ok(slices > 200, `${slices} slices`);
+  const [header, run] = sections as [Uint8Array, Uint8Array];
+  for (const damaged of [run.subarray(0, -1), Uint8Array.from([...run, 0])])
+    assert.throws(() => restore([header, damaged]), { code: 'LOG_DAMAGED' });
+});
+
+test('a rerun takes over the items of a long list in slices', () => {
+  const { cell, run, session } = gathering();
+  cell.result(run, 1, cell.claim(run, 1, session), succeeded());
+  const { state, now } = cell;
+  const rerun = {
+    type: 'rerun',
+    now,
+    requestKey: 'again',
+    run,
+    failedOnly: false,
+    modules: [1],
+  } as const;
+  const { result, slices } = inSmallSlices((slice) =>
+    applyInSlices(state, state.appliedIndex + 1, rerun, slice),
+  );
+  assert.equal(result.reply.type, 'run');
+  assert.ok(slices > 40, `${slices} slices`);
 });

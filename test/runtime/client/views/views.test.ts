@@ -1,9 +1,17 @@
 /** Tests the API's views of the state. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Slice } from '../../../../src/core/lib/slice.ts';
-import { nodeWork, runView, runViewInSlices } from '../../../../src/runtime/client/views/views.ts';
+import { runToCompletion, Slice } from '../../../../src/core/lib/slice.ts';
+import {
+  lazyRunView,
+  nodeWork,
+  runView,
+  runViewInSlices,
+} from '../../../../src/runtime/client/views/views.ts';
 import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
+import { lazyRunResults, runResults } from '../../../../src/runtime/client/views/results.ts';
+import { FrozenRun } from '../../../../src/core/cell/state/reading/frozen-run.ts';
+import { over } from '../../../core/cell/support/foreach-cells.ts';
 
 test("a module's status shows the execution that produced its result, not the latest claim", () => {
   const cell = new TestCell();
@@ -60,4 +68,37 @@ test('a run status report stays consistent if the run ends while the report is b
     one.name === 'three' ? { ...one, note: '' } : one,
   );
   assert.deepEqual(next.value, { ...before, moduleList: expected });
+});
+
+test('the entries of lazy views show the run as it was, after it has been cancelled', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const number = cell.submit([module('each', [], over({ type: 'list', values: ['x', 'y', 'z'] }))]);
+  const run = cell.state.runs.get(number)!;
+  const fence = cell.claim(number, 1, session);
+  const before = {
+    modules: runView(cell.state, run, () => '').moduleList,
+    rows: runToCompletion((slice) => runResults(run, run.spec, slice)).rows,
+  };
+  const view = runToCompletion((slice) => lazyRunView(cell.state, run, () => '', slice));
+  const results = runToCompletion((slice) => lazyRunResults(run, run.spec, slice));
+  cell.result(number, 1, fence, succeeded({ n: 1 }));
+  cell.apply({ type: 'cancel', run: number, reason: '' });
+  assert.equal(run.phase, 'cancelled');
+  assert.deepEqual({ modules: [...view.value.moduleList], rows: [...results.value.rows] }, before);
+});
+
+test('a reader of a run copies only the modules that change before it is closed', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const number = cell.submit([module('early'), module('late'), module('idle')]);
+  const run = cell.state.runs.get(number)!;
+  const frozen = new FrozenRun(run);
+  cell.claim(number, 0, session);
+  frozen.close();
+  cell.claim(number, 1, session);
+  assert.deepEqual(
+    frozen.run.modules.map((one, at) => one !== run.modules[at]),
+    [true, false, false],
+  );
 });

@@ -15,6 +15,7 @@ export function withRepeats(
   before: RunRecord,
   named: ReadonlySet<number>,
 ): RunSpec {
+  if (named.size === 0 && !spec.modules.some(({ cache }) => cache === true)) return spec;
   const found = new Map<number, number[] | 'all'>();
   const earlier = new Set(before.spec.repeats?.map(({ module }) => module));
   const dependents = (at: number): number[] => childrenOf(before, at).map(({ index }) => index);

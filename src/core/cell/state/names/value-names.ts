@@ -7,6 +7,11 @@ import { ITEM_NAME_LENGTH_MAX } from '../../spec/limits.ts';
 import type { Json } from '../../spec/types.ts';
 import { clip } from '../mutate.ts';
 import { ROW_FILES } from '../../spec/lists/rows.ts';
+import { mapInSlices, runToCompletion, type Slice } from '../../../lib/slice.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
+
+/** One pass over one value or field costs this many `Slice` steps. */
+const VALUE_STEPS = 10;
 
 type JsonMap = Readonly<Record<string, Json>>;
 
@@ -22,21 +27,43 @@ export function valueNames(
   lengthMax = ITEM_NAME_LENGTH_MAX,
   order: readonly string[] = [],
 ): string[] {
-  const rows = written.map((value) => (isMap(value) ? fieldsOf(value, order) : undefined));
-  const labels = labelsOfFields(rows.flatMap((fields) => fields ?? []));
-  const full = rows.map((fields, at) =>
+  return runToCompletion((slice) => valueNamesInSlices(written, lengthMax, order, slice));
+}
+
+export function* valueNamesInSlices(
+  written: readonly Json[],
+  lengthMax: number,
+  order: readonly string[],
+  slice: Slice,
+): Generator<undefined, string[]> {
+  const map = <T, Mapped>(list: readonly T[], make: (item: T, at: number) => Mapped) =>
+    mapInSlices(list, make, 2 * VALUE_STEPS, slice);
+  const rows = yield* map(written, (value) => (isMap(value) ? fieldsOf(value, order) : undefined));
+  const labels = yield* labelsOfFields(rows, slice);
+  const full = yield* map(rows, (fields, at) =>
     oneLine(
       fields?.map((field) => labels.get(field) ?? textOf(field[1])).join(', ') ??
         plainText(written[at]!),
     ),
   );
-  const names = full.map((name) => clip(name, lengthMax));
-  const isCut = full.some((name) => name.length > lengthMax);
-  if (!isCut || (labels.size === 0 && new Set(names).size === new Set(full).size)) return names;
-  const short = labelsOf(written.filter(isMap)).values();
-  return names.map((name, at) =>
+  const names = yield* map(full, (name) => clip(name, lengthMax));
+  if (!full.some((name) => name.length > lengthMax)) return names;
+  if (labels.size === 0 && (yield* varietyOf(names, slice)) === (yield* varietyOf(full, slice)))
+    return names;
+  const short = (yield* labelsOf(written.filter(isMap), slice)).values();
+  return yield* map(names, (name, at) =>
     rows[at] === undefined ? name : clip(oneLine(short.next().value!), lengthMax),
   );
+}
+
+/** Counts the different texts. */
+function* varietyOf(texts: readonly string[], slice: Slice): Generator<undefined, number> {
+  const seen = new Set<string>();
+  for (const text of texts) {
+    seen.add(text);
+    if (slice.spent(VALUE_STEPS)) yield undefined;
+  }
+  return seen.size;
 }
 
 /** The most columns in the name of a row. */
@@ -48,18 +75,28 @@ export function rowNames(
   lengthMax = ITEM_NAME_LENGTH_MAX,
   order: readonly string[] = [],
 ): string[] {
+  return runToCompletion((slice) => rowNamesInSlices(written, lengthMax, order, slice));
+}
+
+export function* rowNamesInSlices(
+  written: readonly Json[],
+  lengthMax: number,
+  order: readonly string[],
+  slice: Slice,
+): Generator<undefined, string[]> {
   const rows = written.map((row) => (isMap(row) ? row : {}));
   const keys = order.length > 0 ? order : Object.keys(rows[0] ?? {});
   const groups = new Groups(rows.length);
   const chosen: Column['cells'][] = [];
   for (const key of keys.filter((each) => each !== ROW_FILES)) {
-    const cells = rows.map((row, at) => [at, plainText(row[key] ?? '')] as const);
-    if (groups.split({ path: key, key, cells }) || chosen.length === 0) chosen.push(cells);
+    const cellOf = (row: JsonMap, at: number) => [at, plainText(row[key] ?? '')] as const;
+    const cells = yield* mapInSlices(rows, cellOf, VALUE_STEPS, slice);
+    if ((yield* groups.split(cells, slice)) || chosen.length === 0) chosen.push(cells);
     if (groups.count >= rows.length || chosen.length === NAME_COLUMNS_MAX) break;
   }
-  return rows.map((_, at) =>
-    clip(oneLine(chosen.map((cells) => cells[at]![1]).join(', ')), lengthMax),
-  );
+  const nameOf = (_: JsonMap, at: number): string =>
+    clip(oneLine(chosen.map((cells) => cells[at]![1]).join(', ')), lengthMax);
+  return yield* mapInSlices(rows, nameOf, VALUE_STEPS, slice);
 }
 
 /**
@@ -83,15 +120,24 @@ function fieldsOf(map: JsonMap, order: readonly string[]): Field[] {
 }
 
 /** Labels the fields that hold maps, by comparing those that have the same name. */
-function labelsOfFields(fields: readonly Field[]): ReadonlyMap<Field, string> {
-  const byName = Map.groupBy(
-    fields.filter(([, value]) => isMap(value)),
-    ([name]) => name,
-  );
+function* labelsOfFields(
+  rows: readonly (readonly Field[] | undefined)[],
+  slice: Slice,
+): Generator<undefined, ReadonlyMap<Field, string>> {
+  const byName = new Map<string, Field[]>();
+  for (const fields of rows) {
+    for (const field of fields ?? [])
+      if (isMap(field[1])) getOrCreate(byName, field[0], () => []).push(field);
+    if (slice.spent(VALUE_STEPS)) yield undefined;
+  }
   const labels = new Map<Field, string>();
   for (const group of byName.values()) {
-    const texts = labelsOf(group.map(([, value]) => value as JsonMap));
-    for (const [at, field] of group.entries()) labels.set(field, texts[at]!);
+    const maps = group.map(([, value]) => value as JsonMap);
+    const texts = yield* labelsOf(maps, slice);
+    for (const [at, field] of group.entries()) {
+      labels.set(field, texts[at]!);
+      if (slice.spent(VALUE_STEPS)) yield undefined;
+    }
   }
   return labels;
 }
@@ -107,29 +153,33 @@ interface Column {
  * Labels each map with its `name` or `id`, and with as few other fields as tell it from the other
  * maps. A map for which that selects nothing is labelled with all its fields.
  */
-function labelsOf(maps: readonly JsonMap[]): string[] {
+function* labelsOf(maps: readonly JsonMap[], slice: Slice): Generator<undefined, string[]> {
   const all = maps.map((): string[] => []);
   const chosen = maps.map((): string[] => []);
   const groups = new Groups(maps.length);
-  for (const column of rankedColumns(maps)) {
-    const isChosen = groups.split(column) || isName(column);
+  for (const column of yield* rankedColumns(maps, slice)) {
+    const isChosen = (yield* groups.split(column.cells, slice)) || isName(column);
     for (const [row, text] of column.cells) {
       // A number or a boolean means little without its key.
       const isBare = !isName(column) && /^(?:true|false|null|\[\]|-?\d[\d.e+-]*|)$/.test(text);
       const shown = isBare ? `${column.key}=${text}` : text;
       all[row]!.push(shown);
       if (isChosen) chosen[row]!.push(shown);
+      if (slice.spent(VALUE_STEPS)) yield undefined;
     }
   }
-  return chosen.map((texts, row) => (texts.length > 0 ? texts : all[row]!).join(', ') || '{}');
+  const labelOf = (texts: readonly string[], row: number): string =>
+    (texts.length > 0 ? texts : all[row]!).join(', ') || '{}';
+  return yield* mapInSlices(chosen, labelOf, VALUE_STEPS, slice);
 }
 
 /** Returns the columns of the maps: names first, then those with many different, short values. */
-function rankedColumns(maps: readonly JsonMap[]): Column[] {
+function* rankedColumns(maps: readonly JsonMap[], slice: Slice): Generator<undefined, Column[]> {
   const columns = new Map<string, Column>();
   const collect = (map: JsonMap, row: number, above: string): void => {
     for (const [key, value] of Object.entries(map)) {
       const path = `${above}/${key}`;
+      slice.spent(VALUE_STEPS);
       if (isMap(value)) collect(value, row, path);
       else {
         if (!columns.has(path)) columns.set(path, { path, key, cells: [] });
@@ -137,12 +187,17 @@ function rankedColumns(maps: readonly JsonMap[]): Column[] {
       }
     }
   };
-  for (const [row, map] of maps.entries()) collect(map, row, '');
-  return Array.from(columns.values(), (column) => ({
-    column,
-    variety: new Set(column.cells.map(([, text]) => text)).size,
-    width: column.cells.reduce((widest, [, text]) => Math.max(widest, text.length), 0),
-  }))
+  for (const [row, map] of maps.entries()) {
+    collect(map, row, '');
+    if (slice.over) yield undefined;
+  }
+  const measured = [];
+  for (const column of columns.values()) {
+    const texts = column.cells.map(([, text]) => text);
+    const width = texts.reduce((widest, text) => Math.max(widest, text.length), 0);
+    measured.push({ column, variety: yield* varietyOf(texts, slice), width });
+  }
+  return measured
     .sort(
       (a, b) =>
         Number(isName(b.column)) - Number(isName(a.column)) ||
@@ -172,10 +227,15 @@ class Groups {
   }
 
   /** Splits the groups by the texts of a column, and returns whether any group was split. */
-  split({ cells }: Column): boolean {
+  *split(cells: Column['cells'], slice: Slice): Generator<undefined, boolean> {
     const before = this.#sizes.length;
-    const parts = Map.groupBy(cells, ([row, text]) => `${this.#ofRow[row]!} ${text}`);
+    const parts = new Map<string, Column['cells']>();
+    for (const cell of cells) {
+      getOrCreate(parts, `${this.#ofRow[cell[0]]!} ${cell[1]}`, () => []).push(cell);
+      if (slice.spent(VALUE_STEPS)) yield undefined;
+    }
     for (const part of parts.values()) {
+      if (slice.spent(part.length)) yield undefined;
       const group = this.#ofRow[part[0]![0]]!;
       if (part.length === this.#sizes[group]) continue;
       this.#sizes[group]! -= part.length;

@@ -27,11 +27,11 @@ export function packsOf(modules: Iterable<Owner>, kind?: PackKind): Map<Cid, num
   const add = (ref: PackRef | undefined): void => {
     if (ref !== undefined) sizes.set(ref.cid, ref.size);
   };
-  for (const { outcome, executions = [] } of modules) {
+  for (const { outcome, executions } of modules) {
     if (kind !== 'logs') add(outcome?.packedValues);
     if (kind === 'values') continue;
     add(outcome?.packedLog);
-    for (const { packedLog } of executions) add(packedLog);
+    if (executions?.length) for (const { packedLog } of executions) add(packedLog);
   }
   return sizes;
 }

@@ -1,0 +1,78 @@
+/**
+ * Fills the memos that a run with a long list will need, in slices. Without this, the entry that
+ * gathers the items or ends the run would compute them in one turn. The memos are derived, so the
+ * state is the same whether or not this has run.
+ */
+import type { RunNumber } from '../../../lib/ids.ts';
+import type { Slice } from '../../../lib/slice.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { specOf } from '../accessors.ts';
+import { prepareInputsHash } from '../inputs.ts';
+import { prepareItemNames } from '../item-names.ts';
+import { moduleAt, type CellState, type ModuleRecord, type RunRecord } from '../state.ts';
+
+/** The memos of a shorter list take only a few milliseconds. */
+const LONG_LIST_ITEMS = 2000;
+
+export interface ModulePlace {
+  readonly run: RunNumber;
+  readonly module: number;
+}
+
+/** Returns the modules that these events have started, and that have or gather a long list. */
+export function startedWithLongLists(
+  state: CellState,
+  events: readonly CellEvent[],
+): ModulePlace[] {
+  const places: ModulePlace[] = [];
+  for (const event of events) {
+    // The first modules of a run become ready without events of their own.
+    if (event.type === 'runSubmitted' || event.type === 'runAdopted')
+      for (const place of placesIn(state.runs.get(event.run))) places.push(place);
+    if (event.type !== 'expanded' && (event.type !== 'module' || event.phase !== 'ready')) continue;
+    const module = moduleAt(state, event.run, event.module);
+    if (module !== undefined && usesLongList(module)) places.push(event);
+  }
+  return places;
+}
+
+/** Returns the same for a state that was restored without events. */
+export function allWithLongLists({ runs }: CellState): ModulePlace[] {
+  return [...runs.values()].flatMap(placesIn);
+}
+
+function placesIn(run: RunRecord | undefined): ModulePlace[] {
+  if (run === undefined || run.summary || run.expansions.size === 0) return [];
+  return run.modules
+    .slice(0, run.spec.modules.length)
+    .filter(usesLongList)
+    .map(({ index }) => ({ run: run.number, module: index }));
+}
+
+function usesLongList(module: ModuleRecord): boolean {
+  const { run, item, index } = module;
+  if (item !== -1 || run.modules.length < LONG_LIST_ITEMS) return false;
+  return isLong(module, index) || specOf(module).needs.some((need) => isLong(module, need));
+}
+
+function isLong({ run }: ModuleRecord, position: number): boolean {
+  return (run.expansions.get(position)?.count ?? 0) >= LONG_LIST_ITEMS;
+}
+
+/** No entry may be applied until the generator has finished. */
+export function* prepareLongLists(
+  state: CellState,
+  places: readonly ModulePlace[],
+  slice: Slice,
+): Generator<undefined, void> {
+  for (const place of places) {
+    const module = moduleAt(state, place.run, place.module);
+    if (module === undefined || module.run.summary) continue;
+    if (isLong(module, module.index)) {
+      // The end of the run stores the encoded spec, and the encoder remembers its results.
+      if (slice.spent(state.hooks.encodeSubmit(module.run.spec).length)) yield undefined;
+      yield* prepareItemNames(module, state.level, slice);
+    }
+    if (module.phase !== 'waiting') yield* prepareInputsHash(state, module, slice);
+  }
+}
