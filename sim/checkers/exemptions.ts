@@ -126,6 +126,15 @@ export const exemptions = {
     'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
     'changed-inputs': 'The earlier execution had other inputs, so it was different work.',
   },
+  S194: {
+    explicit: 'The user asked for a rerun of the whole run.',
+    'clean-up': 'A module that runs after a failure or a cancel follows each attempt.',
+    'changed-inputs': 'A dependency gave the module other values or files, or had not succeeded.',
+    'lost-result': 'The success was never recorded, because of a cancel or the loss of its node.',
+    partition:
+      'The two runs were accepted, or the module succeeded, on different sides of a partition.',
+    'old-level': 'Below level 6, a rerun repeats every module whose dependency runs again.',
+  },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',
     'slow-leader': 'The leader is a slow node, which is expected to give up its role.',

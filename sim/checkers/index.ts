@@ -10,6 +10,7 @@ import type { LogStep } from '../ports/process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
 import { AuditChecker } from './audit.ts';
+import { ChainChecker } from './chains.ts';
 import { ClaimChecker } from './scheduling/claims.ts';
 import { PartitionChecker } from './partitions.ts';
 import type { Conditions } from './clocks.ts';
@@ -70,6 +71,7 @@ export class Checkers {
   readonly quorums: QuorumChecker;
   readonly disks: SyncChecker;
   readonly leases: LeaseChecker;
+  readonly chains: ChainChecker;
   readonly claims: ClaimChecker;
   readonly copies: CopyChecker;
   readonly packs: PackChecker;
@@ -205,9 +207,12 @@ export class Checkers {
     this.httpWorkers = new HttpWorkerChecker(report, ledger);
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     this.#all.push(new SecretLimitChecker(report, ledger));
+    this.chains = new ChainChecker(report, knowledge);
+    this.#all.push(this.chains);
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);
+      this.chains.executed(execution, record);
       checkPinned(report, execution, nodeOf(record.node)?.name ?? '');
     };
     this.#calls = callsOf(this.#all);

@@ -67,6 +67,7 @@ import { overtakenApart } from '../scenarios/merged-runs/overtaken-apart.ts';
 import { duplicateEnds } from '../scenarios/merged-runs/duplicate-ends.ts';
 import { groupMidMerge } from '../scenarios/merges/group-mid-merge.ts';
 import { keyReused } from '../scenarios/merged-runs/key-reused.ts';
+import { repeatedReruns } from '../scenarios/scheduling/repeated-reruns.ts';
 import { resumeAfterFailure } from '../scenarios/scheduling/resume-after-failure.ts';
 import { duplicateHeld } from '../scenarios/merged-runs/duplicate-held.ts';
 import { duplicateApart } from '../scenarios/merged-runs/duplicate-apart.ts';
@@ -181,6 +182,7 @@ export const cellDrills = {
   duplicateApart,
   duplicateHeld,
   resumeAfterFailure,
+  repeatedReruns,
   keyReused,
   groupMidMerge,
   duplicateEnds,

@@ -413,6 +413,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'stalled-merge-keeps-group', invariants: ['L2'], drill: 'groupMidMerge', seed: '1' },
   { mutant: 'passed-run-continues', invariants: ['S49'], drill: 'groupMidMerge', seed: '1' },
   { mutant: 'passed-run-stays-last', invariants: ['L2'], drill: 'groupMidMerge', seed: '1' },
+  { mutant: 'chain-ignored', invariants: ['S194'], drill: 'repeatedReruns', seed: '1' },
+  { mutant: 'chain-requests-race', invariants: ['S194'], drill: 'repeatedReruns', seed: '1' },
   { mutant: 'note-codes-dropped', invariants: ['S18'], drill: 'resumeAfterFailure', seed: '1' },
   { mutant: 'cleanup-before-record', invariants: ['S106'], drill: 'duplicateEnds', seed: '1' },
   { mutant: 'live-duplicate-continues', invariants: ['S21'], drill: 'duplicateApart', seed: '1' },

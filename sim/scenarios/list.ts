@@ -54,6 +54,7 @@ import { publishApart } from './merged-runs/publish-apart.ts';
 import { rowsApart } from './merged-runs/rows-apart.ts';
 import { sharesApart } from './merged-runs/shares-apart.ts';
 import { replacedApart } from './merged-runs/replaced-apart.ts';
+import { repeatedReruns } from './scheduling/repeated-reruns.ts';
 import { resumeAfterFailure } from './scheduling/resume-after-failure.ts';
 import { resumeApart } from './merged-runs/resume-apart.ts';
 import { nodesSleep } from './membership/nodes-sleep.ts';
@@ -230,6 +231,7 @@ export const scenarios: readonly Scenario[] = [
   everyNode,
   everyNodeApart,
   resumeAfterFailure,
+  repeatedReruns,
   replacedApart,
   sharesApart,
   rowsApart,

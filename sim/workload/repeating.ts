@@ -7,6 +7,7 @@ import type { Cluster } from '../cluster.ts';
 import type { KnownRun, SimClient } from '../history/sim-client.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { ITEM_ONLY_VARIABLE } from './behaviour.ts';
+import { ChainUser } from './chains.ts';
 
 export interface RepeatMix {
   /** Probability that an eligible module is cached. */
@@ -16,6 +17,8 @@ export interface RepeatMix {
   /** Mean interval in ms between two reruns; 0 disables reruns. */
   readonly rerunEveryMs: number;
   readonly failedOnlyRate: number;
+  /** Mean interval in ms between two steps of the user in `chains.ts`; 0 disables that user. */
+  readonly chainEveryMs: number;
 }
 
 /** The pipeline or run to repeat is picked from this many most recent ones. */
@@ -34,6 +37,7 @@ export function drawRepeats(random: Prng): RepeatMix | undefined {
     againRate: random.pick([0.2, 0.6]),
     rerunEveryMs: random.pick([0, 1000, 4000]),
     failedOnlyRate: random.pick([0, 0.5, 1]),
+    chainEveryMs: random.fork('chains').pick([0, 700, 2000]),
   };
 }
 
@@ -43,6 +47,7 @@ export class Repeating {
   readonly #random: Prng;
   readonly #lists: Prng;
   readonly #recent: RunSpec[] = [];
+  readonly #chains: ChainUser;
   #stopped = false;
   reruns = 0;
 
@@ -51,6 +56,7 @@ export class Repeating {
     this.#mix = mix;
     this.#random = random;
     this.#lists = random.fork('lists');
+    this.#chains = new ChainUser(cluster, random.fork('chains'));
   }
 
   /** Returns the pipeline to submit: a recent one, perhaps with longer lists, or `drawn` with some modules cached. */
@@ -97,18 +103,24 @@ export class Repeating {
    * @param newKey Returns a new request key.
    */
   start(clients: readonly SimClient[], known: KnownRun[], newKey: () => string): void {
-    if (this.#mix.rerunEveryMs === 0) return;
+    const { rerunEveryMs, chainEveryMs } = this.#mix;
+    if (chainEveryMs > 0) this.#chains.start(clients, chainEveryMs);
+    if (rerunEveryMs > 0) this.#nextRerun(clients, known, newKey);
+  }
+
+  #nextRerun(clients: readonly SimClient[], known: KnownRun[], newKey: () => string): void {
     this.#cluster.kernel.after(this.#random.exponential(this.#mix.rerunEveryMs), undefined, () => {
       if (this.#stopped) return;
       const before = known.at(-this.#random.int(1, AMONG));
       if (before !== undefined) this.#rerun(this.#random.pick(clients), before, newKey(), known);
-      this.start(clients, known, newKey);
+      this.#nextRerun(clients, known, newKey);
     });
   }
 
   /** Sends the same rerun to two nodes with one key, which must create only one run. */
   #rerun(client: SimClient, before: KnownRun, key: string, known: KnownRun[]): void {
     const failedOnly = this.#random.chance(this.#mix.failedOnlyRate);
+    this.#cluster.checkers.chains.requested(key, before.runId, failedOnly ? 'rest' : 'whole');
     for (const node of [
       this.#random.pick(this.#cluster.nodes),
       this.#random.pick(this.#cluster.nodes),
@@ -125,5 +137,6 @@ export class Repeating {
 
   stop(): void {
     this.#stopped = true;
+    this.#chains.stop();
   }
 }

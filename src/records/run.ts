@@ -150,6 +150,8 @@ const resumes = struct({
   ),
   /** Whether this is a rerun, in which an effectful module runs again if its inputs have changed. */
   isRerun: added(6, flag),
+  /** The modules that are named in `--rerun`, whatever other runs have done about them. */
+  repeated: added(7, values(position, limits.MODULES_PER_RUN_MAX)),
 });
 
 const repeatedModule = struct({

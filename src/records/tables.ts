@@ -259,12 +259,16 @@ export const tables = {
   runReruns: {
     ...requestFacts,
     value: struct({
-      /** The failed or cancelled run. */
+      /** The run that was rerun or resumed. */
       runId: text(NAME_LENGTH_MAX),
       /** How far its effectful modules were known to have got (`core/cell/rules/requests/reruns.ts`). */
       effects: text(RERUN_EFFECTS_LENGTH_MAX),
       rerunId: text(NAME_LENGTH_MAX),
       rerunKey: text(NAME_LENGTH_MAX),
+      /** What the user asked for. An `explicit` rerun repeats the whole run or named modules. */
+      kind: added(7, choice('failed', 'explicit', 'resume', 'backfill')),
+      /** Set if the row only links the two runs, because the first left nothing to replace. */
+      isLinkOnly: added(7, flag),
     }),
   },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/tombstones.ts`). */

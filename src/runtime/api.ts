@@ -96,7 +96,7 @@ export interface NodeApi {
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
    * @param options.modules Implies `failedOnly`, but also reruns these modules and their
    * dependents, even if they succeeded. The named ones replace their cached results.
-   * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_SPEC_GONE
+   * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_OUTDATED, RUN_SPEC_GONE
    */
   rerun(
     run: string,

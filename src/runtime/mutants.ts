@@ -1,5 +1,7 @@
 /** The rules of the runtime that a test can break. `sim/mutants/flags/runtime.ts` describes each. */
 export type RuntimeMutant =
+  | 'chain-ignored'
+  | 'chain-requests-race'
   | 'poll-key-ignored'
   | 'worker-slots-ignored'
   | 'worker-result-unrecorded'

@@ -73,6 +73,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'queue-at-holder',
   'reconfigure-partitioned',
   'removed-returns',
+  'repeated-reruns',
   'replaced-key',
   'replaced-long-ago',
   'replaced-voter',

@@ -4,6 +4,16 @@
  */
 export const runtimeMutants = [
   {
+    name: 'chain-ignored',
+    rule: 'reruns: chains',
+    breaks: 'A rerun or a resume consults only the run that it names.',
+  },
+  {
+    name: 'chain-requests-race',
+    rule: 'reruns: chains',
+    breaks: 'Two reruns that arrive together are both checked before either is in the log.',
+  },
+  {
     name: 'poll-key-ignored',
     rule: 'HTTP workers',
     breaks: 'A poll that is repeated after a lost reply gets a second claim.',

@@ -1,5 +1,6 @@
 /** `skein runs rerun RUN`: submits a finished run again. */
 import type { Json } from '../../core/cell/spec/types.ts';
+import { isLatest } from '../../core/cell/state/accessors.ts';
 import type { Client } from '../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
@@ -22,10 +23,11 @@ export const rerun = defineCommand({
   summary: 'Submit a finished run again and follow it',
   details: [
     'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
+    '`--failed` continues from the newest rerun of the run. It is refused if it could repeat an effectful or approved module that has succeeded in another rerun or resume.',
     'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
     'Files on a share are listed again. If they have changed, `--failed` and `--module` are refused.',
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
-    'The exit code is 6 if the run has not finished, or if `--failed` is given and no module failed.',
+    'The exit code is 6 if the run has not finished, or if `--failed` is refused or no module failed.',
   ],
   examples: [
     ['Retry only the modules that did not succeed', 'skein runs rerun 7f01 --failed'],
@@ -66,7 +68,13 @@ export const rerun = defineCommand({
         params,
       },
     });
-    if (isHumanReadable(flags.output)) line(io.stderr, await originNote(client, accepted.runId));
+    if (isHumanReadable(flags.output))
+      for (const note of await originNotes(
+        client,
+        accepted.runId,
+        flags.failed === true ? run : undefined,
+      ))
+        line(io.stderr, note);
     if (flags.failed === true || flags.module !== undefined)
       await (
         await import('./resume/stale.ts')
@@ -77,14 +85,23 @@ export const rerun = defineCommand({
   },
 });
 
-/** The rerun has been accepted, so a failure to read it must not fail the command. */
-async function originNote(client: Client, run: string): Promise<string> {
+/**
+ * Says what a rerun is based on. It has been accepted, so a failure to read it must not fail the
+ * command.
+ * @param named The run that the user named with `--failed`, which a newer one may have replaced.
+ */
+async function originNotes(client: Client, run: string, named?: string): Promise<string[]> {
   const view = await client
     .call('GET /api/v1/runs/{run}', { run, query: { consistency: 'strong' } })
     .catch(() => undefined);
-  return view?.git?.event === undefined
-    ? 'This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN'
-    : 'This rerun uses the same commit. To run the latest one: skein trigger run TRIGGER --ref NAME';
+  const origin =
+    view?.git?.event === undefined
+      ? 'This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN'
+      : 'This rerun uses the same commit. To run the latest one: skein trigger run TRIGGER --ref NAME';
+  const base = view?.rerunOf ?? '';
+  if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
+    return [origin];
+  return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, origin];
 }
 
 /**

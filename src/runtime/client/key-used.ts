@@ -17,9 +17,12 @@ export const keyUsed: Extract<Reply, { type: 'error' }> = {
 };
 
 /**
- * Adapts a reply for the receiver's protocol level. REQUEST_KEY_USED does not exist before level 1.
+ * Adapts a reply for the receiver's protocol level. REQUEST_KEY_USED does not exist before level 1,
+ * and RUN_OUTDATED before level 7.
  */
 export function replyAt(level: number, reply: Reply | null): Reply | null {
+  if (reply?.type === 'error' && reply.code === 'RUN_OUTDATED' && !supports(level, 'chains'))
+    return { ...reply, code: 'REQUEST_INVALID' };
   return reply === keyUsed && !supports(level, 'keyUsedError')
     ? { ...keyUsed, code: 'REQUEST_INVALID' }
     : reply;

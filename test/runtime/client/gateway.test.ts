@@ -636,7 +636,10 @@ test('refuses a rerun with files on a share from a node that cannot list them ag
       stamp: () => 1,
       duties: { beforeRequest: () => undefined },
       level: LEVEL,
-      run: () => ({ source: encodeSpec({ ...spec([module('one')]), params: { reads } }) }),
+      run: () => ({
+        spec: spec([]),
+        source: encodeSpec({ ...spec([module('one')]), params: { reads } }),
+      }),
       command: (_list: unknown, done: (reply: Reply) => void) => done(answerOk),
     } as unknown as Leader;
     fixture.gateway.desk.forwarded(one, {

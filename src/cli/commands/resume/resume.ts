@@ -166,12 +166,16 @@ export class Resumption {
     );
     const continued = planCheckpoints(spec, earlier, this.#overrides);
     const checkpoints = continued.flatMap(({ entry }) => entry ?? []);
+    const repeated = spec.modules.flatMap(({ name }, at) =>
+      this.#overrides.rerun.has(name) ? [at] : [],
+    );
     const resumes = {
       run: runId,
       modules,
       ...(stale && { stale }),
       ...(renamed && { renamed }),
       ...(checkpoints.length > 0 && { checkpoints }),
+      ...(repeated.length > 0 && { repeated }),
     };
     const rerun = [...this.#overrides.rerun, ...this.#unreplaced(spec)];
     const linked = { ...withCacheOverrides(spec, { rerun }), resumes };

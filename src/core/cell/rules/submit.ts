@@ -47,7 +47,7 @@ import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { indexRun } from '../state/requests/duplicates.ts';
 import { earlierRunsOf, hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from './requests/duplicates.ts';
-import { recordRerun } from './requests/reruns.ts';
+import { recordRerun, type RerunKind } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
@@ -223,10 +223,16 @@ export function submit(
   joinGroup(state, run);
   if (replaces) replaceOthers(state, run, events);
   expandFirst(state, run, events);
-  if (supports(state.level, 'mergeFacts')) recordRerun(state, run, events);
+  if (supports(state.level, 'mergeFacts')) recordRerun(state, run, events, kindOf(command));
   // An interrupted merge may have brought a cancel or a pause without its run.
   if (hasFacts(state, requestKey)) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
+}
+
+/** Says how a new run continues an earlier one, if it does. */
+function kindOf(command: Submit | SubmitPart | Rerun): RerunKind {
+  if (command.type !== 'rerun') return 'resume';
+  return command.failedOnly && command.modules.length === 0 ? 'failed' : 'explicit';
 }
 
 /**

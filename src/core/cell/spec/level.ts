@@ -111,6 +111,8 @@
  *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
  *      replies that renew a lease. Voters answer the message `pollVoter`.
  *    - Results and claims carry large output values as JSON text.
+ *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
+ *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  */
 export const LEVEL = 7;
 
@@ -279,6 +281,8 @@ export const featureLevels = {
   voterPolls: 7,
   /** A large output value is sent and logged as JSON text. */
   opaqueValues: 7,
+  /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
+  chains: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -37,7 +37,8 @@ import { awaitsCondition } from '../../../core/cell/state/waves.ts';
 import { runOfEntry, type CellId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { explainCache } from '../../../core/plan/explain/cache.ts';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, type ErrorCode } from '../../../errors.ts';
+import { resumeRefusal } from '../chains/continuations.ts';
 import type { EvaluateCondition } from '../../../ports/conditions.ts';
 import type { DryRun, DryRunModule } from '../../api/dry-run.ts';
 import { decisionOf } from '../../leader/conditions.ts';
@@ -72,6 +73,9 @@ export function* dryRun(
   const before = spec.resumes && findRun(state, spec.resumes.run);
   const refusal = before && resumeProblem(before);
   if (refusal !== undefined) return new SkeinError(refusal.code, refusal.message);
+  const outdated = yield* resumeRefusal(state, given, slice);
+  if (outdated?.type === 'error')
+    return new SkeinError(outdated.code as ErrorCode, outdated.message);
   const seen = before
     ? { ...state, runs: new Map(state.runs).set(before.number, fill(before)) }
     : state;

@@ -1,30 +1,41 @@
 /**
  * A rerun or a resumed run takes the place of the run that it repeats, which another side of
- * a partition may still be running. The table `runReruns` says so even after either is removed.
+ * a partition may still be running. The table `runReruns` says so even after either is removed. From
+ * level 7, it also links the runs that replace nothing, so that it has every run of a chain.
  */
 import { RERUN_EFFECTS_LENGTH_MAX } from '../../../../records/limits.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { cancelRun } from '../finish.ts';
 import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';
+import { supports } from '../../spec/level.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
 import { addFact, factsOf, FAILURE_STAGE, rerunsOf } from '../../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';
-import { encodeValue } from '../../tables/values.ts';
+import { encodeValue, type ValueOf } from '../../tables/values.ts';
 
-/** Adds the row for a run that repeats a failed or cancelled one, and stops its duplicates. */
+export type RerunKind = NonNullable<ValueOf<'runReruns'>['kind']>;
+
+/**
+ * Adds the row for a run that repeats another. If that one failed or was cancelled, its duplicates
+ * stop.
+ * @param kind It is unknown for a run from a lower level.
+ */
 export function recordRerun(
   state: CellState,
   run: RunRecord,
   events: CellEvent[],
+  kind?: RerunKind,
   before = repeatedRunOf(state, run),
 ): void {
   const { requestKey } = run;
-  if (before === undefined || !isReplaceable(state, before) || before.requestKey === requestKey)
-    return;
+  if (before === undefined || before.requestKey === requestKey) return;
+  const hasChains = supports(state.level, 'chains');
+  const isLinkOnly = !isReplaceable(state, before);
+  if (isLinkOnly && !hasChains) return;
   if (mutant(state.hooks, 'rerun-not-recorded')) return;
   const runs = runsOfKey(state, before.requestKey);
   const ended = runs.filter(
@@ -33,9 +44,13 @@ export function recordRerun(
   const value = encodeValue('runReruns', {
     runId: before.runId,
     // An effect that does not fit counts as unknown, so a merge pauses the rerun.
-    effects: [...new Set(ended.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
+    effects: isLinkOnly
+      ? ''
+      : [...new Set(ended.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
     rerunId: run.runId,
     rerunKey: requestKey,
+    ...(hasChains && kind !== undefined && { kind }),
+    ...(isLinkOnly && { isLinkOnly }),
   });
   addFact(
     state,
@@ -43,6 +58,7 @@ export function recordRerun(
     before.requestKey,
     newRow(`${run.runId} ${requestKey}`, value, run.submittedAt),
   );
+  if (isLinkOnly) return;
   for (const one of runs.filter(isWanted)) {
     pauseReruns(state, one, events);
     stopIfRerun(state, one, events);

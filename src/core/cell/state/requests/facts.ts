@@ -122,7 +122,7 @@ export function addFact(state: CellState, table: FactTable, key: string, row: Ro
 
 /** Returns the reruns that followed a failure or cancel of this run, or of one of its duplicates. */
 export function rerunsOf(state: CellState, run: RunRecord): Fact<'runReruns'>[] {
-  return factsAbout(state, 'runReruns', run);
+  return factsAbout(state, 'runReruns', run).filter(({ isLinkOnly }) => isLinkOnly !== true);
 }
 
 /** Returns the pause of a live run, unless the run has moved beyond the pause's `stage`. */

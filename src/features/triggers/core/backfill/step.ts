@@ -145,7 +145,7 @@ function startNext(
 function replaceFailed(state: CellState, id: string, run: RunRecord, events: CellEvent[]): void {
   for (const before of scheduledRunsOf(state, id))
     if (before.spec.trigger!.time === run.spec.trigger!.time)
-      recordRerun(state, run, events, before);
+      recordRerun(state, run, events, 'backfill', before);
 }
 
 function withTimes(set: Backfill['failed'], added: readonly number[]): Backfill['failed'] {

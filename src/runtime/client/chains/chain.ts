@@ -1,0 +1,125 @@
+/**
+ * Finds the chain of a run: the runs that are linked to it by reruns and resumes. The links come
+ * from the table `runReruns`, which outlives the runs, and from the records of the runs, because the
+ * table keeps only the latest rows, and has fewer of them below level 7.
+ */
+import { findRun } from '../../../core/cell/state/accessors.ts';
+import { duplicatesOf, hasId, runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
+import { factsOf } from '../../../core/cell/state/requests/facts.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+
+/** Decoding one row of the table costs this many `Slice` steps. */
+const ROW_STEPS = 50;
+
+/** A run of a chain. */
+export interface Member {
+  /** The run's record, or undefined if it has been removed. */
+  readonly run: RunRecord | undefined;
+  readonly shortId: string;
+  /** When the run was submitted, in wall-clock ms. It is 0 for a removed first run. */
+  submittedAt: number;
+  /** Whether its user asked for the whole run, or named modules. Only level 7 records this. */
+  isExplicit: boolean;
+  /** The runs that it reruns or resumes. */
+  readonly parents: Set<Member>;
+  /** The runs that rerun or resume it. */
+  readonly children: Set<Member>;
+  /** The parents and children that are known to have the same pipeline and parameters. */
+  readonly samePipeline: Set<Member>;
+  /** The runs that other sides of a partition created for the same request. */
+  readonly duplicates: Set<Member>;
+}
+
+/** Returns the member for a run, from which the rest of its chain can be reached. */
+export function* memberOf(
+  state: CellState,
+  run: RunRecord,
+  slice: Slice,
+): Generator<undefined, Member> {
+  const members = new Members(state);
+  for (const key of state.tables.runReruns.rows.keys()) {
+    for (const { runId, rerunId, rerunKey, kind, at } of factsOf(state, 'runReruns', key)) {
+      const child = members.withId(rerunKey, rerunId);
+      if (child.run === undefined) child.submittedAt = at;
+      child.isExplicit ||= kind === 'explicit' || kind === 'backfill';
+      link(members.withId(key, runId), child, kind === 'failed' || kind === 'explicit');
+    }
+    if (slice.spent(ROW_STEPS)) yield undefined;
+  }
+  for (const one of state.runs.values()) {
+    const { rerunOf, spec } = one;
+    const parent =
+      rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
+    if (parent !== undefined) link(members.of(parent), members.of(one), rerunOf !== 0);
+    if (state.runsByKey.get(one.requestKey)?.length !== 1)
+      for (const other of duplicatesOf(state, one))
+        members.of(one).duplicates.add(members.of(other));
+    if (slice.spent(1)) yield undefined;
+  }
+  return members.of(run);
+}
+
+/** Returns the other members of a chain, newest first. */
+export function othersOf(member: Member): Member[] {
+  const all = reachable(member, (one) => [...one.parents, ...one.children, ...one.duplicates]);
+  all.delete(member);
+  return [...all].sort(newestFirst);
+}
+
+export function newestFirst(a: Member, b: Member): number {
+  return b.submittedAt - a.submittedAt || (b.run?.number ?? 0) - (a.run?.number ?? 0);
+}
+
+/** Returns a member and all that can be reached from it. */
+export function reachable(from: Member, next: (member: Member) => Iterable<Member>): Set<Member> {
+  const found = new Set([from]);
+  for (const member of found) for (const one of next(member)) found.add(one);
+  return found;
+}
+
+function link(parent: Member, child: Member, isSamePipeline: boolean): void {
+  parent.children.add(child);
+  child.parents.add(parent);
+  if (!isSamePipeline) return;
+  parent.samePipeline.add(child);
+  child.samePipeline.add(parent);
+}
+
+/** Creates one member for each run. A removed run is identified by its request key. */
+class Members {
+  readonly #state: CellState;
+  readonly #members = new Map<RunRecord | string, Member>();
+
+  constructor(state: CellState) {
+    this.#state = state;
+  }
+
+  of(run: RunRecord): Member {
+    return getOrCreate(this.#members, run, () => newMember(run, run.shortId));
+  }
+
+  /** A duplicate stands for a run that is gone, but a later use of an expired key does not. */
+  withId(requestKey: string, id: string): Member {
+    const runs = runsOfKey(this.#state, requestKey);
+    const run =
+      runs.find((one) => one.runId === id || hasId(this.#state, one, id)) ??
+      runs.find(({ earlierRuns }) => !earlierRuns.includes(id));
+    if (run !== undefined) return this.of(run);
+    return getOrCreate(this.#members, requestKey, () => newMember(undefined, id.split('-')[0]!));
+  }
+}
+
+function newMember(run: RunRecord | undefined, shortId: string): Member {
+  return {
+    run,
+    shortId,
+    submittedAt: run?.submittedAt ?? 0,
+    isExplicit: false,
+    parents: new Set(),
+    children: new Set(),
+    samePipeline: new Set(),
+    duplicates: new Set(),
+  };
+}

@@ -1,0 +1,361 @@
+/** `rerun --failed` and `--resume` repeat no effect that has succeeded in another run of the chain. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { waitModule } from '../../../../sim/workload/waits.ts';
+import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
+import { FAILURE } from '../../../../src/core/cell/state/conditions.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import type { Resumes } from '../../../../src/records/run.ts';
+import { encodeSpec } from '../../../../src/protocol/spec-codec.ts';
+import { decide } from '../../../../src/runtime/client/chains/chain-gate.ts';
+import { resumingSpec } from '../../../../src/runtime/client/chains/resuming-spec.ts';
+import { replyAt } from '../../../../src/runtime/client/key-used.ts';
+import { failed, module, spec, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
+import { list, over } from '../../../core/cell/support/foreach-cells.ts';
+import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
+
+type Request = Parameters<typeof decide>[1];
+
+const effect = (name: string, needs: number[] = []): ModuleSpec =>
+  module(name, needs, { effectful: true });
+const effects = ['a', 'b', 'c'].map((name) => effect(name));
+const send = (...names: string[]): ModuleSpec => {
+  const { foreach } = over(list(...names));
+  return { ...effect('send'), foreach: { ...foreach!, failFast: false } };
+};
+
+/** A cell whose requests are checked as a leader checks them. A refusal is thrown. */
+class Chain {
+  readonly cell: TestCell;
+
+  constructor(level: number | TestCell = 7) {
+    this.cell = typeof level === 'number' ? new TestCell() : level;
+    if (typeof level !== 'number') return;
+    this.cell.apply({ type: 'level', level });
+    this.cell.open('a');
+  }
+
+  id(run: number): string {
+    return this.cell.state.runs.get(run)!.shortId;
+  }
+
+  submit(modules: ModuleSpec[]): number {
+    return this.#send({ type: 'submit', requestKey: this.#key() }, spec(modules));
+  }
+
+  failed(run: number, requestKey = this.#key()): number {
+    return this.#send({ type: 'rerun', requestKey, run, failedOnly: true, modules: [] });
+  }
+
+  explicit(run: number, ...modules: number[]): number {
+    return this.#send({ type: 'rerun', requestKey: this.#key(), run, failedOnly: false, modules });
+  }
+
+  /** @param kept The positions of the modules to reuse, or their entries. */
+  resume(
+    run: number,
+    modules: ModuleSpec[],
+    kept: (number | Resumes['modules'][number])[],
+    { requestKey = this.#key(), ...more }: { requestKey?: string; repeated?: number[] } = {},
+  ): number {
+    const resumes = {
+      run: this.cell.state.runs.get(run)!.runId,
+      modules: kept.map((at) =>
+        typeof at === 'number' ? { module: at, earlier: at, forced: false } : at,
+      ),
+      ...more,
+    };
+    return this.#send({ type: 'submit', requestKey }, { ...spec(modules), resumes });
+  }
+
+  /** Finishes a run, in which the named modules fail. Returns the names of those that executed. */
+  finish(run: number, ...failing: string[]): string[] {
+    const { cell } = this;
+    const session = [...cell.state.sessions.keys()].at(-1)!;
+    const executed: string[] = [];
+    for (;;) {
+      const next = cell.state.runs.get(run)!.modules.find(({ phase }) => phase === 'ready');
+      if (next === undefined) return executed;
+      const [name, fence] = [moduleName(next), cell.claim(run, next.index, session)];
+      if (fence === 0) continue;
+      executed.push(name);
+      cell.result(run, next.index, fence, failing.includes(name) ? failed() : succeeded({ v: 1 }));
+    }
+  }
+
+  ended(run: number, ...failing: string[]): number {
+    this.finish(run, ...failing);
+    return run;
+  }
+
+  #key(): string {
+    return `${this.cell.state.cellId} ${this.cell.index}`;
+  }
+
+  #send(request: Request, given?: RunSpec): number {
+    const { cell } = this;
+    cell.now += 1000;
+    const verdict = runToCompletion((slice) => decide(cell.state, request, given, slice));
+    const reply = !('requestKey' in verdict)
+      ? verdict
+      : cell.apply(verdict.type === 'submit' ? { ...verdict, spec: given! } : verdict);
+    if (reply.type === 'error') throw new Error(`${reply.code}: ${reply.message}`);
+    assert.ok(reply.type === 'run');
+    return reply.run;
+  }
+}
+
+for (const level of [5, 6, 7]) {
+  test(`--failed on any run of a chain runs only what is left, at level ${level}`, () => {
+    const chain = new Chain(level);
+    const first = chain.ended(chain.submit([send('ada', 'bob', 'cy', 'dee')]), ...items(1, 2, 3));
+    const second = chain.failed(first);
+    assert.deepEqual(chain.finish(second, ...items(2, 3)), items(1, 2, 3));
+    assert.deepEqual(chain.finish(chain.failed(first), ...items(3)), items(2, 3));
+    const last = chain.failed(second);
+    assert.deepEqual(chain.finish(last), items(3));
+    for (const run of [first, second])
+      assert.throws(() => chain.failed(run), RegExp(`RUN_SUCCEEDED: .* run ${chain.id(last)} has`));
+  });
+
+  test(`a resume is refused after a later run has executed an effect, at level ${level}`, () => {
+    const chain = new Chain(level);
+    const first = chain.ended(chain.submit(effects), 'b', 'c');
+    chain.finish(chain.resume(first, effects, [0]), 'b', 'c');
+    const third = chain.ended(chain.resume(first, effects, [0]), 'c');
+    const id = chain.id(third);
+    assert.throws(() => chain.resume(first, effects, [0]), RegExp(`b has .*--resume ${id}\``));
+    assert.throws(() => chain.failed(first), RegExp(`RUN_OUTDATED.*runs rerun ${id} --failed`));
+    assert.deepEqual(chain.finish(chain.resume(third, effects, [0, 1])), ['c']);
+  });
+}
+
+function items(...indexes: number[]): string[] {
+  return indexes.map((at) => `send[${at}]`);
+}
+
+test('a chain from level 6 is respected after the upgrade, even without its middle run', () => {
+  const chain = new Chain(6);
+  const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
+  const second = chain.ended(chain.failed(first), 'b', 'c');
+  const third = chain.ended(chain.failed(second), 'c');
+  chain.cell.apply({ type: 'level', level: 7 });
+  const whole = new Chain(copyOf(chain.cell));
+  assert.deepEqual(whole.finish(whole.failed(first)), ['c']);
+  chain.cell.apply({ type: 'remove', run: second });
+  assert.throws(() => chain.failed(first), RegExp(`runs rerun ${chain.id(third)} --failed`));
+});
+
+test('a run in progress blocks the others, but its own request finds it again', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const second = chain.ended(chain.failed(first), 'c');
+  const third = chain.failed(first, 'key');
+  for (const again of [() => chain.failed(second), () => chain.resume(first, effects, [0])])
+    assert.throws(again, RegExp(`RUN_LIVE: run ${chain.id(third)} `));
+  assert.equal(chain.failed(first, 'key'), third);
+  const resumed = chain.resume(chain.ended(third, 'c'), effects, [0, 1], { requestKey: 'other' });
+  assert.equal(chain.resume(third, effects, [0, 1], { requestKey: 'other' }), resumed);
+});
+
+test('a repeated request names the run that it continued from, unless it is other work', () => {
+  const chain = new Chain();
+  const other = chain.ended(chain.submit(effects), 'a');
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const second = chain.ended(chain.failed(first), 'c');
+  const third = chain.ended(chain.failed(first, 'key'), 'c');
+  const named = [first, other, third].map((run) => {
+    const request = {
+      type: 'rerun',
+      requestKey: 'key',
+      run,
+      failedOnly: true,
+      modules: [],
+    } as const;
+    const verdict = runToCompletion((slice) => decide(chain.cell.state, request, undefined, slice));
+    return 'run' in verdict && verdict.run;
+  });
+  assert.deepEqual(named, [second, other, third]);
+});
+
+test('a removed run blocks the earlier ones, unless a later one continues it', () => {
+  for (const type of ['remove', 'retire'] as const) {
+    const chain = new Chain();
+    const remove = (run: number): unknown =>
+      chain.cell.apply(type === 'remove' ? { type, run } : { type, runs: [run] });
+    const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
+    const second = chain.ended(chain.failed(first), 'b', 'c');
+    const third = chain.ended(chain.failed(first), 'c');
+    remove(second);
+    const fourth = chain.failed(first);
+    assert.deepEqual(chain.finish(fourth, 'c'), ['c']);
+    const id = chain.id(fourth);
+    remove(fourth);
+    assert.throws(() => chain.failed(first), RegExp(`run ${id} has been removed`));
+    assert.throws(() => chain.failed(third), /has been removed.*--module MODULE/);
+    const fifth = chain.ended(chain.explicit(third, 2), 'c');
+    remove(first);
+    assert.deepEqual(chain.finish(chain.failed(fifth)), ['c']);
+  }
+});
+
+test('the resume of a succeeded run is remembered after it has been removed', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects.slice(0, 1)));
+  chain.cell.apply({ type: 'remove', run: chain.ended(chain.resume(first, effects, [0])) });
+  assert.throws(() => chain.resume(first, effects, [0]), /has been removed/);
+});
+
+test('an explicit rerun is never refused, and its failures can be rerun', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  chain.finish(chain.failed(first));
+  const whole = chain.explicit(first);
+  assert.deepEqual(chain.finish(whole, 'a', 'b'), ['a', 'b', 'c']);
+  assert.throws(() => chain.failed(first), RegExp(`runs rerun ${chain.id(whole)} --failed`));
+  assert.deepEqual(chain.finish(chain.failed(whole)), ['a', 'b']);
+  assert.deepEqual(chain.finish(chain.explicit(first, 0)), ['a', 'b', 'c']);
+});
+
+test('a resume may repeat the modules that it names, and its failures can be rerun', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  chain.finish(chain.failed(first), 'c');
+  const resumed = chain.resume(first, effects, [0], { repeated: [1] });
+  assert.deepEqual(chain.finish(resumed, 'b'), ['b', 'c']);
+  assert.deepEqual(chain.finish(chain.failed(resumed)), ['b']);
+});
+
+test('a pipeline without effects is never refused', () => {
+  const chain = new Chain();
+  const modules = [module('a'), module('b')];
+  const first = chain.ended(chain.submit(modules), 'a', 'b');
+  const [second, concurrent] = [chain.failed(first), chain.failed(first)];
+  for (const run of [second, concurrent]) chain.finish(run, 'b');
+  const third = chain.failed(first);
+  assert.deepEqual(chain.finish(third), ['b']);
+  chain.cell.apply({ type: 'remove', run: third });
+  chain.finish(chain.resume(first, modules, []));
+  assert.deepEqual(chain.finish(chain.failed(first)), ['b']);
+  assert.deepEqual(chain.finish(chain.failed(first)), ['a', 'b']);
+});
+
+test('effects that are taken over, or that only handle a failure, block nothing', () => {
+  const chain = new Chain();
+  const condition = { text: 'failure()', under: FAILURE, open: false };
+  const modules = [effect('deploy'), module('test', [0]), { ...effect('alert', [1]), condition }];
+  const first = chain.ended(chain.submit(modules), 'test');
+  chain.finish(chain.resume(first, modules, [0]), 'test');
+  chain.cell.apply({ type: 'remove', run: chain.ended(chain.failed(first), 'test') });
+  assert.deepEqual(chain.finish(chain.failed(first), 'test'), ['test', 'alert']);
+});
+
+test('a module behind an approval succeeds once, with or without named approvers', () => {
+  const by = 'root@a';
+  for (const gate of [waitModule('gate', []), waitModule('gate', [], { approvers: [by] })]) {
+    const chain = new Chain();
+    const modules = [gate, module('deploy', [0]), module('check', [1])];
+    const first = chain.submit(modules);
+    chain.cell.apply({ type: 'answer', run: first, verb: 'approve', name: 'gate', values: {}, by });
+    chain.finish(chain.failed(chain.ended(first, 'deploy')), 'check');
+    assert.throws(() => chain.resume(first, modules, [0]), /deploy has already succeeded/);
+    assert.deepEqual(chain.finish(chain.failed(first)), ['check']);
+    assert.throws(() => chain.failed(first), /RUN_SUCCEEDED/);
+  }
+});
+
+test('a run that left out a module or an item does not hide its earlier success', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b');
+  const only = chain.ended(chain.resume(first, [effects[1]!], []), 'b');
+  assert.throws(
+    () => chain.resume(only, effects, []),
+    RegExp(`a has .*--resume ${chain.id(first)}`),
+  );
+  assert.deepEqual(chain.finish(chain.failed(only)), ['b']);
+
+  const all = chain.ended(chain.submit([send('ada', 'bob')]), ...items(1));
+  const one = chain.ended(chain.resume(all, [send('bob')], []), ...items(0));
+  assert.throws(() => chain.resume(one, [send('ada', 'bob')], []), /send \(ada\) has succeeded/);
+  assert.deepEqual(chain.finish(chain.resume(one, [send('bob', 'cy')], [])), items(0, 1));
+});
+
+test('a run that was cancelled before it reused an item does not hide its success', () => {
+  const chain = new Chain();
+  const modules = [send('ada', 'bob')];
+  const first = chain.ended(chain.submit(modules), ...items(1));
+  const entry = { module: 0, earlier: 0, forced: false, items: [1, 0] };
+  const cancelled = chain.resume(first, modules, [entry]);
+  chain.cell.apply({ type: 'cancel', run: cancelled, reason: '' });
+  assert.throws(() => chain.failed(cancelled), RegExp(`runs rerun ${chain.id(first)} --failed`));
+  assert.deepEqual(chain.finish(chain.failed(first)), items(1));
+});
+
+test('a cancelled rerun does not hide a success behind a failure', () => {
+  const chain = new Chain();
+  const modules = [module('lint', [], { continueOnError: true }), effect('deploy', [0])];
+  const first = chain.ended(chain.submit(modules), 'lint');
+  const cancelled = chain.failed(first);
+  chain.cell.apply({ type: 'cancel', run: cancelled, reason: '' });
+  assert.throws(() => chain.failed(cancelled), /deploy has succeeded in run/);
+  assert.equal(chain.cell.state.runs.get(chain.failed(first))!.rerunOf, first);
+});
+
+/** Returns a copy of a cell that has taken over on another side of a partition. */
+function apart({ cell }: Chain): Chain {
+  const other = copyOf(cell);
+  goOn(other, ['a'], { yields: true });
+  other.apply({ type: 'level', level: 7 });
+  other.open('b');
+  return new Chain(other);
+}
+
+function merge(source: Chain, target: Chain): void {
+  handOver(source.cell.state, target.cell);
+  target.cell.state.lineage.divergedCells.clear();
+}
+
+test('only one side of a partition continues a finished run, and the merged cell knows it', () => {
+  const chain = new Chain();
+  const harmless = chain.ended(chain.submit([module('a')]), 'a');
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const other = apart(chain);
+  assert.throws(() => other.failed(first), /other side of a partition/);
+  assert.throws(() => other.resume(first, effects, [0]), /other side of a partition/);
+  other.finish(other.failed(harmless));
+  other.finish(other.failed(other.ended(other.submit(effects), 'a')));
+  chain.finish(chain.failed(first), 'c');
+  merge(chain, other);
+  assert.deepEqual(other.finish(other.failed(first)), ['c']);
+});
+
+test('after a merge, neither branch of a chain repeats the successes of the other', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
+  const other = apart(chain);
+  other.cell.state.lineage.divergedCells.clear();
+  const own = chain.ended(chain.failed(first), 'b', 'c');
+  other.cell.now += 10_000;
+  other.finish(other.failed(first), 'a', 'c');
+  merge(other, chain);
+  const imported = [...chain.cell.state.runs.keys()].at(-1)!;
+  for (const run of [first, own]) assert.throws(() => chain.failed(run), /b has already succeeded/);
+  assert.throws(() => chain.failed(imported), /a has already succeeded.*--module 'a'/);
+});
+
+test('a submitted spec is decoded only if it resumes a run', () => {
+  const chain = new Chain();
+  const run = chain.cell.state.runs.get(chain.submit(effects))!.runId;
+  const found = (given: RunSpec): RunSpec | undefined =>
+    runToCompletion((slice) => resumingSpec(encodeSpec(given), slice));
+  assert.equal(found({ ...spec(effects), resumes: { run, modules: [] } })?.resumes?.run, run);
+  assert.equal(found({ ...spec(effects), env: { RUN: run } }), undefined);
+  assert.equal(found(spec(effects)), undefined);
+});
+
+test('a node below level 7 gets an error code that it knows', () => {
+  const reply = { type: 'error', code: 'RUN_OUTDATED', message: 'why' } as const;
+  assert.deepEqual(replyAt(6, reply), { ...reply, code: 'REQUEST_INVALID' });
+  assert.deepEqual(replyAt(7, reply), reply);
+});
