@@ -19,6 +19,7 @@ const views = {
 export async function manyItems(meter: TurnMeter, items: number): Promise<void> {
   const runId = await runItems(meter, items);
   await viewRun(meter, runId, 'finished');
+  await resumeRun(meter, runId, items);
   await repeatRun(meter, runId);
 }
 
@@ -40,6 +41,24 @@ export async function viewRun(meter: TurnMeter, runId: string, kind: string): Pr
     await meter.measure(`${kind}: ${name}`, async () =>
       read(await meter.url(`runs/${runId}${path}`)),
     );
+}
+
+/** Submits the pipeline again, as `--resume` does, and deletes the new run. */
+export async function resumeRun(meter: TurnMeter, run: string, items: number): Promise<void> {
+  const first = foreachSpec(items, 'literal');
+  const modules = first.modules.map(({ foreach }, module) => ({
+    module,
+    earlier: module,
+    forced: false,
+    ...(foreach && { items: Array.from({ length: items }, (_, item) => item + 1) }),
+  }));
+  const spec = { ...first, resumes: { run, modules } };
+  const resumed = await meter.measure('resume, reusing everything', async () => {
+    const { runId } = await meter.entry.request<SubmitAnswer>({ op: 'submit', spec });
+    await meter.ended(runId);
+    return runId;
+  });
+  await send('DELETE', await meter.url(`runs/${resumed}`));
 }
 
 export async function repeatRun(meter: TurnMeter, runId: string): Promise<void> {

@@ -23,6 +23,7 @@ import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 import {
   allWithLongLists,
+  digestSucceededItems,
   prepareLongLists,
   startedWithLongLists,
   type ModulePlace,
@@ -211,6 +212,7 @@ export class Applier {
     const events = applied?.events ?? [];
     // A short entry can change all the items of a run.
     if (events.length > MANY_EVENTS || events.some(isLongExpansion)) this.#slice.refill(0);
+    else digestSucceededItems(this.#state, events);
     this.#prepare(startedWithLongLists(this.#state, events));
     this.#hooks.applied(entry, command, applied);
   }

@@ -95,8 +95,11 @@ function withEarlierNeeds(record: ModuleRecord, source: ModuleRecord): ModuleRec
   const flow = { statuses: new Uint8Array(), answers: new Map<number, number>(), ending: null };
   const run: RunRecord = { ...record.run, modules, expansions, flow };
   const place = (old: ModuleRecord, index: number, template: number): void => {
-    const outcome = old.outcome && { ...old.outcome };
-    modules[index] = { ...old, run, index, template, outcome, valuesDigest: null };
+    // Memos are keyed by the outcomes of `foreach` modules, so only those of items can be shared.
+    const isShared = old.item !== -1 && old.phase === 'succeeded' && !old.outcome?.valuesCut;
+    const outcome = isShared ? old.outcome : old.outcome && { ...old.outcome };
+    const valuesDigest = isShared ? old.valuesDigest : null;
+    modules[index] = { ...old, run, index, template, outcome, valuesDigest };
   };
   let next = spec.modules.length;
   for (const need of specOf(record).needs) {

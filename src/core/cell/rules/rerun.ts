@@ -366,6 +366,7 @@ function take(
     outcome: outcome !== null && run.expansions.has(module.index) ? { ...outcome } : outcome,
     finishedAt: run.submittedAt,
     note: cachedNote(state, source),
+    valuesDigest: module.item === -1 ? null : source.valuesDigest,
     ...reused(source, run.submittedAt),
   });
   run.valuesBytes += valuesBytes(outcome);

@@ -169,13 +169,22 @@ function earlierRow(
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */
-function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Comparison): number {
+function earlierItem(item: ModuleRecord, entry: ResumedModule, { keys }: Comparison): number {
   if (entry.items !== undefined && nodeOfItem(item) === undefined)
     return entry.items[item.item]! - 1;
-  const indexes = items.get(itemKey(item));
-  if (indexes?.has(item.item) === true) return item.item;
-  // Equal items at other indexes are ambiguous.
-  return indexes?.size === 1 ? [...indexes][0]! : -1;
+  const key = itemKey(item);
+  if (keys[item.item] === key) return item.item;
+  return getOrCreate(indexesByKeys, keys, () => indexesOf(keys)).get(key) ?? -1;
+}
+
+/** Memoises `indexesOf`, which is needed only if an item has moved or is new. */
+const indexesByKeys = new WeakMap<readonly string[], ReadonlyMap<string, number>>();
+
+/** Returns the index of each key. That of a repeated key is ambiguous, and so -1. */
+function indexesOf(keys: readonly string[]): ReadonlyMap<string, number> {
+  const indexes = new Map<string, number>();
+  for (const [at, key] of keys.entries()) indexes.set(key, indexes.has(key) ? -1 : at);
+  return indexes;
 }
 
 interface Comparison {
@@ -183,8 +192,8 @@ interface Comparison {
   readonly stamp: string;
   /** The dependencies that give the module something else, or that are compared row by row. */
   readonly changedNeeds: readonly number[];
-  /** For a list that a dependency produces, the earlier indexes of each item by its key. */
-  readonly items: ReadonlyMap<string, ReadonlySet<number>>;
+  /** For a list that a dependency produces, the key of each earlier item. */
+  readonly keys: readonly string[];
   /** Whether the earlier run no longer has that list. */
   readonly isListLost: boolean;
 }
@@ -219,11 +228,9 @@ function compare(
   });
   const nodes = nodesOf(before, entry.earlier)?.map(({ nodeId }) => nodeId);
   const keys = nodes ?? (entry.items === undefined ? earlierKeys(spec, before, earlierOf) : []);
-  const items = new Map<string, Set<number>>();
-  for (const [at, key] of keys.entries()) items.set(key, (items.get(key) ?? new Set()).add(at));
   const count = before.expansions.get(entry.earlier)?.count ?? 0;
   const isListLost = entry.items === undefined && keys.length !== count;
-  const comparison = { stamp, changedNeeds, items: isListLost ? new Map() : items, isListLost };
+  const comparison = { stamp, changedNeeds, keys: isListLost ? [] : keys, isListLost };
   if (spec.foreach !== undefined) comparisons.set(template, comparison);
   return comparison;
 }
@@ -250,14 +257,13 @@ function isSameDependency(
 ): boolean {
   const source = spec.foreach?.source;
   const isList = source !== undefined && 'module' in source && source.module === need;
-  const outputsOf = (producers: readonly ModuleRecord[]): string[] =>
-    producers
-      .map((producer) => outputsText(producer, (output) => !isOnlyList(spec, need, output)))
-      .filter((text) => !isList || text !== '');
+  const isWanted = (output: string): boolean => !isOnlyList(spec, need, output);
+  const compared = (producers: readonly ModuleRecord[]): readonly ModuleRecord[] =>
+    isList ? producers.filter((producer) => hasOutputs(producer, isWanted)) : producers;
   const now = producersOf(run, need);
   const then = producersOf(before, earlier);
   if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
-  if (jsonText(outputsOf(now)) !== jsonText(outputsOf(then))) return false;
+  if (!haveSameOutputs(compared(now), compared(then), isWanted)) return false;
   // A cache hit may stand for other work than the earlier run's.
   const isKept = ({ reusedFrom }: ModuleRecord, old: ModuleRecord): boolean =>
     supports(level, 'lookups')
@@ -273,9 +279,33 @@ function isSameDependency(
           producer.phase === then[at]!.phase &&
           (producer.phase === 'skipped' ||
             isKept(producer, then[at]!) ||
-            outputsText(producer, () => true) !== ''),
+            hasOutputs(producer, () => true)),
       ))
   );
+}
+
+function haveSameOutputs(
+  first: readonly ModuleRecord[],
+  second: readonly ModuleRecord[],
+  wanted: (name: string) => boolean,
+): boolean {
+  const isSame = (a: ModuleRecord, b: ModuleRecord): boolean =>
+    haveSameDigest(a, b) || outputsText(a, wanted) === outputsText(b, wanted);
+  return first.length === second.length && first.every((one, at) => isSame(one, second[at]!));
+}
+
+/** Whether the memoised digests of two items show equal outputs, which saves describing them. */
+function haveSameDigest(a: ModuleRecord, b: ModuleRecord): boolean {
+  const [digest, other] = [a, b].map(({ item, phase, valuesDigest }) =>
+    item !== -1 && phase === 'succeeded' ? valuesDigest : null,
+  );
+  return digest?.every((word, at) => word === other?.[at]) === true;
+}
+
+/** Whether `outputsText` is not empty. */
+function hasOutputs({ phase, outcome }: ModuleRecord, wanted: (name: string) => boolean): boolean {
+  if (phase !== 'succeeded' || outcome === null) return false;
+  return Object.keys(outcome.values).some(wanted) || Object.keys(outcome.files ?? {}).some(wanted);
 }
 
 /** Describes the wanted outputs of a succeeded module. It is '' if there are none. */

@@ -41,12 +41,22 @@ function* valuesDigestInSlices(
   module: ModuleRecord,
   slice: Slice,
 ): Generator<undefined, readonly number[]> {
-  const expansion = module.valuesDigest === null && module.run.expansions.get(module.index);
-  for (const item of expansion ? itemsOf(module.run, expansion) : []) {
-    valuesDigestOf(state, item);
-    if (slice.spent(DIGEST_STEPS)) yield undefined;
-  }
+  if (module.valuesDigest === null) yield* prepareItemDigests(state, module, slice);
   return valuesDigestOf(state, module);
+}
+
+/** Computes the digests of a module's succeeded items, so that later calls find them. */
+export function* prepareItemDigests(
+  state: CellState,
+  { run, index }: ModuleRecord,
+  slice: Slice,
+): Generator<undefined, void> {
+  const expansion = run.expansions.get(index);
+  for (const item of expansion === undefined ? [] : itemsOf(run, expansion)) {
+    const isDue = item.phase === 'succeeded' && item.valuesDigest === null;
+    if (isDue && item.outcome?.valuesCut !== true) valuesDigestOf(state, item);
+    if (slice.spent(isDue ? DIGEST_STEPS : 1)) yield undefined;
+  }
 }
 
 /** Whether a dependency ended without succeeding, in a run where its dependants may still run. */

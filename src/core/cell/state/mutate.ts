@@ -320,7 +320,9 @@ export function setOutcome(
   const run = editRun(state, module.run);
   run.tailsLength += storedLength(outcome) - storedLength(module.outcome);
   run.valuesBytes += valuesBytes;
-  editModule(state, module).outcome = outcome;
+  const writable = editModule(state, module);
+  writable.outcome = outcome;
+  writable.valuesDigest = null;
 }
 
 /**

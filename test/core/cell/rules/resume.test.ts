@@ -9,6 +9,7 @@ import {
 import type { Json, ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { failed, hooks, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { end, over, valueOf } from '../support/foreach-cells.ts';
+import { valuesDigestOf } from '../../../../src/core/cell/state/inputs.ts';
 
 /** Runs `first` and then whatever is ready, and returns a function that resumes that run. */
 function earlierAt(level: number, modules: readonly ModuleSpec[], first: Outcome) {
@@ -94,4 +95,34 @@ test('resuming matches generated items by value, and also by index if the module
     'succeeded',
     'runs',
   ]);
+});
+
+test('resuming compares gathered items in the same way with and without their memoised digests', () => {
+  const modules = [module('each', [], over({ type: 'list', values: [1, 2] })), module('all', [0])];
+  const isReused = (last: number, hasDigests: boolean): boolean => {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: 5 });
+    const session = cell.open('a');
+    const before = cell.submit(modules);
+    for (const at of [2, 3, 1]) end(cell, before, at, session, succeeded({ v: at }));
+    const { runId } = cell.state.runs.get(before)!;
+    const resumes = { run: runId, modules: [{ module: 1, earlier: 1, forced: false }] };
+    const reply = cell.apply({
+      type: 'submit',
+      requestKey: 'again',
+      spec: { ...spec(modules), resumes },
+    });
+    assert.ok(reply.type === 'run');
+    end(cell, reply.run, 2, session, succeeded({ v: 2 }));
+    end(cell, reply.run, 3, session, succeeded({ v: last }));
+    for (const item of [before, reply.run].flatMap((run) => [
+      cell.module(run, 2),
+      cell.module(run, 3),
+    ]))
+      if (hasDigests) valuesDigestOf(cell.state, item);
+      else Object.assign(item, { valuesDigest: null });
+    return cell.claim(reply.run, 1, session) === 0;
+  };
+  for (const hasDigests of [true, false])
+    assert.deepEqual([isReused(3, hasDigests), isReused(4, hasDigests)], [true, false]);
 });

@@ -6,8 +6,8 @@
 import type { RunNumber } from '../../../lib/ids.ts';
 import type { Slice } from '../../../lib/slice.ts';
 import type { CellEvent } from '../../spec/types.ts';
-import { specOf } from '../accessors.ts';
-import { prepareInputsHash } from '../inputs.ts';
+import { findRun, specOf } from '../accessors.ts';
+import { prepareInputsHash, prepareItemDigests, valuesDigestOf } from '../inputs.ts';
 import { prepareItemNames } from '../item-names.ts';
 import { moduleAt, type CellState, type ModuleRecord, type RunRecord } from '../state.ts';
 
@@ -59,6 +59,33 @@ function isLong({ run }: ModuleRecord, position: number): boolean {
   return (run.expansions.get(position)?.count ?? 0) >= LONG_LIST_ITEMS;
 }
 
+/** Whether a module or an item has dependants. */
+function isGathered({ run: { childStart }, template }: ModuleRecord): boolean {
+  return childStart[template + 1]! > childStart[template]!;
+}
+
+/** Returns the same module in the run that its run resumes, with which it will be compared. */
+function earlierLists(state: CellState, module: ModuleRecord): ModuleRecord[] {
+  const { resumes } = module.run.spec;
+  const before = resumes && findRun(state, resumes.run);
+  return Array.from(before?.expansions.keys() ?? [], (at) => before!.modules[at]!).filter(
+    (earlier) => specOf(earlier).name === specOf(module).name,
+  );
+}
+
+/**
+ * Computes the digests of the items of long lists that have just succeeded. The leader may need
+ * them all in the turn in which the last item ends.
+ */
+export function digestSucceededItems(state: CellState, events: readonly CellEvent[]): void {
+  for (const event of events) {
+    if (event.type !== 'module' || event.phase !== 'succeeded') continue;
+    const item = moduleAt(state, event.run, event.module);
+    if (item?.phase !== 'succeeded' || item.item === -1 || item.run.summary) continue;
+    if (isLong(item, item.template) && isGathered(item)) valuesDigestOf(state, item);
+  }
+}
+
 /** No entry may be applied until the generator has finished. */
 export function* prepareLongLists(
   state: CellState,
@@ -72,6 +99,8 @@ export function* prepareLongLists(
       // The end of the run stores the encoded spec, and the encoder remembers its results.
       if (slice.spent(state.hooks.encodeSubmit(module.run.spec).length)) yield undefined;
       yield* prepareItemNames(module, state.level, slice);
+      for (const list of isGathered(module) ? [module, ...earlierLists(state, module)] : [])
+        yield* prepareItemDigests(state, list, slice);
     }
     if (module.phase !== 'waiting') yield* prepareInputsHash(state, module, slice);
   }
