@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
+import { shellScriptOf } from '../../../core/cell/spec/shell/shell-script.ts';
 import { treeOf, type JobTools } from '../job.ts';
 import type { LaunchRequest } from './launcher-program.ts';
 import type { CommandEnd } from './launcher.ts';
@@ -24,6 +25,7 @@ import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import { directStart, shellCommand } from './program-start.ts';
 import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
+import { readsOwnName, writeScriptFile } from './script-file.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import type { SummaryFile } from './summary.ts';
 import { withTemporaryHome } from './temporary-home.ts';
@@ -55,7 +57,7 @@ export interface CommandInit {
   readonly program?: ProgramHead | undefined;
   /**
    * Whether the shell gets the command with `-c`, so that its last program takes over the process.
-   * The command then appears in the process list.
+   * The command then appears in the process list. A script that reads its own name is exempt.
    */
   readonly isInline?: boolean;
   readonly folder: ExecutionDirectory;
@@ -184,13 +186,15 @@ export function startOf(init: CommandInit): Start {
   );
   const short = spillLongValues(command, whole, movable, folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
-  const argv = [
-    shell.path,
-    ...(isInline === true
-      ? [...shell.arguments, '-c', limit + short.read + short.command]
-      : shellArguments(shell, short.command, folder.path, limit + short.read)),
-  ];
-  return { argv, env: short.env, cwd: folder.work };
+  const script = shellScriptOf(short.command);
+  let args: string[];
+  if (script !== undefined && (isInline !== true || readsOwnName(script))) {
+    const start = writeScriptFile(script, shell, folder.path, short.read);
+    args = shellArguments(shell, start, folder.path, limit);
+  } else if (isInline === true)
+    args = [...shell.arguments, '-c', limit + short.read + short.command];
+  else args = shellArguments(shell, short.command, folder.path, limit + short.read);
+  return { argv: [shell.path, ...args], env: short.env, cwd: folder.work };
 }
 
 /**

@@ -9,6 +9,7 @@ import type { OutputLog } from '../../../process/output-log.ts';
 import { Tail } from '../../../shared/tail.ts';
 import type { Enclosure } from '../enclosure.ts';
 import type { CommandEnd } from '../launcher.ts';
+import { withOptionsFirst } from '../script-file.ts';
 import { EnclosedProcess } from './enclosed-process.ts';
 import { acceptsConnections } from './ports.ts';
 import { ServiceProcess, type ServiceProcessInit } from './service-process.ts';
@@ -150,11 +151,11 @@ export class Service {
     // As in an `if`, only the last command of the check decides.
     const lenient =
       (enclosure?.inside?.shell ?? tools.shell)?.arguments.includes('pipefail') === true
-        ? 'set +e +o pipefail; '
-        : 'set +e; ';
+        ? ' +e +o pipefail'
+        : ' +e';
     const check = this.#createProcess({
       ...this.#init,
-      command: lenient + spec.ready,
+      command: withOptionsFirst(spec.ready, lenient),
       folder: { ...folder, path: join(folder.path, 'ready') },
       mark: `${mark}-ready`,
       adoptsDaemons: false,

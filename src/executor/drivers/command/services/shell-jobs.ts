@@ -9,6 +9,7 @@ import {
   type ShellOutline,
   type TextRange,
 } from '../../../../pipeline/shell/scanner.ts';
+import { withCodeFirst } from '../script-file.ts';
 
 /** The file in a service's directory that receives its exit status. */
 export const STATUS_FILE = 'status';
@@ -122,8 +123,7 @@ const JOBS_FUNCTION = `jobs() {
 }`;
 
 /**
- * Returns the command with the fallback. The code shares its first line, so that line numbers in
- * errors match the user's text.
+ * Returns the command with the fallback.
  * @param pids The process of each service.
  */
 export function withServicesAsJobs(command: string, pids: readonly number[]): string {
@@ -141,5 +141,5 @@ export function withServicesAsJobs(command: string, pids: readonly number[]): st
     (text, { start, end }) => `${text.slice(0, start)}\${!:-$skein_last}${text.slice(end)}`,
     command,
   );
-  return `${prelude.join('; ').replaceAll(/\n */g, ' ')}; ${rewritten}`;
+  return withCodeFirst(rewritten, `${prelude.join('; ').replaceAll(/\n */g, ' ')}; `);
 }
