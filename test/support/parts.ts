@@ -29,6 +29,7 @@ export const PREFIXES = {
     'e2e/files/files.',
     // Compatibility with releases.
     'e2e/releases/released.',
+    'e2e/releases/released-requests.',
     'e2e/releases/upgrade.',
     'exported-types.',
     'protocol/',

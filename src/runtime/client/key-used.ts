@@ -4,11 +4,12 @@
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
-import type { Reply } from '../../core/cell/spec/types.ts';
+import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Slice } from '../../core/lib/slice.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
-import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';
-import { comparableSpec, type Comparable } from './spec-bytes.ts';
+import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
+import { isSameRun } from './same-run.ts';
 
 export const keyUsed: Extract<Reply, { type: 'error' }> = {
   type: 'error',
@@ -47,18 +48,16 @@ export function* matchesRequest(
   if (run.rerunOf !== 0) return false;
   if (run.source === null && run.summary) return true;
   const known = run.source ?? (yield* encodeSpecInSlices(run.spec, slice));
-  const asked = yield* comparableSpec(bytes, slice);
-  const made = yield* comparableSpec(known, slice);
-  return asked === undefined || made === undefined || isEqual(asked, made);
+  const asked = yield* decoded(bytes, slice);
+  const made = yield* decoded(known, slice);
+  return asked === undefined || made === undefined || (yield* isSameRun(asked, made, slice));
 }
 
-function isEqual(a: Comparable, b: Comparable): boolean {
-  return (
-    a.newerFields === b.newerFields &&
-    (a.numberTypes === undefined ||
-      b.numberTypes === undefined ||
-      a.numberTypes === b.numberTypes) &&
-    a.bytes.length === b.bytes.length &&
-    a.bytes.every((byte, at) => byte === b.bytes[at])
-  );
+function* decoded(bytes: Uint8Array, slice: Slice): Generator<undefined, RunSpec | undefined> {
+  try {
+    return yield* decodeSpecInSlices(bytes, slice);
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    return undefined;
+  }
 }

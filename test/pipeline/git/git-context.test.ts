@@ -5,14 +5,13 @@ import test from 'node:test';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
-import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
 import { attachedFilesOf } from '../../../src/pipeline/compile/origin.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { readGitFacts } from '../../../src/pipeline/git/facts.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { decodeSpec, encodeSpec } from '../../../src/protocol/spec-codec.ts';
-import { comparableSpec } from '../../../src/runtime/client/spec-bytes.ts';
+import { isSameRequest } from '../../runtime/client/same-request.ts';
 import { failure, problemsOf } from '../helpers.ts';
 import { checkout, git, home, skip, write } from './checkout.ts';
 
@@ -111,14 +110,12 @@ test('a new commit changes the compiled modules only if they read `git.commit`',
   const after = { ...facts, commit: 'b'.repeat(40) };
   const both = (text: string): Promise<RunSpec[]> =>
     Promise.all([facts, after].map((each) => compiled(text, { git: each })));
-  const request = (spec: RunSpec): unknown =>
-    runToCompletion((slice) => comparableSpec(encodeSpec(spec), slice));
   const [a, b] = await both('modules: { a: { run: "echo ${{ git.tag }}" } }');
   assert.deepEqual({ ...a, git: after }, b);
-  assert.deepEqual(request(a!), request(b!), 'a repeated request key returns the first run');
+  assert.ok(isSameRequest(a!, b!), 'a repeated request key returns the first run');
   const [c, d] = await both('modules: { a: { run: "echo ${{ git.commit }}" } }');
   assert.notDeepEqual(c!.modules, d!.modules);
-  assert.notDeepEqual(request(c!), request(d!));
+  assert.ok(!isSameRequest(c!, d!));
 });
 
 test('missing git metadata is reported, and a rerun uses the original metadata', async (t) => {

@@ -3,26 +3,21 @@
  * for a different run fails.
  */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { reducedTo } from '../../../src/core/cell/spec/versioned-fields.ts';
+import { withBuiltinTools } from '../../../src/pipeline/compile/builtin-tools.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
-import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
-import { matchesRequest } from '../../../src/runtime/client/key-used.ts';
+import { folderWith } from '../../pipeline/helpers.ts';
+import { isSameRequest as isSame } from './same-request.ts';
 
 async function specOf(text: string, isKept = true): Promise<RunSpec> {
   const pipeline = await loadPipeline({ text });
   const spec = await compileRun(pipeline);
   return isKept ? withOrigin(spec, pipeline, {}, undefined) : spec;
-}
-
-function isSame(asked: RunSpec, made: RunSpec): boolean {
-  const run = { source: null, summary: false, rerunOf: 0, spec: made } as unknown as RunRecord;
-  const request = { type: 'submit', requestKey: 'k' } as const;
-  return runToCompletion((slice) => matchesRequest(request, encodeSpec(asked), run, slice));
 }
 
 test('duplicate request detection ignores the pipeline file, which early versions do not store', async () => {
@@ -64,4 +59,51 @@ test('duplicate request detection ignores fields that older clusters omitted', a
   const condition = { ...spec.modules[0]!.condition!, written: 'always()' };
   assert.ok(isSame(spec, { ...spec, modules: [described] }));
   assert.ok(isSame(spec, { ...spec, modules: [{ ...described, condition }] }));
+});
+
+test('a run with an `env-file` or a reusable pipeline is the same at every level, unless a file has changed', async (t) => {
+  const files = {
+    'p.yaml': 'env-file: a.env\nmodules: { a: { uses: ./part.yaml }, b: { uses: ./f.ts } }',
+    'a.env': 'A=1',
+    'part.yaml': 'modules: { make: { run: make } }',
+    'f.ts': 'export default () => 1;',
+  };
+  const specWith = async (changes: object): Promise<RunSpec> => {
+    const folder = await folderWith(t, { ...files, ...changes });
+    const pipeline = await loadPipeline(join(folder, 'p.yaml'));
+    return withOrigin(await compileRun(pipeline), pipeline, {}, undefined);
+  };
+  const spec = await specWith({});
+  assert.notEqual(spec.origin?.authored, undefined);
+  assert.ok(isSame(spec, reducedTo(5, spec)));
+  for (const changes of [
+    { 'a.env': 'A=2' },
+    { 'part.yaml': 'modules: { make: { run: make all } }' },
+    { 'f.ts': 'export default () => 2;' },
+  ])
+    assert.ok(!isSame(await specWith(changes), reducedTo(5, spec)), JSON.stringify(changes));
+});
+
+test('a script whose `#!` line an older version ignored is the same only in the same pipeline', async () => {
+  const textOf = (module: object): string => JSON.stringify({ modules: { a: module } });
+  for (const run of ['#!/bin/bash -u\nmake\n', '#!/bin/zsh\nmake\n']) {
+    const spec = await specOf(textOf({ run }));
+    const overruled = await specOf(textOf({ run, shell: 'bash' }));
+    const older = { ...spec, modules: overruled.modules };
+    assert.ok(isSame(spec, older));
+    assert.ok(!isSame(spec, overruled));
+    assert.ok(!isSame({ ...spec, env: { A: 'b' } }, older));
+    const edited = await specOf(textOf({ run: run.replace('make', 'test') }));
+    assert.ok(!isSame({ ...spec, modules: edited.modules }, older));
+  }
+});
+
+test('a cached module over a long list of files is the same without their digests', async () => {
+  const spec = await specOf('modules: { a: { run: make, cache: true } }');
+  const module = spec.modules[0]!;
+  const itemDigests = '0'.repeat(32 * 5000);
+  const cacheHints = { reads: [], pipelineFile: '', sourceDigest: '', itemDigests, listParams: [] };
+  const digested = withBuiltinTools({ ...module, cacheHints });
+  assert.notDeepEqual(digested.requires, module.requires);
+  assert.ok(isSame({ ...spec, modules: [digested] }, spec));
 });

@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { AcceptedJson, RunJson } from '../../../../src/http/views/runs.ts';
 import { until } from '../until.ts';
+import { commitAll } from './checkout.ts';
 import { getJson, NODE_URL, readResult, request, TOKEN, type Result } from './result.ts';
 import type { Sample } from './samples.ts';
 import { RECEIVER_URL, SECRETS, SHARE, SHARED_FILES, STAND_INS } from './surroundings.ts';
@@ -102,7 +103,7 @@ async function send(method: string, path: string, body: unknown): Promise<boolea
 
 async function run({ name, entry, files, params }: Sample, cwd: string): Promise<Result> {
   for (const [file, text] of Object.entries(files)) write(join(cwd, file), text);
-  if (/\bgit\.\w/.test(files[entry]!)) commit(cwd);
+  if (/\bgit\.\w/.test(files[entry]!)) commitAll(cwd);
   const args = [
     program,
     'run',
@@ -153,12 +154,4 @@ async function approve(runId: string, pipeline: string): Promise<void> {
     async () => (await request(path, { method: 'POST', body: '{}' }, token)).ok,
     RUN_MS_MAX,
   );
-}
-
-/** Turns the directory into a checkout, with the same commit ID every time. */
-function commit(cwd: string): void {
-  const date = '2020-01-01T00:00:00Z';
-  const env = { ...process.env, GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
-  for (const args of ['init -q -b main --object-format=sha1', 'add .', 'commit -q -m first'])
-    execFileSync('git', args.split(' '), { cwd, env });
 }

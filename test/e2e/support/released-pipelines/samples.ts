@@ -31,10 +31,14 @@ const OBSTACLES: readonly (readonly [RegExp, string])[] = [
   [/createNode\(/, 'is a program'],
 ];
 
+export function allSamplesOf(tree: string): Sample[] {
+  return [...examplesOf(tree), ...manualOf(tree)];
+}
+
 /** Returns the pipelines that can run, and describes those that cannot. */
 export function samplesOf(tree: string): { samples: Sample[]; leftOut: string[] } {
   const samples: Sample[] = [];
-  const all = [...examplesOf(tree), ...manualOf(tree)];
+  const all = allSamplesOf(tree);
   const leftOut = globSync('examples/*', { cwd: tree })
     .filter((example) => !all.some(({ name }) => name.startsWith(`${example}/`)))
     .map((example) => `${example} has no pipeline file`);

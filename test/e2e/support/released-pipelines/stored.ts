@@ -19,7 +19,8 @@ const FAULTY = / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$/;
 
 const unpacked = new Map<string, ReturnType<typeof releasedSource>>();
 
-function sourceOf(commit: string): ReturnType<typeof releasedSource> {
+/** Unpacks the manual and the examples of a release, once in each process. */
+export function sourceOf(commit: string): ReturnType<typeof releasedSource> {
   if (!unpacked.has(commit))
     unpacked.set(commit, releasedSource(commit, 'README.md', 'docs', 'examples'));
   return unpacked.get(commit)!;
