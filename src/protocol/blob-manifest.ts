@@ -10,6 +10,8 @@ import { encodeWire } from './message-bytes.ts';
 import { decodeWire } from './reader.ts';
 
 const VERSION = 1;
+/** The maximum size of a manifest, excluding its digests. */
+const HEAD_BYTES_MAX = 64;
 
 /** The information needed to fetch and verify a blob. */
 export interface BlobLayout {
@@ -27,6 +29,11 @@ export interface BlobLayout {
  */
 export function needsManifest(size: number): boolean {
   return size > BLOB_CHUNK_BYTES;
+}
+
+/** Returns the maximum size of the manifest of a file. */
+export function manifestBytesMax(size: number): number {
+  return Math.ceil(size / BLOB_CHUNK_BYTES) * DIGEST_BYTES + HEAD_BYTES_MAX;
 }
 
 /** @param digests The concatenated digests of all chunks, 32 bytes each. */

@@ -15,8 +15,23 @@ import { UploadMeter } from '../output/upload-meter.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { remoteShares } from '../../features/shares/cli/remote-shares.ts';
 
-/** Polls until the node has fetched the whole blob, and reports the progress through `say`. */
+/** Waits until the node can send a blob, and reports the progress through `say`. */
 export async function waitForBlob(
+  say: (text: string) => void,
+  client: Client,
+  cid: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  try {
+    await fetchBlob(say, client, cid, signal);
+  } catch (error) {
+    // A full node streams the blob from another one. An older version repeats this error.
+    if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+  }
+}
+
+/** Polls until the node has stored the whole blob. */
+async function fetchBlob(
   say: (text: string) => void,
   client: Client,
   cid: string,
@@ -79,7 +94,7 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
       return blobs.map(namedBlob);
     },
     fetch: async (cid) => {
-      await waitForBlob(() => undefined, client, cid);
+      await fetchBlob(() => undefined, client, cid);
       return namedBlob(await client.call('GET /api/v1/blobs/{cid}', { cid }));
     },
     files: async (cid) =>

@@ -245,7 +245,7 @@ export async function sendContent(
   const tag = `"${cid}"`;
   reply.header('etag', tag).header('cache-control', 'private, no-cache');
   if (matchesIfNoneMatch(headers, tag)) return reply.code(304).send();
-  const { size } = await blobs.fetch(cid, { signal: abortOf(reply) });
+  const { size, read } = await blobs.readable!(cid, abortOf(reply));
   const part = method === 'HEAD' ? 'whole' : parseRangeHeader(headers, tag, size);
   if (part === 'none')
     throw new SkeinError(
@@ -260,15 +260,13 @@ export async function sendContent(
   // If a browser displays an HTML or SVG file despite its type, the file gets no scripts or origin.
   reply.header('content-security-policy', "sandbox; default-src 'none'");
   if (part === 'whole')
-    return reply
-      .header('content-length', size)
-      .send(method === 'HEAD' ? null : blobs.read(cid, 0, size));
+    return reply.header('content-length', size).send(method === 'HEAD' ? null : read(0, size));
   const { from, to } = part;
   return reply
     .code(206)
     .header('content-length', to - from)
     .header('content-range', `bytes ${from}-${to - 1}/${size}`)
-    .send(blobs.read(cid, from, to));
+    .send(read(from, to));
 }
 
 /**

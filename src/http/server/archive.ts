@@ -9,7 +9,7 @@ import { attachment } from './attachment.ts';
 import { zip, zipLength, type ZipEntry } from '../../io/zip.ts';
 import { fileOf } from '../../core/cell/spec/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NamedTree, OutputTree } from '../../io/results/result-tree.ts';
 
 /** The number of files that are prefetched from other nodes while earlier ones are streamed. */
@@ -57,7 +57,10 @@ function archive(
   const fetchFrom = (first: number): void => {
     for (const [at, { from }] of files.slice(first, first + AHEAD).entries()) {
       if (!('cid' in from) || ahead.has(first + at)) continue;
-      const fetching = blobs.fetch(from.cid, { signal });
+      const fetching = blobs.fetch(from.cid, { signal }).catch((error: unknown) => {
+        // A file that does not fit is streamed from another node.
+        if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+      });
       // The error is reported when this entry is opened.
       fetching.catch(() => undefined);
       ahead.set(first + at, fetching);

@@ -165,7 +165,7 @@ function captured(
   };
 }
 
-/** Yields each blob once it is on this node, and skips those that no reachable node has. */
+/** Yields each blob once it can be read, and skips those that no reachable node has. */
 async function* fetched(
   { runtime, blobs }: BackupSource,
   cids: readonly Cid[],
@@ -176,6 +176,7 @@ async function* fetched(
       () => [cid],
       (error: unknown) => {
         if (isSkeinError(error, 'BLOB_NOT_FOUND')) return [];
+        if (isSkeinError(error, 'BLOB_DISK_FULL')) return [cid];
         throw error;
       },
     );

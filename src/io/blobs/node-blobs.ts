@@ -8,8 +8,9 @@ import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import type { Cid } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
 import type { BlobPlace, NamedBlob, ShareAccess } from '../../pipeline/files/param-files.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
@@ -30,6 +31,7 @@ import { importFile } from './import-file.ts';
 import { wholeFile } from './layout.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';
+import { remoteBlob, remoteBytes, type ReadableBlob } from './readable-blob.ts';
 import { UploadSessions } from './upload-sessions.ts';
 import { importPack, PACK_BYTES_MAX, PACKED_BYTES_MAX, SmallFiles } from './pack.ts';
 
@@ -61,6 +63,14 @@ export class NodeBlobs implements BlobPlace {
   shares?: ShareAccess;
   /** Reads a whole blob. It is optional so that objects written for earlier releases fit this type. */
   readonly bytes?: (cid: string) => Promise<Uint8Array> = (cid) => this.#whole(cid);
+  /**
+   * Prepares a blob for reading, which also works if the disk is full. It is optional like `bytes`.
+   * @throws SkeinError as `fetch` does
+   */
+  readonly readable?: (cid: string, signal?: AbortSignal) => Promise<ReadableBlob> = (
+    cid,
+    signal,
+  ) => this.#readable(cid, signal);
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
@@ -206,22 +216,25 @@ export class NodeBlobs implements BlobPlace {
    */
   async readPack(cids: readonly string[], signal: AbortSignal): Promise<Uint8Array> {
     const names = cids.map((text) => checkedCid(text).cid);
-    const sizes = await this.#bring(names, signal, true);
-    const [large] = [...sizes].filter(([, size]) => size > PACKED_BYTES_MAX);
-    if (large !== undefined)
-      throw new SkeinError(
-        'REQUEST_TOO_LARGE',
-        `${large[0]} is ${large[1]} bytes, but the limit per file in a pack is ${PACKED_BYTES_MAX}: download it separately`,
-      );
-    if (names.reduce((sum, cid) => sum + packedBytes(sizes.get(cid) ?? 0), 0) > PACK_BYTES_MAX)
-      throw new SkeinError(
-        'REQUEST_TOO_LARGE',
-        `the requested blobs exceed ${PACK_BYTES_MAX} bytes in total: request fewer at a time`,
-      );
+    const sizes = await this.#bring(names, signal, true).catch(unlessDiskFull);
+    if (sizes === undefined) return this.#readPackWithoutStoring(names, signal);
+    const count = packCounter();
+    for (const cid of names) count(cid, sizes.get(cid)!);
     const read = (cid: Cid): Promise<Uint8Array> =>
       promised((done) => this.#store.read(cid, 0, sizes.get(cid)!, done));
     const files: Uint8Array[] = [];
     await inParallel([...names.entries()], async ([at, cid]) => void (files[at] = await read(cid)));
+    return encodePack(files);
+  }
+
+  async #readPackWithoutStoring(names: readonly Cid[], signal: AbortSignal): Promise<Uint8Array> {
+    const count = packCounter();
+    const files: Uint8Array[] = [];
+    await inParallel([...names.entries()], async ([at, cid]) => {
+      const { size, read } = await this.#readable(cid, signal);
+      count(cid, size);
+      files[at] = await buffer(read(0, size));
+    });
     return encodePack(files);
   }
 
@@ -364,7 +377,7 @@ export class NodeBlobs implements BlobPlace {
     );
     // Older Skein versions do not respond to the inventory query. Try to fetch the blobs that it
     // did not find, in case such a node has them.
-    if (unseen.length > 0) await this.#bring(unseen, signal);
+    if (unseen.length > 0) await this.#bring(unseen, signal).catch(unlessDiskFull);
   }
 
   /** @throws SkeinError as `fetch` does */
@@ -372,8 +385,20 @@ export class NodeBlobs implements BlobPlace {
     text: string,
     signal?: AbortSignal,
   ): Promise<{ readonly cid: Cid; readonly size: number; readonly content: Readable }> {
-    const { cid, size } = await this.fetch(text, signal === undefined ? {} : { signal });
-    return { cid, size, content: this.read(cid, 0, size) };
+    const { cid, size, read } = await this.#readable(text, signal);
+    return { cid, size, content: read(0, size) };
+  }
+
+  async #readable(text: string, signal?: AbortSignal): Promise<ReadableBlob> {
+    const { cid } = checkedCid(text);
+    const stored = await this.#fetchToRead(cid, signal);
+    if (stored === undefined) return remoteBlob(this.#blobs.remote, cid);
+    return { cid, size: stored.size, read: (from, to) => this.read(cid, from, to) };
+  }
+
+  /** Returns undefined if the blob does not fit on the disk. */
+  #fetchToRead(cid: Cid, signal?: AbortSignal): Promise<BlobProgress | undefined> {
+    return this.fetch(cid, signal === undefined ? {} : { signal }).catch(unlessDiskFull);
   }
 
   /**
@@ -386,7 +411,9 @@ export class NodeBlobs implements BlobPlace {
   }
 
   async #whole(text: string, signal?: AbortSignal): Promise<Uint8Array> {
-    const { cid } = await this.fetch(text, signal === undefined ? {} : { signal });
+    const { cid } = checkedCid(text);
+    const stored = await this.#fetchToRead(cid, signal);
+    if (stored === undefined) return remoteBytes(this.#blobs.remote, cid);
     return new Promise((resolve, reject) =>
       this.#blobs.readWhole(cid, (error, read) =>
         read === undefined
@@ -462,4 +489,27 @@ export class NodeBlobs implements BlobPlace {
       throw new SkeinError('BLOB_NOT_FOUND', `${cid} is not on this node`, { cid });
     return blob;
   }
+}
+
+function unlessDiskFull(error: unknown): undefined {
+  if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+  return undefined;
+}
+
+/** Returns a function that counts a file of one pack, and throws REQUEST_TOO_LARGE if it does not fit. */
+function packCounter(): (cid: Cid, size: number) => void {
+  let total = 0;
+  return (cid, size) => {
+    if (size > PACKED_BYTES_MAX)
+      throw new SkeinError(
+        'REQUEST_TOO_LARGE',
+        `${cid} is ${size} bytes, but the limit per file in a pack is ${PACKED_BYTES_MAX}: download it separately`,
+      );
+    total += packedBytes(size);
+    if (total > PACK_BYTES_MAX)
+      throw new SkeinError(
+        'REQUEST_TOO_LARGE',
+        `the requested blobs exceed ${PACK_BYTES_MAX} bytes in total: request fewer at a time`,
+      );
+  };
 }

@@ -1,12 +1,13 @@
 /** Tracks the blobs that a node stores or is fetching, and dispatches blob messages. */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';
 import type { BlobMessage, TransferMessage } from '../../protocol/blob-codec.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
+import { attempt, type Flow } from '../flow.ts';
 import { ChunkRequests } from './transfer/chunk-requests.ts';
 import { CopyRequests } from './copy-requests.ts';
 import { Fetch } from './transfer/fetch.ts';
@@ -19,6 +20,7 @@ import { Packs } from './transfer/packs.ts';
 import { Pushes } from './transfer/pushes.ts';
 import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
+import { RemoteBlobs } from './transfer/remote-blobs.ts';
 import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
 import { FetchQueue, type FetchDone, type Memory } from './transfer/fetch-queue.ts';
@@ -38,6 +40,8 @@ export class Blobs implements LocalBlobs {
   /** Sends requests for other nodes to report which blobs they have. */
   readonly inventories: InventoryRequests;
   readonly #inventory: Inventory;
+  /** Reads the blobs that do not fit on this node's disk. */
+  readonly remote: RemoteBlobs;
   readonly repairRate = new RateLimit(REPAIR_BYTES_PER_SECOND);
   /**
    * Blobs that are being fetched only to restore a second copy (a repair), not because this node
@@ -97,6 +101,16 @@ export class Blobs implements LocalBlobs {
     this.#store = store;
     this.#startedWall = context.ports.clock.wall();
     this.#asks = new ChunkRequests(context, store, this.#send);
+    this.remote = new RemoteBlobs({
+      context,
+      send: this.#send,
+      asks: {
+        ask: (request) => {
+          this.#asks.ask(request);
+          this.#tickLater();
+        },
+      },
+    });
     this.#verifier = new Verifier(store);
     this.#packs = new Packs({
       context,
@@ -251,6 +265,17 @@ export class Blobs implements LocalBlobs {
     const synced: FetchDone = (error, size) =>
       error === undefined ? this.#whenSynced(cid, size, done) : done(error, size);
     return this.#fetch(cid, options.durable === false ? done : synced, options);
+  }
+
+  /**
+   * Fetches a blob that is only to be read.
+   * @returns `remote` if the disk is full, in which case `remote` can read it.
+   */
+  *fetchToRead(cid: Cid, options?: FetchOptions): Flow<'stored' | 'remote' | Error> {
+    if (!this.#here.has(cid) && this.remote.isRecent(cid)) return 'remote';
+    const size = yield* attempt<number>((done) => this.fetch(cid, done, options));
+    if (isSkeinError(size, 'BLOB_DISK_FULL')) return 'remote';
+    return size instanceof Error ? size : 'stored';
   }
 
   /**
@@ -510,6 +535,7 @@ export class Blobs implements LocalBlobs {
       case 'find':
         return this.#find(from, message.cid);
       case 'have':
+        this.remote.had(from, message);
         return this.#wishes.fetchOf(message.cid)?.had(from, message);
       case 'haveNot':
         return this.#wishes.fetchOf(message.cid)?.hadNot(from);
@@ -633,7 +659,7 @@ export class Blobs implements LocalBlobs {
   /** Schedules the next periodic check of the fetches, as long as any blob is requested. */
   #tickLater(): void {
     if (this.#wishes.size === 0) this.#asks.rest();
-    if (this.#ticking || this.#wishes.size === 0) return;
+    if (this.#ticking || (this.#wishes.size === 0 && this.#asks.isIdle)) return;
     this.#ticking = true;
     this.#context.after(TICK_MS, () => {
       this.#ticking = false;

@@ -60,6 +60,13 @@ export const HINT_MS = 200;
 export const HINT_DIAL_MS = 1000;
 /** How long a fetch searches for a holder before it fails. */
 export const FIND_TIMEOUT_MS = 10_000;
+
+/** How often a node with a full disk requests a chunk before its read fails. */
+export const REMOTE_ATTEMPTS_MAX = 8;
+/** How many chunks and holders of blobs such a node remembers, and for how long. */
+export const REMOTE_CHUNKS_MAX = 8;
+export const REMOTE_HOLDERS_MAX = 256;
+export const REMOTE_RECENT_MS = 10_000;
 /**
  * The minimum number of queued small blobs for which a pack (several blobs in one response) is
  * requested.

@@ -57,8 +57,9 @@ export class StateBlobs {
     // Ask first, because a fetch searches for longer than a client waits.
     if (blobs.get(cid) === undefined && (yield* blobs.inventories.unseen([cid])).length > 0)
       return new SkeinError('BLOB_NOT_FOUND', `no reachable node has blob ${cid}`, { cid });
-    const size = yield* attempt<number>((done) => blobs.fetch(cid, done, { durable: false }));
-    if (size instanceof Error) return size;
+    const place = yield* blobs.fetchToRead(cid, { durable: false });
+    if (place instanceof Error) return place;
+    if (place === 'remote') return yield* blobs.remote.readWhole(cid);
     return yield* attempt<Uint8Array>((done) => blobs.readWhole(cid, done));
   }
 

@@ -2,13 +2,14 @@
  * A node's access to module logs: it serves the logs of its own executions, and creates readers for
  * any module in the cell.
  */
-import type { Fence, NodeId } from '../../core/lib/ids.ts';
+import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { Read } from '../client/queries.ts';
 import type { NodeContext } from '../context.ts';
+import { attempt as attemptFlow, run as runFlow, type Flow } from '../flow.ts';
 import { LogRequests, type LogResponse } from './requests.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
 import { LogServer } from './server.ts';
@@ -109,9 +110,18 @@ export class Logs {
 
   readonly #readBlob: FollowerInit['readBlob'] = ({ cid }, from, length, done) => {
     const blobs = this.#hooks.blobs();
-    blobs.fetch(cid, (error) => {
-      if (error !== undefined) blobs.explain(error, done);
-      else this.#context.ports.blobs.read(cid, from, length, done);
+    runFlow(this.#readRange(blobs, cid, from, length), {
+      done: (read) => (read instanceof Error ? blobs.explain(read, done) : done(undefined, read)),
     });
   };
+
+  *#readRange(blobs: Blobs, cid: Cid, from: number, length: number): Flow<Uint8Array | Error> {
+    const store = this.#context.ports.blobs;
+    const place = yield* blobs.fetchToRead(cid);
+    if (place instanceof Error) return place;
+    if (place === 'stored')
+      return yield* attemptFlow<Uint8Array>((done) => store.read(cid, from, length, done));
+    const layout = yield* blobs.remote.layoutOf(cid);
+    return layout instanceof Error ? layout : yield* blobs.remote.read(layout, from, length);
+  }
 }

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import BinaryIO
 
-from ._errors import LocalFileError, ResultError
+from ._errors import ApiError, LocalFileError, ResultError
 from ._transport import Request, Response, Transport, api_path
 
 _CHUNK_BYTES = 4 * 1024 * 1024
@@ -114,8 +114,13 @@ def _check_stored(file: Path, cid: str, stored: str) -> None:
 
 def wait_for_blob(transport: Transport, cid: str) -> None:
     """Waits until the node has copied a blob from the others, which may take longer than a request."""
-    while not transport.request("POST", f"{api_path('blobs', cid)}:fetch", {})["whole"]:
-        pass
+    try:
+        while not transport.request("POST", f"{api_path('blobs', cid)}:fetch", {})["whole"]:
+            pass
+    except ApiError as error:
+        # A full node streams the blob from another one. An older version repeats this error.
+        if error.code != "BLOB_DISK_FULL":
+            raise
 
 
 def download_blob(transport: Transport, cid: str, size: int, out: BinaryIO) -> None:

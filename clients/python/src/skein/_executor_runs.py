@@ -9,6 +9,7 @@ import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from ._blobs import wait_for_blob
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._events import _parse_events, _stream_lines
 from ._executor_batch import Batch, Template, batch_spec
@@ -125,8 +126,7 @@ class BatchRuns:
         blob = api_path("blobs", file["cid"])
         # A node sends nothing until it has the whole file, which may take longer than a request may.
         if file["size"] > _DIRECT_DOWNLOAD_BYTES_MAX:
-            while not self.transport.request("POST", f"{blob}:fetch", {})["whole"]:
-                pass
+            wait_for_blob(self.transport, file["cid"])
         return self.transport.exchange(Request("GET", f"{blob}/content", timeout=35), Response.read)
 
     def control(self, run_id: str, verb: str, reason: str) -> None:

@@ -19,6 +19,8 @@ interface AskOf {
    * advance.
    */
   readonly bytesMax: number;
+  /** Whether the response is only read, so that the end of the blob's fetch does not cancel it. */
+  readonly isUnstored?: boolean;
   /** Called exactly once. */
   readonly done: (answer: ChunkResponse | ChunkRequestFailure) => void;
 }
@@ -83,6 +85,10 @@ export class ChunkRequests {
     this.#send = send;
     this.#nextId = context.firstId();
     this.#pieces = new PieceQueue(context, (from, piece) => this.#take(from, piece));
+  }
+
+  get isIdle(): boolean {
+    return this.#underWay.size === 0;
   }
 
   ask(ask: ChunkRequest): void {
@@ -176,10 +182,10 @@ export class ChunkRequests {
     for (const [id, { ask }] of this.#underWay) if (ask.node === peer) this.#end(id, 'down');
   }
 
-  /** Cancels all requests for this blob. */
+  /** Cancels the requests of this blob's fetch. */
   forget(cid: Cid): void {
     for (const [id, { ask }] of this.#underWay) {
-      if (!('cid' in ask) || ask.cid !== cid) continue;
+      if (!('cid' in ask) || ask.cid !== cid || ask.isUnstored === true) continue;
       this.#drop(id, ask);
       this.#send(ask.node, { type: 'stop', id });
     }

@@ -14,9 +14,10 @@ import {
   chunkLength,
   layoutOfManifest,
   layoutOfRaw,
+  manifestBytesMax,
   type BlobLayout,
 } from '../../../protocol/blob-manifest.ts';
-import { DIGEST_BYTES, readCid } from '../../../protocol/cid.ts';
+import { readCid } from '../../../protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import { attempt, run, wait, type Flow } from '../../flow.ts';
 import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
@@ -40,9 +41,6 @@ export interface FetchInit extends HolderSearchInit {
   readonly room: BlobSpace;
   readonly done: (error: SkeinError | undefined, size: number) => void;
 }
-
-/** The maximum size of a manifest, excluding its digests. */
-const MANIFEST_HEAD_BYTES = 64;
 
 /** A blob whose size and digests are known. */
 interface Known {
@@ -261,7 +259,7 @@ export class Fetch {
   *#askManifest(node: NodeId, size: number): Flow {
     this.#state = { name: 'asking' };
     const { cid } = this;
-    const bytesMax = Math.ceil(size / BLOB_CHUNK_BYTES) * DIGEST_BYTES + MANIFEST_HEAD_BYTES;
+    const bytesMax = manifestBytesMax(size);
     const answer = yield* wait<ChunkResponse | ChunkRequestFailure>((done) =>
       this.#init.asks.ask({ cid, node, chunk: -1, bytesMax, done }),
     );
