@@ -74,6 +74,7 @@ import { duplicateApart } from '../scenarios/merged-runs/duplicate-apart.ts';
 import { takeoverKeepsId } from '../scenarios/partitions/takeover-keeps-id.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
+import { smallVoter } from '../scenarios/consensus/small-voter.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';
 import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
 import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
@@ -173,6 +174,7 @@ export const cellDrills = {
   notifiedApart,
   triggersInTrouble,
   followedRepository,
+  smallVoter,
   nodesSleep,
   sleepApart,
   cancelResent,

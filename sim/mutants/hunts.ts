@@ -324,6 +324,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'retry-after-ignored', invariants: ['S74'], drill: 'notifiedAgain', seed: '1' },
   { mutant: 'alert-at-once', invariants: ['S74'], drill: 'notifiedAgain', seed: '1' },
   { mutant: 'stall-repeated', invariants: ['S74'], drill: 'notifiedAgain', seed: '1' },
+  { mutant: 'handover-to-former-leader', invariants: ['L10'], drill: 'smallVoter', seed: '1' },
+  { mutant: 'handover-repeated', invariants: ['L10'], drill: 'smallVoter', seed: '1' },
   { mutant: 'voter-sleeps', invariants: ['S98'], drill: 'nodesSleep', seed: '1' },
   { mutant: 'sole-copy-sleeps', invariants: ['S99'], drill: 'sleepApart', seed: '1' },
   { mutant: 'works-while-resting', invariants: ['S100'], drill: 'sleepApart', seed: '1' },

@@ -145,6 +145,7 @@ import { slowLink } from './consensus/slow-link.ts';
 import { snapshotCrash } from './storage/snapshot-crash.ts';
 import { stateSurvives } from './storage/state-survives.ts';
 import { suspendedLaptop } from './scheduling/suspended-laptop.ts';
+import { smallVoter } from './consensus/small-voter.ts';
 import { transferRacesHeartbeat } from './consensus/transfer-races-heartbeat.ts';
 import { twoConfigChanges } from './membership/two-config-changes.ts';
 import { vanishingMembers } from './membership/vanishing-members.ts';
@@ -296,6 +297,7 @@ export const scenarios: readonly Scenario[] = [
   oneWayLink,
   hungDisk,
   blockedLeader,
+  smallVoter,
   computingFunction,
   suspendedLaptop,
   snapshotCrash,

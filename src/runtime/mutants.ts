@@ -83,6 +83,8 @@ export type RuntimeMutant =
   | 'pin-ignored'
   | 'kept-runs-not-sent'
   | 'no-repair'
+  | 'handover-to-former-leader'
+  | 'handover-repeated'
   | 'voter-sleeps'
   | 'sole-copy-sleeps'
   | 'works-while-resting';

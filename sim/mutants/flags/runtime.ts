@@ -432,6 +432,16 @@ export const runtimeMutants = [
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',
   },
   {
+    name: 'handover-to-former-leader',
+    rule: 'leases: small leaders',
+    breaks: 'A node without slots returns the leadership to the voter that has just given it up.',
+  },
+  {
+    name: 'handover-repeated',
+    rule: 'leases: small leaders',
+    breaks: 'A node without slots repeats a failed leadership transfer without a pause.',
+  },
+  {
     name: 'voter-sleeps',
     rule: 'elastic capacity',
     breaks: 'A node is asked to sleep before another has taken over its vote.',

@@ -109,6 +109,19 @@ export function nextMembershipStep(input: AutopilotInput): AutopilotStep | undef
   return { type: 'change', voters: choice.voters, standbys, removed, why };
 }
 
+/** Whether a follower has had the whole log within the last election timeout. */
+export function isCaughtUp(
+  progress: FollowerProgress | undefined,
+  { now, lastIndex, options }: AutopilotInput,
+): boolean {
+  if (progress === undefined || progress.receivesSnapshot) return false;
+  const since = now - options.electionMs;
+  return (
+    progress.lastAckedSentAt >= since &&
+    (progress.matchIndex >= lastIndex || progress.caughtUpAt >= since)
+  );
+}
+
 interface VoterChoice {
   readonly voters: readonly MemberId[];
   readonly why: string;
@@ -191,13 +204,7 @@ class View {
   }
 
   isCaughtUp(id: MemberId): boolean {
-    const progress = this.#progress.get(id);
-    if (progress === undefined || progress.receivesSnapshot) return false;
-    const since = this.input.now - this.input.options.electionMs;
-    return (
-      progress.lastAckedSentAt >= since &&
-      (progress.matchIndex >= this.input.lastIndex || progress.caughtUpAt >= since)
-    );
+    return isCaughtUp(this.#progress.get(id), this.input);
   }
 
   promotable(): MemberId[] {

@@ -5,14 +5,22 @@
 import { isUnlisted } from '../../core/cell/rules/joined-nodes.ts';
 import type { MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
-import { nextMembershipStep, type AutopilotMember } from '../../core/raft/autopilot.ts';
+import {
+  isCaughtUp,
+  nextMembershipStep,
+  type AutopilotInput,
+  type AutopilotMember,
+} from '../../core/raft/autopilot.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { CellLevel } from './cell-level.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownNode } from '../cluster/discovery.ts';
 import { isRoaming } from '../cluster/roaming.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import type { Leader } from './leader.ts';
+import type { HealthyVoter, MemoryHandover } from '../member/memory-handover.ts';
 import type { Replica } from '../member/replica.ts';
+import type { ConditionCode } from '../node-conditions.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 
@@ -22,6 +30,14 @@ const INTERVAL_MS = 250;
  * leadership would keep moving when all nodes are slow.
  */
 const OFFICE_MS_MIN = 30_000;
+/** A node that reports one of these conditions would be a poor leader. */
+const UNFIT_TO_LEAD: ReadonlySet<string> = new Set<ConditionCode>([
+  'disk-stalled',
+  'disk-full',
+  'exhausted',
+  'clock-differs',
+  'key-unconfirmed',
+]);
 
 export interface AutopilotHooks {
   knownNode(node: NodeId): KnownNode | undefined;
@@ -34,6 +50,7 @@ export class Autopilot {
   readonly #replica: Replica;
   readonly #leader: Leader;
   readonly #hooks: AutopilotHooks;
+  readonly #handover: MemoryHandover;
   readonly #level: CellLevel;
   readonly #leaving = new Set<NodeId>();
   readonly #evicted = new Set<MemberId>();
@@ -42,11 +59,18 @@ export class Autopilot {
   /** When each member last responded, as of this tick. */
   #ackedAt: ReadonlyMap<MemberId, number> = new Map();
 
-  constructor(context: NodeContext, replica: Replica, leader: Leader, hooks: AutopilotHooks) {
+  constructor(
+    context: NodeContext,
+    replica: Replica,
+    leader: Leader,
+    hooks: AutopilotHooks,
+    handover: MemoryHandover,
+  ) {
     this.#context = context;
     this.#replica = replica;
     this.#leader = leader;
     this.#hooks = hooks;
+    this.#handover = handover;
     this.#level = new CellLevel(context, replica);
     this.#startedAt = context.now();
     this.#timer = context.every(
@@ -190,7 +214,7 @@ export class Autopilot {
       progress.map(({ member, lastAckedSentAt }) => [member, lastAckedSentAt]),
     );
     const members = this.#members(now);
-    const decision = nextMembershipStep({
+    const input: AutopilotInput = {
       self: this.#replica.self,
       config: raft.config,
       lastIndex: raft.lastIndex,
@@ -204,12 +228,51 @@ export class Autopilot {
         : this.#replica.state.lineage.earlierLeader,
       now,
       options: { electionMs, voterDeadMs, memberForgottenMs },
-    });
-    if (decision === undefined) return;
+    };
+    const decision = nextMembershipStep(input);
+    if (decision === undefined) return this.#handOverForMemory(input);
     const why = this.#withNames(decision.why, members);
     this.#context.note('info', 'membership', why, { ...decision });
     if (decision.type === 'transfer') this.#replica.transfer(decision.target);
     else this.#replica.changeConfig(decision.voters, decision.standbys, decision.removed);
+  }
+
+  /** Transfers leadership to a voter with much more memory, if this node has no slots. */
+  #handOverForMemory(input: AutopilotInput): void {
+    const { capabilities } = this.#context;
+    const { raft, state } = this.#replica;
+    if (raft.configChangePending || state.lineage.mergingInto !== '' || state.closedFor !== '')
+      return;
+    const target = this.#handover.attempt(capabilities, this.#healthyVoters(input), input.now);
+    if (target === undefined) return;
+    this.#context.note(
+      'info',
+      'leader-small',
+      `this node has no slots and ${sizeText(capabilities.memory)} of memory; transferring leadership to ${this.#context.nameOf(target.node)}, which has ${sizeText(target.memory)}`,
+      { target: target.member },
+    );
+    this.#replica.transfer(target.member);
+  }
+
+  #healthyVoters(input: AutopilotInput): (HealthyVoter & { readonly member: MemberId })[] {
+    const { self, config, leaving, members, progress, now, options } = input;
+    return members.flatMap(({ member, node, alive, voteAllowed, roaming }) => {
+      if (member === self || !config.voters.includes(member)) return [];
+      if (!alive || !voteAllowed || roaming === true || leaving.has(member)) return [];
+      const known = this.#hooks.knownNode(node);
+      // A node that has just started may still be replaying its log.
+      if (known === undefined || now - known.firstSeenAt < options.voterDeadMs) return [];
+      const { beacon } = known;
+      if (beacon.troubles.some((one) => one.node === node && UNFIT_TO_LEAD.has(one.code)))
+        return [];
+      const follower = progress.find((one) => one.member === member);
+      return {
+        member,
+        node,
+        memory: beacon.capabilities.memory,
+        isCaughtUp: isCaughtUp(follower, input),
+      };
+    });
   }
 
   /** Cancels the departure of nodes that have since opened a new session. */

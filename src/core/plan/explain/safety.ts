@@ -63,7 +63,7 @@ export interface Safety {
   readonly safer: string;
 }
 
-const SMALL_NODE = '`--slots 0` on a Raspberry Pi or a NAS is enough; it uses 131 MB of memory';
+const SMALL_NODE = '`--slots 0` on a Raspberry Pi or a NAS with 1 GB of memory is enough';
 
 export function safetyOf(seats: ClusterCounts): Safety {
   const { files, quorum, voters, alive, standbys, machines } = seats;
