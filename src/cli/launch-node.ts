@@ -1,7 +1,7 @@
 /** Starts a node in this process. What only waits for others begins before the node's code loads. */
 import module from 'node:module';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
-import { tuneGcForBuffers } from '../io/gc-tuning.ts';
+import { tuneGcForBuffers, tuneGcForMemory } from '../io/gc-tuning.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
 import type { StartNode } from '../start/running-node.ts';
 
@@ -24,6 +24,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
         module.flushCompileCache?.();
         // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
+        if (options.slots === 0) tuneGcForMemory();
         tuneGcForBuffers();
       };
       return await startNode(options, { ...extras, earlySearch, beforeJoin, ownsProcess: true });

@@ -1,5 +1,7 @@
 /**
- * Tunes garbage collection for file transfers. Buffers live outside the V8 heap, and V8 starts a
+ * Tunes garbage collection for file transfers and, on a node without slots, for little memory.
+ *
+ * Buffers live outside the V8 heap, and V8 starts a
  * full mark for every 64 MiB of them. During a transfer that happens ten times a second and uses
  * half of the node's CPU. A V8 flag makes it count buffers together with the heap, so short-lived
  * buffers no longer look like growth.
@@ -11,7 +13,9 @@
  * A second flag lowers that threshold to 32 MiB. More freed memory would go back to the system, only
  * to be faulted in again.
  */
-import { setFlagsFromString } from 'node:v8';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { usableMemory } from './resources.ts';
 
 const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
@@ -29,6 +33,11 @@ const FLAG = 'external-memory-accounted-in-global-limit';
 const YOUNG_FLAG = 'scavenger-max-new-space-capacity-mb';
 const YOUNG_DEFAULT_MIB = 32;
 const YOUNG_MIB = 8;
+
+/** How much the old generation may grow between full collections. V8 allows up to 300 %. */
+const OLD_GROWTH_PERCENT = 10;
+/** The young generation stops growing at this size. V8 allows up to 128 MiB. */
+const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Whether this is the V8 of Node.js 24. Other versions reject the flags. */
 export const hasTunableGc = process.versions.v8.startsWith('13.6.');
@@ -52,4 +61,42 @@ export function tuneGcForBuffers(): void {
   } catch {
     // The host limits virtual memory. Without the ballast, transfers only use more CPU.
   }
+}
+
+/**
+ * Keeps the heap close to the size of its live objects, at the cost of more collections. By default,
+ * most of a busy node's memory is space that V8 keeps for garbage. Like `tuneGcForBuffers`, this
+ * affects the whole process.
+ */
+export function tuneGcForMemory(): void {
+  if (!hasTunableGc) return;
+  setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
+  // V8 reads the young generation's limit only at start-up, but its growth factor each time.
+  let factor = 1;
+  setYoungGrowth(factor);
+  const observer = new PerformanceObserver(() => {
+    const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!;
+    const wanted = young.space_size < YOUNG_BYTES_MAX ? 2 : 1;
+    if (wanted !== factor) setYoungGrowth(wanted);
+    factor = wanted;
+  });
+  observer.observe({ type: 'gc' });
+  process.prependOnceListener('exit', () => {
+    setFlagsFromString('--heap-growing-percent=0');
+    setYoungGrowth(2);
+  });
+  shrinkHeap();
+}
+
+function setYoungGrowth(factor: number): void {
+  setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+}
+
+/** Gives back what the heap has grown by during start-up, which V8 would do only once it is idle. */
+function shrinkHeap(): void {
+  const isExposed = globalThis.gc !== undefined;
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as NodeJS.GCFunction;
+  if (!isExposed) setFlagsFromString('--no-expose-gc');
+  collect({ type: 'major', flavor: 'last-resort' });
 }

@@ -238,6 +238,8 @@ export interface StorageTuning {
   readonly snapshotEntries?: number;
   /** The log size at which a snapshot is taken, however large the state is. */
   readonly snapshotLogBytesMax?: number;
+  /** Whether snapshots are taken sooner, so that less of the log is held in memory. */
+  readonly savesMemory?: boolean;
   /** The number of entries kept before a snapshot, for followers that are slightly behind. */
   readonly tailEntriesMax?: number;
   /** The work budget, in `Slice` steps, for applying a large submission in one event loop turn. */

@@ -111,6 +111,7 @@ export function createRuntime(
     ...notifications.settings,
     ...(elastic?.settings && { elastic: elastic.settings }),
     timing: options.timing,
+    storage: { savesMemory: options.slots === 0 },
     troubles,
     blobBytesPerSecond: options.blobBytesPerSecond,
     blobRetentionMs: options.blobRetentionMs,

@@ -13,7 +13,7 @@ test('tuning the garbage collector succeeds without printing a warning', () => {
     [
       '--input-type=module',
       '--eval',
-      `import { tuneGcForBuffers } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}'; tuneGcForBuffers();`,
+      `import { tuneGcForBuffers, tuneGcForMemory } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}'; tuneGcForMemory(); tuneGcForBuffers();`,
     ],
     { encoding: 'utf8' },
   );
@@ -49,5 +49,35 @@ test(
     });
     assert.equal(stderr, '');
     assert.ok(Number.parseFloat(stdout) < 48, `${stdout.trim()} MiB of buffers`);
+  },
+);
+
+test(
+  'tuning for memory shrinks the young generation, and lets it grow only a little',
+  { skip: !hasTunableGc && 'the garbage collector is tuned only on Node.js 24' },
+  () => {
+    const script = `
+      import { getHeapSpaceStatistics } from 'node:v8';
+      import { tuneGcForMemory } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}';
+      const kept = [];
+      async function youngMibAfterWork() {
+        for (let turn = 0; turn < 200; turn++) {
+          kept.push(Array.from({ length: 20 }, () => new Array(1000).fill(0)));
+          await new Promise(setImmediate);
+        }
+        return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size / 2 ** 20;
+      }
+      const before = await youngMibAfterWork();
+      tuneGcForMemory();
+      console.log(JSON.stringify([before, await youngMibAfterWork()]));`;
+    const { stdout, stderr } = spawnSync(
+      process.execPath,
+      ['--input-type=module', '--eval', script],
+      { encoding: 'utf8' },
+    );
+    assert.equal(stderr, '');
+    const [before, after] = JSON.parse(stdout) as [number, number];
+    assert.ok(before > 8, `${before} MiB without tuning`);
+    assert.equal(after, 8);
   },
 );

@@ -5,6 +5,7 @@
  * about one snapshot's worth of log. Snapshots are taken sooner only if the log would otherwise
  * fill memory.
  */
+import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import type { StorageTuning } from '../init.ts';
 
@@ -18,10 +19,13 @@ const SNAPSHOT_LOG_BYTES = 32 * 1024 * 1024;
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
 /** The overhead of an entry in addition to its data. */
 const ENTRY_BYTES = 16;
+/** With `savesMemory`, the log stays this many times shorter, at the cost of as many more snapshots. */
+const SHORT_LOG_FACTOR = 4;
 
 export class SnapshotPace {
   readonly #entriesMin: number;
   readonly #logBytesMax: number;
+  readonly #factor: number;
   /** The size of the newest snapshot. */
   #snapshotBytes = 0;
   /** The size of the entries applied since the newest snapshot was started. */
@@ -30,9 +34,11 @@ export class SnapshotPace {
   constructor({
     snapshotEntries = SNAPSHOT_ENTRIES,
     snapshotLogBytesMax = LOG_BYTES_MAX,
+    savesMemory = false,
   }: StorageTuning = {}) {
     this.#entriesMin = snapshotEntries;
     this.#logBytesMax = snapshotLogBytesMax;
+    this.#factor = savesMemory ? SHORT_LOG_FACTOR : 1;
   }
 
   applied({ data }: Entry): void {
@@ -48,13 +54,14 @@ export class SnapshotPace {
    * Records the size of a snapshot that was taken locally, read at startup or received from a
    * leader.
    */
-  taken(sections: readonly Uint8Array[]): void {
+  taken(sections: readonly Bytes[]): void {
     this.#snapshotBytes = sections.reduce((sum, { length }) => sum + length, 0);
   }
 
   /** @param entries The number of entries applied since the last snapshot. */
   isDue(entries: number): boolean {
-    if (entries < this.#entriesMin && this.#logBytes < SNAPSHOT_LOG_BYTES) return false;
-    return this.#logBytes >= Math.min(this.#snapshotBytes, this.#logBytesMax);
+    const logBytes = this.#factor * this.#logBytes;
+    if (this.#factor * entries < this.#entriesMin && logBytes < SNAPSHOT_LOG_BYTES) return false;
+    return logBytes >= Math.min(this.#snapshotBytes, this.#logBytesMax);
   }
 }

@@ -68,3 +68,15 @@ test('as the state grows, the total size of all snapshots stays below twice the 
     `${written} bytes of snapshots for ${logged} of log`,
   );
 });
+
+test('a node that saves memory snapshots after a quarter of the log', () => {
+  const pace = new SnapshotPace({ savesMemory: true });
+  apply(pace, 1, 10);
+  assert.deepEqual([pace.isDue(4999), pace.isDue(5000)], [false, true]);
+  pace.begun();
+  pace.taken([new Uint8Array(40 * MIB)]);
+  apply(pace, 9, MIB);
+  assert.equal(pace.isDue(9), false);
+  apply(pace, 1, MIB);
+  assert.equal(pace.isDue(10), true);
+});
