@@ -7,6 +7,7 @@ import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids
 import { nodeOfMember } from '../core/lib/ids.ts';
 import type { CellEvent, Json, RunSpec, Reply } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
+import { wholeBytes } from '../core/lib/patched-bytes.ts';
 import { SkeinError } from '../errors.ts';
 import type {
   ClientRequest,
@@ -432,7 +433,10 @@ export class NodeRuntime {
       },
       leavesTo: (cell, key) =>
         finder.yieldsTo(cell) && this.shown?.state.requests.has(key) !== true,
-      storedSpec: (run) => this.shown?.state.runs.get(run)?.source ?? undefined,
+      storedSpec: (run) => {
+        const source = this.shown?.state.runs.get(run)?.source;
+        return source ? wholeBytes(source) : undefined;
+      },
       answer: (...read) => this.#reads.answer(...read),
       floor,
     });

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { segmentsOf, type HistorySegment } from '../../features/history/core/segments.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
+import { wholeBytes } from '../../core/lib/patched-bytes.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { allRoots, expiredRoots } from '../../runtime/blobs/roots.ts';
@@ -145,7 +146,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
     ).unref();
     replica.capture(({ sections }) => {
       clearTimeout(timer);
-      resolve(captured(replica.state, sections, context, ageOf));
+      resolve(captured(replica.state, sections.map(wholeBytes), context, ageOf));
     });
   });
 }

@@ -5,6 +5,7 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
+import { wholeBytes } from '../../core/lib/patched-bytes.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -47,7 +48,7 @@ export function* matchesRequest(
     );
   if (run.rerunOf !== 0) return false;
   if (run.source === null && run.summary) return true;
-  const known = run.source ?? (yield* encodeSpecInSlices(run.spec, slice));
+  const known = wholeBytes(run.source ?? (yield* encodeSpecInSlices(run.spec, slice)));
   const asked = yield* decoded(bytes, slice);
   const made = yield* decoded(known, slice);
   return asked === undefined || made === undefined || (yield* isSameRun(asked, made, slice));

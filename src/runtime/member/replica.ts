@@ -40,6 +40,7 @@ import { RunAges } from './run-ages.ts';
 import { PendingReads, type ReadDone } from './pending-reads.ts';
 import { Proposals, type ProposalDone } from './proposals.ts';
 import { SnapshotImage, restoreImage } from './snapshot-image.ts';
+import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
 import { SnapshotPace } from './snapshot-pace.ts';
 import { establishesCell } from '../storage/inspect.ts';
@@ -476,10 +477,10 @@ export class Replica {
    * Captures a snapshot of the state now or shortly after, for example for a lagging follower.
    * `done` is not called if the replica stops.
    */
-  capture(done: (snapshot: Snapshot) => void): void {
+  capture(done: (snapshot: Snapshot<Bytes>) => void): void {
     const [image, raft] = [this.#image, this.raft];
     this.#applier.between(function* (state, index, slice) {
-      const sections = yield* image.encode(state, slice);
+      const sections = yield* image.encodeCompact(state, slice);
       const term = raft.termAt(index);
       assert(term !== undefined, 'the last applied entry must have a term');
       done({ meta: { index, term, config: raft.configAt(index) }, sections });

@@ -1,8 +1,11 @@
 /**
  * Converts a cell's state to and from snapshot sections: the header, then one section per run. A
- * run that has not changed since the last snapshot is not encoded again.
+ * run that has not changed since the last snapshot is not encoded again. Its section is kept as a
+ * patch to that of a similar run.
  */
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
+import { pipelineKeyOf } from '../../core/cell/state/finished/shared-parts.ts';
+import { BytePatcher, wholeBytes, type Bytes } from '../../core/lib/patched-bytes.ts';
 import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
@@ -48,7 +51,7 @@ function decodeParts<T>(
 
 interface Encoded {
   readonly revision: LogIndex;
-  readonly bytes: Uint8Array;
+  readonly bytes: Bytes;
 }
 
 /**
@@ -59,16 +62,24 @@ const SECTION_STEPS = 5;
 
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
+  readonly #patcher = new BytePatcher();
 
   /** Encodes the state. No entry may be applied to `state` until the generator finishes. */
   *encode(state: CellState, slice: Slice): Generator<undefined, Uint8Array[]> {
+    return (yield* this.encodeCompact(state, slice)).map(wholeBytes);
+  }
+
+  /** Like `encode`, but without a whole copy of each section. */
+  *encodeCompact(state: CellState, slice: Slice): Generator<undefined, Bytes[]> {
     const { header, runs } = toSections(state);
-    const sections = [yield* encodeSnapshotValueInSlices(header, slice)];
+    const sections: Bytes[] = [yield* encodeSnapshotValueInSlices(header, slice)];
     const kept = new Map<RunNumber, Encoded>();
     for (const section of runs) {
       const before = this.#runs.get(section.run);
       const encoded =
-        before?.revision === section.revision ? before : yield* encodeRun(section, slice);
+        before?.revision === section.revision
+          ? before
+          : yield* this.#encodeRun(state, section, slice);
       kept.set(section.run, encoded);
       sections.push(encoded.bytes);
       if (slice.spent(SECTION_STEPS)) yield undefined;
@@ -76,16 +87,17 @@ export class SnapshotImage {
     this.#runs = kept;
     return sections;
   }
-}
 
-function* encodeRun(
-  { revision, encodeInSlices: plainInSlices }: RunSection,
-  slice: Slice,
-): Generator<undefined, Encoded> {
-  return {
-    revision,
-    bytes: yield* encodeSnapshotValueInSlices(yield* plainInSlices(slice), slice),
-  };
+  *#encodeRun(
+    state: CellState,
+    { run, revision, encodeInSlices: plainInSlices }: RunSection,
+    slice: Slice,
+  ): Generator<undefined, Encoded> {
+    const bytes = yield* encodeSnapshotValueInSlices(yield* plainInSlices(slice), slice);
+    const { summary, spec } = state.runs.get(run)!;
+    // The section of a live run soon changes, and is unlike those of finished runs.
+    return { revision, bytes: summary ? this.#patcher.compact(pipelineKeyOf(spec), bytes) : bytes };
+  }
 }
 
 /** Reads the ID of a snapshot's cell, and of its predecessors, from the header section. */

@@ -3,6 +3,7 @@
  * one at a time on the bulk channel, and each reply names the next offset, so a lost slice is
  * resent and a transfer resumes after a reconnect.
  */
+import { wholeBytesReader, type Bytes } from '../../core/lib/patched-bytes.ts';
 import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -77,10 +78,10 @@ export class SnapshotSender {
     });
   }
 
-  #begin(to: MemberId, { meta, sections }: Snapshot): void {
+  #begin(to: MemberId, { meta, sections }: Snapshot<Bytes>): void {
     const now = this.#context.now();
     const sizes = sections.map((section) => section.length);
-    const stream = concatBytes(sections);
+    const stream = join(sections);
     const sending: Sending = {
       meta,
       sizes,
@@ -201,6 +202,17 @@ export class SnapshotReceiver {
     };
     this.#context.ports.transport.send(to, 'bulk', encodeBulk(reply));
   }
+}
+
+function join(sections: readonly Bytes[]): Uint8Array {
+  const stream = new Uint8Array(sections.reduce((sum, { length }) => sum + length, 0));
+  const read = wholeBytesReader();
+  let at = 0;
+  for (const section of sections) {
+    stream.set(read(section), at);
+    at += section.length;
+  }
+  return stream;
 }
 
 function split(stream: Uint8Array, sizes: readonly number[]): Uint8Array[] {

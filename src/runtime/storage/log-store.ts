@@ -9,6 +9,7 @@
  * waits for disk space, along with every acknowledgement that depends on it.
  */
 import { assert } from '../../core/lib/assert.ts';
+import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { HardState, SnapshotMeta, LogBatch } from '../../core/raft/types.ts';
 import type { SkeinError } from '../../errors.ts';
@@ -157,7 +158,7 @@ export class LogStore {
    * Stores a snapshot of the local state, once all earlier batches are durable. A stale snapshot is
    * not written.
    */
-  saveSnapshot(meta: SnapshotMeta, sections: readonly Uint8Array[], done: () => void): void {
+  saveSnapshot(meta: SnapshotMeta, sections: readonly Bytes[], done: () => void): void {
     this.persist({ entries: [] }, () => this.#snapshots.save(meta, sections, false, done));
   }
 

@@ -10,6 +10,7 @@
  * reveals a truncated file.
  */
 import { assert } from '../../core/lib/assert.ts';
+import { wholeBytesReader, type Bytes } from '../../core/lib/patched-bytes.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { ByteReader, readU32, varintLength, writeU32, writeVarint } from '../../protocol/bytes.ts';
 import { decodeConfig, encodeConfig } from '../../protocol/entry-codec.ts';
@@ -27,10 +28,10 @@ export const CRC_BYTES_PER_STEP = 50;
 /** The magic number of a snapshot file: "SKS1" in little-endian ASCII. */
 const MAGIC = 0x31534b53;
 
-export interface Snapshot {
+export interface Snapshot<Section extends Bytes = Uint8Array> {
   readonly meta: SnapshotMeta;
   /** The header section, followed by one section per run. */
-  readonly sections: readonly Uint8Array[];
+  readonly sections: readonly Section[];
 }
 
 /**
@@ -38,7 +39,7 @@ export interface Snapshot {
  * requested.
  */
 export function* snapshotSlices(
-  snapshot: Snapshot,
+  snapshot: Snapshot<Bytes>,
   sliceBytes = SNAPSHOT_SLICE_BYTES,
 ): Generator<Uint8Array> {
   // Allocate no more than the file size. Most snapshots are small, and allocating a full slice
@@ -69,7 +70,7 @@ export function* snapshotSlices(
   if (used > 0) yield buffer.subarray(0, used);
 }
 
-function fileBytes({ meta, sections }: Snapshot): number {
+function fileBytes({ meta, sections }: Snapshot<Bytes>): number {
   const header =
     varintLength(meta.index) +
     varintLength(meta.term) +
@@ -79,7 +80,7 @@ function fileBytes({ meta, sections }: Snapshot): number {
 }
 
 /** Yields the pieces of the file. `crc` is a placeholder for the CRC of all pieces so far. */
-function* parts({ meta, sections }: Snapshot): Generator<Uint8Array | 'crc'> {
+function* parts({ meta, sections }: Snapshot<Bytes>): Generator<Uint8Array | 'crc'> {
   const config = encodeConfig(meta.config);
   const length =
     varintLength(meta.index) +
@@ -94,11 +95,12 @@ function* parts({ meta, sections }: Snapshot): Generator<Uint8Array | 'crc'> {
   header.set(config, at);
   yield header;
   yield 'crc';
+  const read = wholeBytesReader();
   for (const section of sections) {
     const prefix = new Uint8Array(4);
     writeU32(prefix, 0, section.length);
     yield prefix;
-    yield section;
+    yield read(section);
     yield 'crc';
   }
 }

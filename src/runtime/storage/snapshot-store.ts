@@ -1,6 +1,7 @@
 /** Stores snapshots one at a time: write, sync, rename, sync the directory. */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
+import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { run, wait, type Flow } from '../flow.ts';
@@ -20,7 +21,7 @@ export const SNAPSHOTS_WAITING_MAX = 8;
 
 interface Job {
   readonly meta: SnapshotMeta;
-  readonly sections: readonly Uint8Array[];
+  readonly sections: readonly Bytes[];
   /** Whether the log will be reset to this snapshot. */
   readonly needed: boolean;
   readonly done: () => void;
@@ -57,12 +58,7 @@ export class SnapshotStore {
    * from an earlier leader and never taken effect. Call this only from a callback, because `done`
    * may run synchronously.
    */
-  save(
-    meta: SnapshotMeta,
-    sections: readonly Uint8Array[],
-    needed: boolean,
-    done: () => void,
-  ): void {
+  save(meta: SnapshotMeta, sections: readonly Bytes[], needed: boolean, done: () => void): void {
     assert(this.#jobs.length < SNAPSHOTS_WAITING_MAX, 'too many snapshots are queued for writing');
     this.#jobs.push({ meta, sections, needed, done });
     this.#next();

@@ -5,6 +5,7 @@
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { runToCompletion } from '../../lib/slice.ts';
+import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { resourceParts, subjectOf } from '../cache/parts.ts';
 import { requiresOf } from '../spec/foreach-spec.ts';
 import type { ModuleAction } from '../spec/types.ts';
@@ -34,7 +35,7 @@ function resourcesOf(state: CellState, run: RunRecord): ReadonlyMap<string, stri
   if (known !== undefined) return known;
   const { summary, source } = run;
   const spec = summary
-    ? source && runToCompletion((slice) => state.hooks.decodeSubmit(source, slice))
+    ? source && runToCompletion((slice) => state.hooks.decodeSubmit(wholeBytes(source), slice))
     : run.spec;
   if (!spec) return undefined;
   const resources = new Map<string, string>();

@@ -1,5 +1,6 @@
 /** Takes back failures of a run, and everything that was decided because of them. */
 import { mutant } from '../../lib/mutants.ts';
+import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { topologicalOrder } from '../spec/needs.ts';
@@ -37,7 +38,7 @@ import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
   const { source, summary } = run;
   if (source === null) return summary ? undefined : run.spec;
-  const spec = runToCompletion((slice) => hooks.decodeSubmit(source, slice));
+  const spec = runToCompletion((slice) => hooks.decodeSubmit(wholeBytes(source), slice));
   const isValid = spec?.modules.length === run.spec.modules.length && !specProblem(spec);
   return isValid ? spec : undefined;
 }

@@ -9,6 +9,7 @@ import { storedLength } from '../state/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { inheritedPins, mixedUsers } from '../images/pins.ts';
 import { specOf } from '../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../state/conditions.ts';
@@ -79,7 +80,9 @@ export function* prepareRerun(
       message: `some files of run ${before.shortId} were never uploaded; repeat its command with \`--resume ${before.shortId}\``,
     };
   const spec =
-    before.source === null ? undefined : yield* state.hooks.decodeSubmit(before.source, slice);
+    before.source === null
+      ? undefined
+      : yield* state.hooks.decodeSubmit(wholeBytes(before.source), slice);
   if (spec === undefined)
     return {
       code: 'RUN_SPEC_GONE',

@@ -38,6 +38,7 @@ export function summarise(state: CellState, run: RunRecord): void {
     supports(state.level, 'mergeFacts'),
   );
   writable.summary = true;
+  state.sharedParts.share(writable);
   if (supports(state.level, 'packs')) return;
   if (run.valuesBytes > SUMMARY_VALUES_BYTES_MAX) {
     writable.valuesBytes = cutOutcomes(

@@ -498,6 +498,7 @@ function* readRun(
   if (reader.remaining > 0) run.shared = reader.flag();
   if (reader.remaining > 0 && supports(state.level, 'tables')) readMergeFields(run, reader.list());
   reader.end();
+  if (summary) state.sharedParts.share(run);
   return run;
 }
 

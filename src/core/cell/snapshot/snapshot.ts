@@ -8,6 +8,7 @@ import { Hasher } from '../../lib/hash.ts';
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { hashEncodedValue, type EncodedValue } from '../../lib/encoded-value.ts';
+import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { encodeCheckpoint } from '../rules/checkpoints.ts';
 import { encodeLogRef } from '../spec/files.ts';
@@ -186,7 +187,7 @@ function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedV
     [...run.expansions.values()].map(expansionPlain),
     modules,
     [...nodes.keys()],
-    run.source,
+    run.source && wholeBytes(run.source),
     run.rerunOf,
     [...run.unconfirmed],
     ...(run.flow === null ? [] : [flowPlain(run.flow)]),

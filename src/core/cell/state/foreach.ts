@@ -558,6 +558,8 @@ export function appendItems(
         number: item,
       }),
     );
+  // Runs without expansions share one empty map.
+  if (run.expansions.size === 0) Object.assign(run, { expansions: new Map() });
   (run.expansions as Map<number, Expansion>).set(template.index, expansion);
   return expansion;
 }

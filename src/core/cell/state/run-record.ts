@@ -12,6 +12,7 @@ import {
   type ModuleRecord,
   type PastExecution,
   type RunRecord,
+  type Writable,
 } from './state.ts';
 import { modulePhases } from '../spec/events.ts';
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
@@ -20,6 +21,9 @@ import { newWavesInSlices } from './waves.ts';
 
 /** Building the record of one module costs this many `Slice` steps. */
 const MODULE_STEPS = 60;
+
+const none: readonly never[] = [];
+const noExpansions: RunRecord['expansions'] = new Map();
 
 /** Returns the record of a new run, in which every module is waiting or ready. */
 export function newRun(
@@ -57,8 +61,8 @@ export function* newRunInSlices(
 ): Generator<undefined, RunRecord> {
   const requirements = new Map<string, Requirement>();
   const modules: ModuleRecord[] = [];
-  const counts = new Int32Array(modulePhases.length);
-  const run: RunRecord = {
+  const counts = modulePhases.map(() => 0);
+  const run: Writable<RunRecord> = {
     number,
     runId: runIdOf(home.cell, home.number),
     shortId: shortIdOf(home.cell, home.number),
@@ -82,14 +86,14 @@ export function* newRunInSlices(
     slotsMax: 0,
     user: userOf({ startedBy: '', tokenId: '', slotsMax: 0, spec }),
     cancelCode: '',
-    earlierRuns: [],
-    images: [],
+    earlierRuns: none,
+    images: none,
     turn: 0,
     deferred: null,
     hasFailed: false,
-    spared: [],
+    spared: none,
     modules,
-    expansions: new Map(),
+    expansions: noExpansions,
     unconfirmed: new Set(),
     ...children,
     counts,
@@ -119,6 +123,8 @@ export function* newRunInSlices(
     counts[phaseOrdinal[firstPhase(module)]]!++;
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
+  // A copy has no spare capacity, which would be most of a small run's array.
+  run.modules = modules.slice();
   return run;
 }
 

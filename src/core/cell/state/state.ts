@@ -18,6 +18,7 @@ import type {
 } from '../../lib/ids.ts';
 import type { Mutants } from '../../lib/mutants.ts';
 import type { EncodedValue } from '../../lib/encoded-value.ts';
+import type { Bytes } from '../../lib/patched-bytes.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
@@ -43,6 +44,7 @@ import type { Table } from '../tables/table.ts';
 import type { Reply } from '../spec/reply.ts';
 import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
 import { ResultCache } from './cache/result-cache.ts';
+import { SharedParts } from './finished/shared-parts.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
@@ -382,7 +384,7 @@ export interface RunRecord {
    * The full encoded spec of a finished run, kept for reruns. It is null if the spec was too large
    * or has been evicted.
    */
-  readonly source: Uint8Array | null;
+  readonly source: Bytes | null;
   /** The run that this one is a rerun of, or 0. */
   readonly rerunOf: RunNumber;
   /** Derived: the id of the run `rerunOf`, or ''. */
@@ -472,7 +474,7 @@ export interface RunRecord {
   readonly childStart: Int32Array;
   readonly childList: Int32Array;
   /** Derived: the number of modules in each phase, indexed by `phaseOrdinal`. */
-  readonly counts: Int32Array;
+  readonly counts: number[];
   /** Derived: the concurrency group of a live run, or null. */
   readonly group: Group | null;
   /**
@@ -642,6 +644,8 @@ export interface CellState {
   readonly sources: Map<RunNumber, RunRecord>;
   /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;
+  /** What recently finished runs can share with the next ones. It only saves memory. */
+  readonly sharedParts: SharedParts;
   /** The remembered request keys, oldest first. */
   readonly requests: Map<string, RequestEntry>;
   /**
@@ -765,6 +769,7 @@ export function createCell(hooks: CellHooks): CellState {
     cache: new ResultCache(),
     sources: new Map(),
     sourceBytes: 0,
+    sharedParts: new SharedParts(),
     requests: new Map(),
     requestHorizon: 0,
     unfinished: new Map(),

@@ -17,6 +17,7 @@ import { isFiles, itemsOf, producersOf } from '../../cell/state/foreach.ts';
 import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { formatCount } from '../../text/count.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
@@ -167,7 +168,8 @@ function* withFullSpec(
   slice: Slice,
 ): Generator<undefined, RunRecord | undefined> {
   const { summary, source } = run;
-  const decoded = summary && source !== null && (yield* state.hooks.decodeSubmit(source, slice));
+  const decoded =
+    summary && source !== null && (yield* state.hooks.decodeSubmit(wholeBytes(source), slice));
   const spec = summary ? decoded : run.spec;
   if (spec === undefined || spec === false) return undefined;
   const modules: ModuleRecord[] = [];

@@ -16,6 +16,7 @@ import {
 import { originOf } from '../../../core/cell/state/lineage.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
 import { memberOf, newestFirst, othersOf, reachable, type Member } from './chain.ts';
 import { effectsOf, unsettledOf } from './effects.ts';
 import { obstacleOf, type Obstacle } from './obstacles.ts';
@@ -35,7 +36,8 @@ export function* baseOfRerun(
   if (isAlone(state, member)) return named;
   // The summary of a run that finished below level 6 does not say which modules are effectful.
   const spec =
-    (named.source && (yield* state.hooks.decodeSubmit(named.source, slice))) ?? named.spec;
+    (named.source && (yield* state.hooks.decodeSubmit(wholeBytes(named.source), slice))) ??
+    named.spec;
   const effects = yield* effectsOf(spec, new Set(), slice);
   function* obstacleFrom(base: Member): Generator<undefined, Obstacle | undefined> {
     const { unfinished, downstream } = yield* unsettledOf(base.run!, slice);

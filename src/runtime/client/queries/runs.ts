@@ -9,6 +9,7 @@ import {
   isRunFinal,
 } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
 import { explainCache } from '../../../core/plan/explain/cache.ts';
 import { Explainer } from '../../../core/plan/explain/explain.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -143,7 +144,8 @@ function* keptSpec(
   slice: Slice,
 ): Generator<undefined, RunSpec | SkeinError> {
   if (!summary) return spec;
-  const whole = source === null ? undefined : yield* state.hooks.decodeSubmit(source, slice);
+  const whole =
+    source === null ? undefined : yield* state.hooks.decodeSubmit(wholeBytes(source), slice);
   return (
     whole ??
     new SkeinError('RUN_SPEC_GONE', `the specification of run ${shortId} is no longer retained`)
