@@ -165,7 +165,7 @@ import { usersShareSlots } from './scheduling/users-share-slots.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
 import { historyApart } from './history/history-apart.ts';
 import { historySurvives } from './history/history-survives.ts';
-import { fenceTimeout, fenceTimeoutApart } from './stalls/fence-timeout.ts';
+import { effectThroughMerge, fenceTimeout, fenceTimeoutApart } from './stalls/fence-timeout.ts';
 import { loneStalls, stallAfterGrowth } from './stalls/lone-stalls.ts';
 import { minorityPolls, slowElections } from './stalls/slow-elections.ts';
 
@@ -226,6 +226,7 @@ export const scenarios: readonly Scenario[] = [
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,
+  effectThroughMerge,
   pinsApart,
   packagesApart,
   gpusApart,

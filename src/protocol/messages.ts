@@ -421,6 +421,8 @@ export const workMessage = union({
     voters: values(member, ADDRESSES_MAX),
     outgoing: values(member, ADDRESSES_MAX),
   }),
+  /** Tells a node without a log that its cell has merged into `target`. From level 7 on. */
+  cellClosed: struct({ cell, target: cell }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

@@ -45,6 +45,8 @@ export interface InboxParts {
   readonly watches: WatchClient;
   readonly watchServer: WatchServer;
   readonly worker: Worker;
+  /** Makes this node leave its cell for the merge target. */
+  readonly closed: (target: CellId) => void;
   /** Returns the cell that this node works for; '' while it is searching. */
   readonly cell: () => CellId | '';
   /** Returns the leader hint to send in reply to requests that only the leader can handle. */
@@ -161,6 +163,10 @@ export class Inbox {
       case 'backlog':
       case 'wake':
         parts.elastic.receive(message);
+        return;
+      case 'cellClosed':
+        if (message.cell === parts.cell() && parts.host.replica === undefined)
+          parts.closed(message.target);
         return;
       case 'pollVoter':
         return answerPoll(this.#context, parts.host, from, message);

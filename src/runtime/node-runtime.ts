@@ -267,6 +267,7 @@ export class NodeRuntime {
       watches: this.watches,
       watchServer,
       worker: this.worker,
+      closed: (target) => this.#finder.closed(target),
       cell: () => this.cell,
       hint: () => this.leaderHint(),
     });

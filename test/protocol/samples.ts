@@ -657,6 +657,7 @@ export const workMessages: WorkMessage[] = [
   { type: 'rosterReply', id: 3, beacons: [{ beacon: Uint8Array.of(1, 2), ageMs: 40 }], next: '' },
   { type: 'findTools', id: 4, tools: [{ name: 'php', withVersion: true }] },
   { type: 'foundTools', id: 4, found: [{ name: 'php', version: '8.3' }], missing: ['ruby'] },
+  { type: 'cellClosed', cell, target: cell },
   { type: 'pollVoter', id: 5, cell },
   {
     type: 'voterReport',

@@ -64,7 +64,8 @@ export class RestartChecker implements Checker, LedgerWatcher {
       record.code === 'NODE_STOPPING' ||
       node.boot !== boot ||
       node.state === 'down';
-    if (!isRestarted && this.#contact.wasLostSince(node, record.startedAt)) return;
+    const wasAlone = this.#cluster.nodes.every((other) => other === node || other.boot === 0);
+    if (!isRestarted && !wasAlone && this.#contact.wasLostSince(node, record.startedAt)) return;
     this.#cluster.report(
       'S193',
       `effectful module ${record.name} of ${record.runId} started again, although its execution on ${node.name} had ${record.ok ? 'succeeded' : 'not failed'} and that node stayed in contact`,
@@ -92,13 +93,14 @@ export class RestartChecker implements Checker, LedgerWatcher {
     const ago = (ms: number): number => clocks.ago(node.id, ms / node.clock.rate, kernel.now);
     if (replica === undefined || replica.cell !== runtime?.worker.lease.cell)
       return this.#contact.wasLostSince(node, ago(selfFenceMs));
-    const { voters, outgoing, standbys } = replica.config;
+    const { voters, outgoing } = replica.config;
     const isMerging = replica.state.lineage.mergingInto !== '' || replica.state.closedFor !== '';
     if (isMerging || [...voters, ...outgoing].some((voter) => voter !== replica.self))
       return this.#contact.wasLostSince(node, ago(selfFenceMs));
-    // The only voter can be replaced only by a standby, after it has hung for the quorum timeout.
+    // The only voter can be replaced only by a takeover, after it has hung for the quorum timeout.
     const { paused, pausedAt } = incarnation!.process;
-    return standbys.length > 0 && paused && pausedAt <= ago(stalledMs);
+    const hasOthers = this.#cluster.nodes.some((other) => other !== node && other.boot > 0);
+    return hasOthers && paused && pausedAt <= ago(stalledMs);
   }
 
   #nodeOf(id: NodeId): SimNode {

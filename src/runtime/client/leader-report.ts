@@ -28,6 +28,11 @@ export class LeaderReport {
     return now - this.#at;
   }
 
+  /** The cluster's fence timeout, or 0 if the profile's applies. */
+  get fenceMs(): number {
+    return this.#answer?.fenceMs ?? 0;
+  }
+
   voters(cell: CellId | ''): NodeId[] {
     return this.#members(cell, 0, this.#answer?.voters);
   }

@@ -3,7 +3,6 @@
  * node that could take over knows it. After a shorter one, the earlier leases are still waited out.
  */
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
-import type { CellState } from '../../core/cell/state/state.ts';
 import {
   fenceGrants,
   grantedFenceMs,
@@ -13,18 +12,9 @@ import {
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type { NodeContext } from '../context.ts';
 import type { Duty, Holds } from '../leader/duties/duty.ts';
 import type { Leadership } from '../leader/duties/leadership.ts';
-
-/** The ratio of a session's time to its lease's, which all profiles have. It covers clock drift. */
-const WAIT_PER_LEASE = 1.25;
-
-/** Returns the time after its last contact by which a node has killed its exclusive modules. */
-export function fenceWaitMs({ init, timing }: NodeContext, state: CellState): number {
-  const longestMs = mutant(init, 'fence-timeout-not-awaited') ? 0 : longestFenceMs(state);
-  return Math.max(timing.sessionTtlMs, WAIT_PER_LEASE * longestMs);
-}
+import { fenceWaitMs } from './fence-wait.ts';
 
 /** The setting and the grants, and when this leader first saw them together. */
 interface Seen {
@@ -63,8 +53,9 @@ export class FenceGrants implements Duty {
     const seen = this.#see(now);
     const ownMs = grants.get(state.cellId) ?? 0;
     if (ownMs < wantedMs) {
-      const isKnown = wantedMs <= Math.max(0, ...grants.values()) || this.#allHave(seen.index);
-      if (isKnown) this.#write(state.cellId, wantedMs);
+      // A successor continues what its predecessor granted, although nodes are offline.
+      const isInherited = state.lineage.former.some(({ id }) => wantedMs <= (grants.get(id) ?? 0));
+      if (isInherited || this.#allHave(seen.index, now)) this.#write(state.cellId, wantedMs);
       return;
     }
     // A diverged cell may still be granting the leases of its row.
@@ -87,10 +78,15 @@ export class FenceGrants implements Duty {
   }
 
   /** Whether all nodes that could take over have stored the log up to `index`. */
-  #allHave(index: LogIndex): boolean {
-    const { raft, state } = this.#leadership.replica;
-    const isStored = raft.progress().every(({ matchIndex }) => matchIndex >= index);
-    return isStored && offlineNodes(state).length === 0;
+  #allHave(index: LogIndex, now: number): boolean {
+    const { context, replica, sessions } = this.#leadership;
+    // A lost member leaves the configuration, and may still have its session.
+    const heardAfter = now - context.timing.sessionTtlMs / 2;
+    return (
+      replica.raft.progress().every(({ matchIndex }) => matchIndex >= index) &&
+      [...sessions.all()].every(({ lastHeardAt }) => lastHeardAt > heardAfter) &&
+      offlineNodes(replica.state).length === 0
+    );
   }
 
   #write(cell: string, ms: number): void {

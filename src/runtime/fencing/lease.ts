@@ -22,6 +22,8 @@ export class WorkerLease {
   /** When the granted lease ends, in monotonic ms. */
   #grantedUntil = -Infinity;
   #soleVoterMs = 0;
+  /** How long the host had slept in all when this node last stopped being the only voter. */
+  #sleptAsSoleVoterMs = -Infinity;
 
   constructor(context: NodeContext, hooks: LeaseHooks) {
     this.#context = context;
@@ -67,6 +69,8 @@ export class WorkerLease {
     if (soleVoterMs >= this.#soleVoterMs) return;
     const wasValid = this.isValid;
     this.#soleVoterMs = soleVoterMs;
+    // A merge can begin right after a suspend, before the node has noticed that.
+    this.#sleptAsSoleVoterMs = this.#context.ports.clock.slept();
     if (wasValid) this.#grant(this.#context.now() + this.#context.timing.selfFenceMs);
   }
 
@@ -76,7 +80,8 @@ export class WorkerLease {
    */
   slept(ms: number): void {
     if (this.#soleVoterMs > 0) return;
-    this.#grantedUntil -= ms;
+    const sinceMs = this.#context.ports.clock.slept() - this.#sleptAsSoleVoterMs;
+    this.#grantedUntil -= Math.max(0, Math.min(ms, sinceMs));
     this.#setDeadline();
   }
 

@@ -6,6 +6,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import { baseStalledMs } from '../init.ts';
 import type { Replica } from '../member/replica.ts';
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 
 /** Returns the time to add to this node's lease: 0 if it does not have the only vote. */
 export function soleVoterMs({ init, timing }: NodeContext, replica: Replica | undefined): number {
@@ -15,5 +16,16 @@ export function soleVoterMs({ init, timing }: NodeContext, replica: Replica | un
   if (lineage.mergingInto !== '' || closedFor !== '') return 0;
   // A standby takes over after the quorum timeout. If this process hangs for that long, a user may
   // take the node for dead, and confirm that it is off.
-  return replica.config.standbys.length === 0 ? Infinity : baseStalledMs(timing);
+  return mayHaveStandby(replica) ? baseStalledMs(timing) : Infinity;
+}
+
+/** A standby that was lost leaves the configuration, but keeps its log and can still take over. */
+function mayHaveStandby({ self, config, state }: Replica): boolean {
+  if (config.standbys.length > 0) return true;
+  for (const { member } of state.sessions.values())
+    if (member !== '' && member !== self) return true;
+  const hasOffline = state.tables.nodes.rows.size > 1;
+  return (
+    hasOffline && offlineNodes(state).some(({ stopped, asleep }) => !stopped && asleep !== true)
+  );
 }

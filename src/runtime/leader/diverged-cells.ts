@@ -11,7 +11,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Duty, Holds } from './duties/duty.ts';
-import { fenceWaitMs } from '../fencing/fence-grants.ts';
+import { cellNeedsLease, fenceWaitMs } from '../fencing/fence-wait.ts';
 
 /** The interval between runs of the fence command for the same node. */
 const FENCE_AGAIN_MS = 60_000;
@@ -46,10 +46,14 @@ export class DivergedCells implements Duty {
       else if (rival.exclusive) for (const node of rival.absent) this.#fence(node, now);
   }
 
-  #end({ cell }: DivergedCell, now: number): void {
+  #end(rival: DivergedCell, now: number): void {
+    const { cell } = rival;
+    const { state } = this.#replica;
     const since = this.#silentSince.get(cell) ?? now;
     this.#silentSince.set(cell, since);
-    const mayLive = now - since < fenceWaitMs(this.#context, this.#replica.state);
+    const mayLive =
+      now - since < this.#context.timing.sessionTtlMs ||
+      (now - since < fenceWaitMs(this.#context, state) && cellNeedsLease(state, rival));
     if (mayLive && !mutant(this.#context.init, 'rival-gone-early')) return;
     this.#silentSince.set(cell, now);
     const write = this.#context.newWriteId();

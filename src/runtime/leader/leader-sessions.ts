@@ -3,7 +3,14 @@
  * whether it is connected. This state is not in the log, so a new leader treats every session as
  * just seen and gives it a full TTL. See docs/internals/leases.md.
  */
-import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
+import type {
+  Fence,
+  LogIndex,
+  MemberId,
+  NodeId,
+  RunNumber,
+  SessionId,
+} from '../../core/lib/ids.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -36,6 +43,8 @@ export interface SoftSession {
    * gets no work until it makes contact again.
    */
   released: boolean;
+  /** The end of the log when the node fell silent. No later entry gives it a claim. */
+  silentAtIndex?: LogIndex | undefined;
   /** Whether the session was opened under an earlier leader and has not contacted this one yet. */
   unconfirmed: boolean;
   /** When each claim was last sent to the node, so that it is not resent too soon. */

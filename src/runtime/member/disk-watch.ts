@@ -1,7 +1,7 @@
 /**
  * Makes a leader step down when its disk hangs. Otherwise its heartbeats would prevent an election
  * while the whole cluster waits for the disk. The node may stand for election again once the disk
- * recovers. The only voter stays the leader, because no other node can be elected. See docs/internals/leases.md.
+ * recovers. The only member stays the leader, because no other node could replace it. See docs/internals/leases.md.
  */
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
@@ -27,14 +27,15 @@ export class DiskWatch {
     const stalled = late && this.#late;
     this.#late = late;
     if (stalled) {
-      const effect = replica.hasOnlyVote
+      const isOnlyMember = replica.hasOnlyVote && replica.config.standbys.length === 0;
+      const effect = isOnlyMember
         ? 'the cluster records nothing'
         : 'this node cannot be the leader';
       this.#context.troubles.report(
         'disk-stalled',
         `a disk write has not been synced for over ${this.#context.timing.diskStallMs} ms; ${effect} until the disk responds`,
       );
-      if (!replica.hasOnlyVote) replica.stepDown('disk stalled');
+      if (!isOnlyMember) replica.stepDown('disk stalled');
     } else if (this.#stalled) {
       this.#context.troubles.clear('disk-stalled');
       replica.resume();

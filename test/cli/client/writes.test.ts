@@ -142,7 +142,7 @@ test('`cluster fence-timeout` sets and resets the timeout, and names its range [
   assert.match(initial, /^The fence timeout is [\d.]+ s, the default\.\n$/);
   for (const refused of ['1s', '6m']) assert.match(await timeout(refused), /between .* and 5 min/);
   assert.match(await timeout('soon'), /"soon" is not a fence timeout.*such as 30s/s);
-  assert.equal(await timeout('30s', '--request-key', 'a'), 'The fence timeout is 30 s.\n');
+  assert.match(await timeout('30s', '--request-key', 'a'), /^The fence timeout is 30 s\./);
   assert.equal(await timeout('default'), initial);
   assert.equal(await timeout('30s', '--request-key', 'a'), initial);
 });

@@ -109,7 +109,7 @@
  *      commands `revisions` and `build`, and the query `knownRef`. An occasion has a `build`.
  * 7: Version 0.4.0.
  *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
- *      replies that renew a lease. Voters answer the message `pollVoter`.
+ *      replies that renew a lease. The messages `pollVoter` and `cellClosed`.
  *    - Results and claims carry large output values as JSON text.
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
@@ -283,6 +283,8 @@ export const featureLevels = {
   opaqueValues: 7,
   /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
   chains: 7,
+  /** The message `cellClosed`. */
+  closeNotices: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

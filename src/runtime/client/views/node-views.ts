@@ -15,6 +15,7 @@ import type { NodeRuntime } from '../../node-runtime.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 import { startedUse } from '../../../core/cell/state/ahead/queued.ts';
+import { WAIT_PER_LEASE } from '../../fencing/fence-wait.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;
@@ -96,7 +97,8 @@ function isForgotten(
   if (offline === undefined || offline.length === OFFLINE_NODES_SENT_MAX) return false;
   // The leader lists a silent node as offline only once its session has expired.
   const silentAtReportMs = lastSeenMs - leaderReport.silentMs(context.now());
-  const isExpired = silentAtReportMs > (stopping ? 0 : 2 * context.timing.sessionTtlMs);
+  const sessionMs = Math.max(context.timing.sessionTtlMs, WAIT_PER_LEASE * leaderReport.fenceMs);
+  const isExpired = silentAtReportMs > (stopping ? 0 : 2 * sessionMs);
   return isExpired && !offline.some(({ nodeId }) => nodeId === node);
 }
 
