@@ -40,6 +40,11 @@ export class WorkerLease {
     return this.#endsAt - this.#context.now();
   }
 
+  /** The same, without the time that the only voter gets on top. */
+  get grantedMs(): number {
+    return this.#grantedUntil - this.#context.now();
+  }
+
   get isValid(): boolean {
     return this.remainingMs >= 0;
   }

@@ -68,7 +68,7 @@ export class VoterPoll {
     const { self, timing, level, ports } = this.#context;
     const cell = this.#extensibleCell();
     const isOverdue =
-      this.#lease.remainingMs < timing.selfFenceMs - OVERDUE_INTERVALS * timing.keepaliveMs;
+      this.#lease.grantedMs < timing.selfFenceMs - OVERDUE_INTERVALS * timing.keepaliveMs;
     if (cell === '' || !isOverdue || !supports(level, 'voterPolls')) return;
     const sentAt = this.#context.now();
     const reports: VoterReport[] = [];

@@ -44,7 +44,10 @@ export function placeClaims(
     const fences = new Set(ofRun.map(({ fence }) => fence));
     for (const module of run.modules) {
       const { index, fence, generation, nodeId } = module;
-      if (nodeId === node && fences.has(fence) && isLeftOpen(module) && mayTake(state, module))
+      if (nodeId !== node || !fences.has(fence)) continue;
+      // The node's session from before a takeover may not have expired yet.
+      const isStillHeld = module.session !== 0;
+      if (isStillHeld || (isLeftOpen(module) && mayTake(state, module)))
         placed.push({ run: run.number, module: index, fence, generation });
     }
   }
