@@ -15,6 +15,7 @@ import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
 import { describePair, measurePair } from './blobs-pair.ts';
 import { describeBlobs, measureBlobs } from './blobs.bench.ts';
+import { describeBusy, FULL_BUSY_SIZE, measureBusy } from './busy.bench.ts';
 import { describeFailover, measureFailover } from './failover.bench.ts';
 import { describeFiles, measureFiles } from './files.bench.ts';
 import { describeHistory, measureHistory } from './history.bench.ts';
@@ -118,6 +119,11 @@ const alone: readonly Bench[] = [
   bench('nodes', (full) => Promise.resolve(measureNodes([100, full ? 1000 : 200])), describeNodes),
   bench('mdns', (full) => (full ? measureMdns(10, 120_000) : measureMdns(3, 10_000)), describeMdns),
   bench('failover', (full) => measureFailover(full ? 200 : 2, full ? 20 : 2), describeFailover),
+  bench(
+    'busy',
+    (full) => measureBusy(full ? FULL_BUSY_SIZE : { ...FULL_BUSY_SIZE, jobSeconds: 10, items: 2 }),
+    describeBusy,
+  ),
   bench(
     'idle',
     (full) => measureIdle(full ? 120_000 : 20_000, full ? 60_000 : 10_000),

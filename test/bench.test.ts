@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { describeBusy, measureBusy } from '../bench/busy.bench.ts';
 import { describeHistory, measureHistory } from '../bench/history.bench.ts';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
 import { describeItems, measureItems } from '../bench/items.bench.ts';
@@ -81,6 +82,14 @@ test('the turns benchmark measures the longest turn of each operation [full]', a
 
 test('the items benchmark gathers the values of a foreach [full]', async () => {
   assert.match(describeItems(await measureItems([200], ['output'])), /^ {2}\d+ items\/s; /m);
+});
+
+test('the busy benchmark runs an effectful job once beside busy modules and a sweep [full]', async () => {
+  const figures = await measureBusy({ jobSeconds: 1, busyPerNode: 1, items: 2, rows: 100 });
+  assert.match(
+    describeBusy(figures),
+    /^ {2}job starts 1, job ends 1, elections \d+\n {2}sweeps [1-9]/m,
+  );
 });
 
 test('the idle benchmark measures the CPU, memory and network use of three nodes [full]', async (t) => {
