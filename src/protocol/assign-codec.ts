@@ -15,8 +15,9 @@ import type { FilesRef } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import type { Reader } from './reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
-import { readValues, valuesFields } from './values-codec.ts';
+import { readParsedValue, readValues, valuesFields } from './values-codec.ts';
 import type { OutputValues } from '../core/lib/values/output-values.ts';
+import { utf8 } from './bytes.ts';
 
 /**
  * One claim assigned to a worker, with all the information that is not in the run's specification.
@@ -51,6 +52,8 @@ export interface AssignItem {
     readonly template: number;
     readonly number: number;
     readonly source: ItemSource;
+    /** The JSON text of a large value, which is sent in its place from level 7 on. */
+    readonly text?: string;
   } | null;
   /**
    * The result of each dependency, in the order of the module's `needs`.
@@ -221,7 +224,8 @@ function readSecret(r: Reader): SealedSecret {
 
 function itemFields(item: AssignItem['item']): unknown {
   if (item === null) return null;
-  const { template, number, source } = item;
+  const { template, number, source, text } = item;
+  if (text !== undefined) return [template, number, utf8(text)];
   return source.type === 'value'
     ? [template, number, source.value]
     : [template, number, filesRefFields(source.files), source.position];
@@ -232,7 +236,7 @@ function readItem(r: Reader): NonNullable<AssignItem['item']> {
   const number = r.int();
   const source: ItemSource =
     r.remaining === 1
-      ? { type: 'value', value: r.json() }
+      ? { type: 'value', value: readParsedValue(r) }
       : { type: 'file', files: readFilesRef(r.sub()), position: r.int() };
   r.end();
   return { template, number, source };

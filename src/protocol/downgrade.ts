@@ -65,7 +65,7 @@ function withoutNodeLists(spec: RunSpec): RunSpec {
 /** Parses the output values that are held as text, which a node below level 7 cannot read. */
 export function withPlainValues<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
-    return { ...message, items: changed(message.items, withPlainNeeds) };
+    return { ...message, items: changed(message.items, withPlainInputs) };
   if (message.type !== 'results') return message;
   const items = changed(message.items, (item) => {
     const values = plainValues(item.outcome.values);
@@ -76,8 +76,12 @@ export function withPlainValues<M extends Command | WorkMessage>(message: M): M 
   return items === message.items ? message : { ...message, items };
 }
 
-export function withPlainNeeds(claim: AssignItem): AssignItem {
+export function withPlainInputs(claim: AssignItem): AssignItem {
   const needs = changed(claim.needs, plainValues);
+  if (claim.item?.text !== undefined) {
+    const { text: _text, ...item } = claim.item;
+    return { ...claim, needs, item };
+  }
   return needs === claim.needs ? claim : { ...claim, needs };
 }
 

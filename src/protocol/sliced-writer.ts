@@ -8,6 +8,8 @@ import { encodeWire } from './message-bytes.ts';
 
 /** Number of list items passed to the CBOR encoder in one call. */
 const BATCH_ITEMS = 100;
+/** A batch ends early once its strings have this length, as with modules that have large values. */
+const BATCH_TEXT_LENGTH = 256 * 1024;
 /** One step of the `Slice` work budget pays for encoding 2 bytes. */
 const ENCODED_PER_STEP = 2;
 
@@ -41,10 +43,13 @@ export class SlicedWriter {
     slice: Slice,
   ): Generator<undefined, void> {
     this.list(length);
-    for (let from = 0; from < length; from += BATCH_ITEMS) {
+    for (let i = 0; i < length;) {
       const batch: unknown[] = [];
-      for (let i = from; i < Math.min(length, from + BATCH_ITEMS); i++) {
-        batch.push(make(i));
+      let text = 0;
+      while (i < length && batch.length < BATCH_ITEMS && text < BATCH_TEXT_LENGTH) {
+        const item = make(i++);
+        batch.push(item);
+        text += textLength(item);
         if (slice.spent(steps)) yield undefined;
       }
       const encoded = encodeWire(batch);
@@ -56,6 +61,13 @@ export class SlicedWriter {
   bytes(slice: Slice): Generator<undefined, Uint8Array> {
     return concatInSlices(this.#pieces, slice);
   }
+}
+
+function textLength(item: unknown): number {
+  if (typeof item === 'string') return item.length;
+  let length = 0;
+  if (Array.isArray(item)) for (const part of item) length += textLength(part);
+  return length;
 }
 
 const LIST = 0x80;

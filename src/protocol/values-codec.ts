@@ -2,11 +2,11 @@
  * The wire form of output values. From level 7 on, a large value is the bytes of its JSON text. No
  * other value is bytes, so the two forms need no tag.
  */
-import type { Command } from '../core/cell/spec/types.ts';
+import type { Command, Json } from '../core/cell/spec/types.ts';
 import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import { IrregularJson } from '../core/lib/values/json-scanner.ts';
 import { isOpaque, type OpaqueJson } from '../core/lib/values/opaque-json.ts';
-import type { OutputValues } from '../core/lib/values/output-values.ts';
+import { plainValue, valueOfText, type OutputValues } from '../core/lib/values/output-values.ts';
 import { utf8 } from './bytes.ts';
 import type { WorkMessage } from './messages.ts';
 import { flat, invalid, type Reader } from './reader.ts';
@@ -18,6 +18,14 @@ export function valuesFields(values: OutputValues): unknown[] {
 /** Reads values. The decoder of the whole message or command checks the opaque ones. */
 export function readValues(reader: Reader): OutputValues {
   return reader.entries((value) => value.outputValue());
+}
+
+/** Reads a value in either form, and checks and parses it at once. */
+export function readParsedValue(reader: Reader): Json {
+  const value = reader.outputValue();
+  const valid = isOpaque(value) ? valueOfText(value.text) : value;
+  if (valid === undefined) throw invalid('a value has unexpected JSON text');
+  return plainValue(valid);
 }
 
 export function opaqueValuesIn(message: Command | WorkMessage): OpaqueJson[] {

@@ -1,6 +1,6 @@
 /** Goal: large output values travel as text from level 7 on, and older nodes get what they got before. */
 import assert from 'node:assert/strict';
-import test from 'node:test';
+import test, { mock } from 'node:test';
 import fc from 'fast-check';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Command, ResultItem } from '../../src/core/cell/spec/types.ts';
@@ -24,6 +24,12 @@ import { CheckedWork } from '../../src/runtime/rpc/checked-work.ts';
 import { cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { largeValue, smallValue } from '../core/lib/value-arbitraries.ts';
 import { FakeContext } from '../runtime/fake-context.ts';
+import { withItemText } from '../../src/runtime/leader/item-values.ts';
+import { Slice } from '../../src/core/lib/slice.ts';
+import {
+  encodeSnapshotValue,
+  encodeSnapshotValueInSlices,
+} from '../../src/protocol/snapshot-value-codec.ts';
 
 const claim = { run: 1, module: 0, generation: 1, fence: 1, inputsHash: '' };
 
@@ -118,4 +124,27 @@ test("a node's messages wait while its large values are checked, and those of ot
     'leader stop',
     'leader stop',
   ]);
+});
+
+test("a large item is sent as text, and arrives as the item's value", () => {
+  const value = Array.from({ length: 1000 }, (_, id) => ({ name: 'row', id }));
+  const plain = assign({}) as Extract<WorkMessage, { type: 'assign' }>;
+  const item = { template: 0, number: 0, source: { type: 'value', value } } as const;
+  const claims = [{ ...plain.items[0]!, item }];
+  const held = { ...plain, items: claims.map(withItemText) };
+  assert.ok(Buffer.from(encodeWork(held, LEVEL)).includes('{"id":999,"name":"row"}'));
+  assert.deepEqual(decodeWork(encodeWork(held, LEVEL)), { ...plain, items: claims });
+  assert.deepEqual(encodeWork(held, 6), encodeWork({ ...plain, items: claims }, 6));
+  const broken = { ...plain, items: [{ ...claims[0]!, item: { ...item, text: '[' } }] };
+  assert.throws(() => decodeWork(encodeWork(broken, LEVEL)), { code: 'FRAME_INVALID' });
+});
+
+test('a snapshot of many large values is encoded one value at a time', () => {
+  const modules = Array.from({ length: 101 }, (_, at) => [at, ['x'.repeat(at < 8 ? 300_000 : 0)]]);
+  const work = encodeSnapshotValueInSlices(modules, new Slice(Infinity));
+  const spent = mock.method(Slice.prototype, 'spent');
+  assert.deepEqual(work.next().value, new Uint8Array(encodeSnapshotValue(modules)));
+  const mostSteps = Math.max(...spent.mock.calls.map(({ arguments: [steps] }) => steps));
+  spent.mock.restore();
+  assert.ok(mostSteps < 300_000, `${mostSteps} steps`);
 });

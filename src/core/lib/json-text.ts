@@ -2,7 +2,7 @@
  * Canonical JSON: each value has exactly one text, regardless of the key order that a codec
  * produced. Used for hashes, snapshots and size limits.
  */
-import { isOpaque } from './values/opaque-json.ts';
+import { isOpaque, opaqueFormOf } from './values/opaque-json.ts';
 
 export const JSON_DEPTH_MAX = 64;
 
@@ -51,7 +51,8 @@ export function jsonProblem(value: unknown, depthMax: number = JSON_DEPTH_MAX): 
 /** Returns JSON text with sorted keys. The value must have passed `jsonProblem`. */
 export function jsonText(value: unknown): string {
   if (value === null || typeof value !== 'object') return JSON.stringify(value);
-  if (isOpaque(value)) return value.sorted;
+  const opaque = opaqueFormOf(value);
+  if (opaque !== undefined) return opaque.sorted;
   let text = '';
   if (Array.isArray(value)) {
     for (const item of value) text += text === '' ? jsonText(item) : `,${jsonText(item)}`;

@@ -36,8 +36,7 @@ import type { TriggerFacts } from '../../ports/conditions.ts';
 import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 import { compareExactly, recordDigits } from './large-integers.ts';
-import type { OutputValues } from '../../core/lib/values/output-values.ts';
-import { isOpaque } from '../../core/lib/values/opaque-json.ts';
+import { opaqueLength, type OutputValues } from '../../core/lib/values/output-values.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -251,7 +250,10 @@ class EnvEvaluation {
     // module can always copy all of them into its variables.
     const meter = new Meter(
       () => JSON.stringify([context.params, context.needs, context.secrets], null, 2).length,
-      opaqueLength(context.needs),
+      Object.values(context.needs ?? {}).reduce(
+        (sum, { outputs }) => sum + opaqueLength(outputs),
+        0,
+      ),
     );
     this.#meter = meter;
     this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
@@ -309,13 +311,6 @@ class EnvEvaluation {
       );
     }
   }
-}
-
-function opaqueLength(needs: ExpressionContext['needs'] = {}): number {
-  let length = 0;
-  for (const { outputs } of Object.values(needs))
-    for (const value of Object.values(outputs)) if (isOpaque(value)) length += value.text.length;
-  return length;
 }
 
 const parsed = new Map<string, readonly (string | Expr)[]>();

@@ -36,7 +36,7 @@ import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
 import { SentNeeds } from './sent-needs.ts';
-import { valuesForItem } from './item-values.ts';
+import { valuesForItem, withItemText } from './item-values.ts';
 import { isQueued } from '../../core/cell/state/ahead/queued.ts';
 import {
   isRowNeed,
@@ -100,7 +100,7 @@ export class Assigner {
     if (session.assigned.get(fence) === Infinity) return;
     const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
-    const whole = assignItemOf(state, module, fence);
+    const whole = withItemText(assignItemOf(state, module, fence));
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
     const bytes = claimBytes(whole, level);
     if (typeof bytes === 'string') return this.#init.refused(whole, bytes);

@@ -8,7 +8,7 @@ import { encodeWire } from '../../protocol/message-bytes.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { INPUT_ARTIFACTS_MAX, INPUT_BYTES_MAX, LEGACY_INPUT_BYTES_MAX } from '../limits.ts';
 import { valueBytes } from '../../core/lib/values/output-values.ts';
-import { withPlainNeeds } from '../../protocol/downgrade.ts';
+import { withPlainInputs } from '../../protocol/downgrade.ts';
 
 /** A claim that is estimated at more than this gets a message of its own. */
 export const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
@@ -41,11 +41,12 @@ export function claimBytes(item: AssignItem, level: number): number | string {
   const isLegacy = !supports(level, 'longLists');
   if (isLegacy && inputBytes > LEGACY_INPUT_BYTES_MAX)
     return `the output values and file references of its dependencies${andSecrets} total ${inputBytes} bytes; the limit for one module is ${LEGACY_INPUT_BYTES_MAX} until all nodes are upgraded: ${ADVICE}`;
-  const bytes = inputBytes + (item.item === null ? 0 : utf8Length(JSON.stringify(item.item)));
+  const bytes =
+    inputBytes + (item.item === null ? 0 : utf8Length(item.item.text ?? JSON.stringify(item.item)));
   const encodedMax = (isLegacy ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX) - HEADER_BYTES;
   // Encoding a large claim is slow, so an upper bound is tried first.
   const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(inputs) > encodedMax;
-  const sent = mayExceed && !supports(level, 'opaqueValues') ? withPlainNeeds(item) : item;
+  const sent = mayExceed && !supports(level, 'opaqueValues') ? withPlainInputs(item) : item;
   const encoded = mayExceed ? encodeWire(assignFields(sent)).length : 0;
   return encoded > encodedMax
     ? `its input values take ${encoded} bytes when encoded; the limit for one module is ${encodedMax}`

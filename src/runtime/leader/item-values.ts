@@ -7,6 +7,9 @@ import { specOf } from '../../core/cell/state/accessors.ts';
 import { isOnlyList, valuesFor } from '../../core/cell/state/foreach.ts';
 import type { ModuleRecord } from '../../core/cell/state/state.ts';
 import { isRowNeed, rowValues } from '../../core/cell/state/lists/same-row.ts';
+import { isOpaque, opaqueFormOf } from '../../core/lib/values/opaque-json.ts';
+import { heldValue } from '../../core/lib/values/output-values.ts';
+import type { AssignItem } from '../../protocol/messages.ts';
 
 type Values = Outcome['values'];
 
@@ -15,6 +18,9 @@ type Values = Outcome['values'];
  * Otherwise each item of one long list would be sent a value for each item of another.
  */
 export const UNNAMED_VALUES_ITEMS_MAX = 1_000;
+
+/** A shorter item is sent like one that the pipeline lists. */
+const ITEM_TEXT_LENGTH_MIN = 4096;
 
 /**
  * Memoises the selection, which is the same for all items of a module. The position is part of the
@@ -50,4 +56,15 @@ function readTest({ env }: RunSpec, module: ModuleSpec): (output: string) => boo
   const { needs: _needs, foreach: _foreach, itemNames: _itemNames, ...fields } = module;
   const names = namesAfter(textsIn([fields, env]).join('\n'), NEEDS_REFERENCE);
   return (output) => names?.has(output.toLowerCase()) ?? true;
+}
+
+/** Adds the text of an item's value if that is large, because text is much faster to encode. */
+export function withItemText(claim: AssignItem): AssignItem {
+  const { item } = claim;
+  if (item?.source.type !== 'value') return claim;
+  const { value } = item.source;
+  if (typeof value !== 'object' || value === null) return claim;
+  const held = opaqueFormOf(value) ?? heldValue(value);
+  const isLarge = isOpaque(held) && held.text.length > ITEM_TEXT_LENGTH_MIN;
+  return isLarge ? { ...claim, item: { ...item, text: held.sorted } } : claim;
 }

@@ -24,6 +24,8 @@ interface Facts {
   readonly elements?: readonly OutputValue[];
 }
 
+const sources = new WeakMap<object, OpaqueJson>();
+
 export class OpaqueJson {
   /** What `JSON.stringify` writes for the value. */
   readonly text: string;
@@ -129,8 +131,12 @@ export class OpaqueJson {
 
   /** Returns the value. Other callers may get the same object, so it must not be changed. */
   parse(): Json {
-    const value = (this.#parsed?.deref() ?? JSON.parse(this.text)) as Json;
-    if (typeof value === 'object' && value !== null) this.#parsed = new WeakRef(value);
+    const known = this.#parsed?.deref();
+    if (known !== undefined) return known as Json;
+    const value = JSON.parse(this.text) as Json;
+    if (typeof value !== 'object' || value === null) return value;
+    this.#parsed = new WeakRef(value);
+    sources.set(value, this);
     return value;
   }
 
@@ -142,6 +148,11 @@ export class OpaqueJson {
 
 export function isOpaque(value: unknown): value is OpaqueJson {
   return value instanceof OpaqueJson;
+}
+
+/** Returns the opaque value that this list or map is, or was parsed from. */
+export function opaqueFormOf(value: object): OpaqueJson | undefined {
+  return isOpaque(value) ? value : sources.get(value);
 }
 
 function sortedText(value: OutputValue): string {

@@ -14,6 +14,13 @@ export function hasOpaque(values: OutputValues): boolean {
   return false;
 }
 
+/** Returns the total length of the values that are held as text. */
+export function opaqueLength(values: OutputValues = {}): number {
+  let length = 0;
+  for (const name in values) if (isOpaque(values[name])) length += values[name].text.length;
+  return length;
+}
+
 /** Returns the value in the form in which it is held. It must have passed `jsonProblem`. */
 export function heldValue(value: OutputValue): OutputValue {
   if (isOpaque(value) || (typeof value !== 'object' && typeof value !== 'string')) return value;

@@ -28,7 +28,7 @@ import {
   withoutTypes,
   type ValueTypes,
 } from '../../../lib/value-types.ts';
-import { isOpaque } from '../../../lib/values/opaque-json.ts';
+import { isOpaque, type OpaqueJson, type OutputValue } from '../../../lib/values/opaque-json.ts';
 import { plainValue } from '../../../lib/values/output-values.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
@@ -144,7 +144,14 @@ export function outputItem(
   output: string,
 ): ValueItem {
   const types = getsTypes(run.spec, reader) ? own(values, typesName(output)) : 0;
-  return typedItem(plainValue(own(values, output) ?? null), plainValue(types ?? 0));
+  return typedItem(itemValue(own(values, output) ?? null), itemValue(types ?? 0));
+}
+
+/** Memoises the values that are items, because names and hashes read all of them repeatedly. */
+const parsedItems = new WeakMap<OpaqueJson, Json>();
+
+function itemValue(value: OutputValue): Json {
+  return isOpaque(value) ? getOrCreate(parsedItems, value, () => value.parse()) : value;
 }
 
 /** Omits types that change nothing, so that an item does not depend on the rest of its list. */
