@@ -4,7 +4,7 @@
  */
 import type { Slice } from './slice.ts';
 
-/** The number of list items serialised in one batch. */
+/** The number of list items in one piece, at most. */
 const BATCH_ITEMS = 50;
 /** Number of characters serialised per `Slice` step. */
 const LENGTH_PER_STEP = 10;
@@ -44,14 +44,8 @@ export type Piece = string | undefined;
 /** Yields pieces of JSON text, and undefined whenever the slice is used up. */
 export function* jsonPieces(value: unknown, slice: Slice, depth = 0): Generator<Piece, void> {
   if (value instanceof MappedList) yield* listPieces(value.items, value.make, slice);
-  else if (Array.isArray(value) && value.length > BATCH_ITEMS)
-    yield* listPieces(value, (item) => item, slice);
-  else if (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    depth < DEPTH_MAX
-  ) {
+  else if (Array.isArray(value)) yield* listPieces(value, (item) => item, slice);
+  else if (typeof value === 'object' && value !== null && depth < DEPTH_MAX) {
     let before = '{';
     for (const [key, field] of Object.entries(value)) {
       if (field === undefined) continue;
@@ -73,10 +67,16 @@ function* listPieces<T>(
   slice: Slice,
 ): Generator<Piece, void> {
   yield '[';
-  for (let from = 0; from < items.length; from += BATCH_ITEMS) {
-    const text = JSON.stringify(items.slice(from, from + BATCH_ITEMS).map(make));
-    yield `${from === 0 ? '' : ','}${text.slice(1, -1)}`;
-    if (slice.spent(text.length / LENGTH_PER_STEP)) yield undefined;
+  let text = '';
+  for (let at = 0; at < items.length; at++) {
+    // Any item may hold a large value, so the slice is checked after each one.
+    const own = JSON.stringify(make(items[at]!) ?? null);
+    text += at === 0 ? own : `,${own}`;
+    const isOver = slice.spent(own.length / LENGTH_PER_STEP);
+    if (!isOver && (at + 1) % BATCH_ITEMS !== 0) continue;
+    yield text;
+    text = '';
+    if (isOver) yield undefined;
   }
-  yield ']';
+  yield `${text}]`;
 }

@@ -2,6 +2,8 @@
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
 import type { RunEventJson } from '../views/events.ts';
 import { eventText, type Events } from './event-texts.ts';
+import { paced } from '../../io/pace.ts';
+import { VALUE_LENGTH_PER_STEP } from '../../core/lib/values/opaque-json.ts';
 
 export interface EventExtras {
   /** The name of the runs whose succeeded modules get `values`. */
@@ -14,6 +16,8 @@ const RESULT_PHASES = new Set(['succeeded', 'cached', 'failed']);
 
 /** The number of modules that are read at once. A read takes at least one event loop turn. */
 const READS_AT_ONCE_MAX = 64;
+/** A longer event holds large values, and may end the turn. */
+const UNPACED_LENGTH_MAX = 16 * 1024;
 
 export async function textWithExtras(
   api: Pick<NodeApi, 'moduleOf'>,
@@ -23,28 +27,45 @@ export async function textWithExtras(
   let text = '';
   for (let at = 0; at < events.length; at += READS_AT_ONCE_MAX) {
     const group = events.slice(at, at + READS_AT_ONCE_MAX);
-    text += (await Promise.all(group.map((event) => textOfEvent(api, event, extras)))).join('');
+    const modules = await Promise.all(group.map((event) => moduleOfEvent(api, event, extras)));
+    for (const [position, event] of group.entries()) {
+      const own = textOfEvent(event, modules[position], extras);
+      text += own;
+      if (own.length <= UNPACED_LENGTH_MAX) continue;
+      // The first call charges the work, and the second waits until more is allowed.
+      await paced(own.length / VALUE_LENGTH_PER_STEP);
+      await paced(0);
+    }
   }
   return Buffer.from(text);
 }
 
-async function textOfEvent(
+/** Returns the module whose result is added to an event, if there is one. */
+async function moduleOfEvent(
   api: Pick<NodeApi, 'moduleOf'>,
   event: Events[number],
   { valuesOf, results = false }: EventExtras,
-): Promise<string> {
+): Promise<ModuleView | undefined> {
   const isWanted =
     event.type === 'module' &&
     (results
       ? RESULT_PHASES.has(event.phase)
       : event.phase === 'succeeded' && event.runName === valuesOf);
-  if (!isWanted) return eventText(event);
+  if (!isWanted) return undefined;
   // The run may have been dropped since the event, or the module may be running again. The event
   // is then sent as it is.
   const module = await api
     .moduleOf(event.runId, event.module, { partial: results })
     .catch(() => undefined);
-  if (module?.phase !== event.phase) return eventText(event);
+  return module?.phase === event.phase ? module : undefined;
+}
+
+function textOfEvent(
+  event: Events[number],
+  module: ModuleView | undefined,
+  { results = false }: EventExtras,
+): string {
+  if (module === undefined) return eventText(event);
   return eventText(event, results ? { result: resultOf(module) } : { values: module.values });
 }
 

@@ -40,3 +40,8 @@ test('incremental JSON serialisation supports lazily generated lists', () => {
   assert.equal(text, JSON.stringify({ modules: long.map(({ name }) => ({ name })) }));
   assert.ok(slices > 1);
 });
+
+test('a short list of large items takes a slice for each', () => {
+  const modules = Array.from({ length: 8 }, () => ({ value: 'x'.repeat(20_000) }));
+  assert.deepEqual(written({ modules }), { text: JSON.stringify({ modules }), slices: 9 });
+});

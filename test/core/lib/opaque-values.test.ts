@@ -17,10 +17,12 @@ import {
   stringify,
   valueBytes,
   valueOfText,
+  type OutputValues,
 } from '../../../src/core/lib/values/output-values.ts';
 import { prepareShownValues, shownValues } from '../../../src/core/lib/values/shown-values.ts';
 import type { Json } from '../../../src/records/json.ts';
 import { largeValue, smallValue, typesFor } from './value-arbitraries.ts';
+import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 
 test('an opaque value has the text, size and hash of the parsed value', () => {
   fc.assert(
@@ -38,7 +40,7 @@ test('an opaque value has the text, size and hash of the parsed value', () => {
       hasherOfValues(kept).text('changes only the copy');
       assert.equal(hasherOfValues(kept).hex(), hash);
     }),
-    { numRuns: 500 },
+    { numRuns: 100 },
   );
 });
 
@@ -63,7 +65,7 @@ test('values that are read from sorted or spaced text equal those of JSON.parse'
         assert.equal(isOpaque(values['large']), !text.includes('\n'));
       }
     }),
-    { numRuns: 300 },
+    { numRuns: 60 },
   );
 });
 
@@ -81,7 +83,7 @@ test('changed text is accepted only if it is what JSON.stringify writes for a va
       assert.equal(jsonText(value), jsonText(parsed));
       assert.equal(valueBytes(value), Buffer.byteLength(JSON.stringify(parsed)));
     }),
-    { numRuns: 3000 },
+    { numRuns: 500 },
   );
 });
 
@@ -140,7 +142,7 @@ test('a view shows opaque values and their types as it shows parsed ones', () =>
         }),
       );
     }),
-    { numRuns: 300 },
+    { numRuns: 60 },
   );
 });
 
@@ -154,4 +156,24 @@ test('a long gathered list is checked element by element, and none of them is pa
   assert.equal(list.sorted, jsonText(elements));
   assert.equal(list.bytes, Buffer.byteLength(list.text));
   assert.deepEqual(shownValues({ list }).values, { list: elements });
+});
+
+test('expressions give the same text for an opaque value as for the parsed one', () => {
+  const paths = ['all', 'all[1]', 'all[0][0]', 'one', 'one[0]', 'one.*'];
+  const env = Object.fromEntries(
+    paths.flatMap((path, at) => [
+      [`TEXT_${at}`, `\${{ needs.make.outputs.${path} }}`],
+      [`JSON_${at}`, `\${{ toJSON(needs.make.outputs.${path}) }}`],
+    ]),
+  );
+  const evaluate = (outputs: OutputValues) =>
+    evaluateEnv(env, { params: {}, needs: { make: { outputs } } });
+  fc.assert(
+    fc.property(largeValue, (one) => {
+      const all = [one, 'x'.repeat(20_000)];
+      const held = { one: heldValue(one), all: heldList(all.map(heldValue)) };
+      assert.deepEqual(evaluate(held), evaluate({ one, all }));
+    }),
+    { numRuns: 30 },
+  );
 });

@@ -29,7 +29,7 @@ export const smallValue = value.map((one) => JSON.parse(JSON.stringify(one)) as 
 
 export const largeValue = fc
   .oneof(
-    fc.array(smallValue, { minLength: 8, maxLength: 120, size: 'medium' }),
+    fc.array(smallValue, { minLength: 8, maxLength: 30, size: 'max' }),
     fc
       .array(fc.tuple(key, smallValue), { minLength: 8, maxLength: 30 })
       .map((pairs): Json => Object.fromEntries(pairs)),

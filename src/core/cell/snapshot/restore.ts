@@ -77,6 +77,8 @@ import { chargeUser } from '../state/users/slots.ts';
 import { codesOfOldNote } from '../state/note-codes.ts';
 import { weightOf } from '../retention/load.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
+import { opaqueLength } from '../../lib/values/output-values.ts';
+import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
 const RUN_STEPS = 200;
@@ -487,7 +489,8 @@ function* readRun(
   const nodes = textsOf(reader.list()) as NodeId[];
   for (const module of run.modules) {
     readModule(state, module, modules[module.index]!, nodes);
-    if (slice.spent(2 * MODULE_STEPS)) yield undefined;
+    const valueSteps = opaqueLength(module.outcome?.values) / VALUE_LENGTH_PER_STEP;
+    if (slice.spent(2 * MODULE_STEPS + valueSteps)) yield undefined;
   }
   run.source = reader.bytesOrNull();
   run.rerunOf = reader.count();

@@ -22,17 +22,20 @@ export function shownValues(stored: OutputValues = {}): {
     : { values: lazyValues(values), valuesJson: typedOutputs(values, typesOfOutputs(stored)) };
 }
 
-/** Does the slow part of `shownValues` ahead of time. It is needed only if a value is opaque. */
+/**
+ * Does the slow part of `shownValues` ahead of time. It is needed only if a value is opaque.
+ * @returns The cost of the rest, in steps of a `Slice`.
+ */
 export function* prepareShownValues(
   stored: OutputValues,
   slice: Slice,
-): Generator<undefined, void> {
+): Generator<undefined, number> {
   const values = withoutTypes(stored);
   if (values !== stored) yield* prepareTypedOutputs(values, typesOfOutputs(stored), slice);
-  for (const value of Object.values(values)) {
-    const length = isOpaque(value) ? Math.min(value.text.length, PARSED_LENGTH_MAX) : 0;
-    if (slice.spent(length / VALUE_LENGTH_PER_STEP)) yield undefined;
-  }
+  let parsed = 0;
+  for (const value of Object.values(values))
+    if (isOpaque(value) && value.text.length <= PARSED_LENGTH_MAX) parsed += value.text.length;
+  return parsed / VALUE_LENGTH_PER_STEP;
 }
 
 function lazyValues(values: OutputValues): PlainValues {

@@ -31,6 +31,9 @@ import { keptRuns } from '../../../core/cell/retention/kept.ts';
 import { recentOverrides } from '../../../core/cell/retention/overrides.ts';
 import { clusterRetention } from '../../../core/cell/retention/settings.ts';
 import { blobRefs } from '../../../core/cell/state/blob-refs.ts';
+import { hasOpaque } from '../../../core/lib/values/output-values.ts';
+import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
+import { filledModule } from '../../../core/cell/state/packs/contents.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -95,12 +98,18 @@ export const runQueries = {
   hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
-  module: moduleQuery((state, module, { context, packs }) => {
+  module: moduleQuery(function* (state, module, { context, packs, slice }) {
     const whole = readableModule(module, packs);
     if (whole instanceof SkeinError) return whole;
-    const explainer = new Explainer(state, context());
-    const view = moduleView(state, module.run, whole, () => explainer.summary(module));
-    return { ...view, ...adviceField(module) };
+    const advice = adviceField(module);
+    const values = whole.outcome?.values ?? {};
+    // The state may change while large values are written, so the view is built from a copy.
+    const shown = hasOpaque(values) ? filledModule(whole, packs) : whole;
+    if (shown !== whole) yield* prepareShownValues(values, slice);
+    const explain = (): string =>
+      module.phase === shown.phase ? new Explainer(state, context()).summary(module) : '';
+    const view = moduleView(state, module.run, shown, explain);
+    return { ...view, ...advice };
   }),
   executions: moduleQuery((state, module, { context }) => {
     const { now = state.now, outlook } = context();

@@ -13,7 +13,7 @@ import { withLists } from '../../../core/cell/state/conditions.ts';
 import { typedJson, typesOf } from '../../../core/lib/value-types.ts';
 import type { ValueItem } from '../../../core/cell/state/lists/value-lists.ts';
 import { cellsOf } from '../../../core/cell/spec/lists/rows.ts';
-import { shownValues } from '../../../core/lib/values/shown-values.ts';
+import { prepareShownValues, shownValues } from '../../../core/lib/values/shown-values.ts';
 import type { LoadedPacks } from '../../../core/cell/state/packs/contents.ts';
 import type { ValuesOwner } from '../../../core/cell/state/packs/unavailable.ts';
 import { MappedList } from '../../../core/lib/json-pieces.ts';
@@ -53,6 +53,7 @@ export function* lazyRunResults(
   const indexes: number[] = [];
   const itemKeys = new Set<string>();
   const lackingValues: ValuesOwner[] = [];
+  let valueSteps = 0;
   for (let position = 0; position < run.spec.modules.length; position++) {
     if (spec?.modules[position]?.publishes !== undefined) continue;
     const expansion = run.expansions.get(position);
@@ -65,6 +66,8 @@ export function* lazyRunResults(
       for (const key of Object.keys(fieldsAt(index))) itemKeys.add(key);
       const lacking = shown.lackingValues(index);
       if (lacking !== undefined) lackingValues.push(lacking);
+      const large = shown.largeValues(index);
+      if (large !== undefined) valueSteps += yield* prepareShownValues(large, slice);
       if (slice.spent(KEYS_STEPS)) yield undefined;
     }
   }
@@ -74,7 +77,7 @@ export function* lazyRunResults(
   });
   return new LazyAnswer<RunResults, 'rows'>({
     value: { runId: run.runId, itemKeys: [...itemKeys], rows },
-    entrySteps: ROW_STEPS,
+    entrySteps: ROW_STEPS + valueSteps / (indexes.length || 1),
     lackingValues,
     close: () => shown.close(),
   });

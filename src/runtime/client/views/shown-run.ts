@@ -7,6 +7,7 @@ import { FrozenRun } from '../../../core/cell/state/reading/frozen-run.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { hasOpaque, type OutputValues } from '../../../core/lib/values/output-values.ts';
 
 /** Copying a module costs this many `Slice` steps. */
 const COPY_STEPS = 20;
@@ -44,6 +45,14 @@ export class ShownRun extends FrozenRun {
         if (slice.spent(COPY_STEPS)) yield undefined;
       }
     }
+  }
+
+  /** Returns a module's values if any of them is large. */
+  largeValues(index: number): OutputValues | undefined {
+    const { outcome } = this.run.modules[index]!;
+    const ref = outcome?.packedValues;
+    const values = ref === undefined ? outcome?.values : this.#packs.get(ref.cid)?.get(ref.key);
+    return values !== undefined && hasOpaque(values) ? values : undefined;
   }
 
   /** Returns the module as one whose values cannot be read, or undefined if they can. */

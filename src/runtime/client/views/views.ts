@@ -56,7 +56,7 @@ import {
   pinnedPackages,
   withoutLock,
 } from '../../../core/cell/images/package-pins.ts';
-import { shownValues } from '../../../core/lib/values/shown-values.ts';
+import { prepareShownValues, shownValues } from '../../../core/lib/values/shown-values.ts';
 import type { LoadedPacks } from '../../../core/cell/state/packs/contents.ts';
 import type { ValuesOwner } from '../../../core/cell/state/packs/unavailable.ts';
 import { MappedList } from '../../../core/lib/json-pieces.ts';
@@ -245,9 +245,12 @@ export function* lazyRunView(
   yield* shown.fillLists(seen.spec, slice);
   const lackingValues: ValuesOwner[] = [];
   let logsLength = 0;
+  let valueSteps = 0;
   for (const { index, outcome } of seen.modules) {
     const lacking = shown.lackingValues(index);
     if (lacking !== undefined) lackingValues.push(lacking);
+    const large = shown.largeValues(index);
+    if (large !== undefined) valueSteps += yield* prepareShownValues(large, slice);
     logsLength += storedLength(outcome?.packedLog ? shown.module(index).outcome : outcome);
     if (slice.spent(CHECK_STEPS)) yield undefined;
   }
@@ -276,7 +279,7 @@ export function* lazyRunView(
   const entrySteps = VIEW_STEPS + (isRunFinal(seen.phase) ? 0 : EXPLAINED_STEPS);
   return new LazyAnswer<RunView, 'moduleList'>({
     value,
-    entrySteps,
+    entrySteps: entrySteps + valueSteps / (seen.modules.length || 1),
     lackingValues,
     close: () => shown.close(),
   });
