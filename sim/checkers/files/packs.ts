@@ -11,6 +11,7 @@ import type { CellState, ModuleRecord } from '../../../src/core/cell/state/state
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { hasDurably, isMissing } from './copies.ts';
+import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 
 type Entries = Readonly<Record<string, Outcome['values']>>;
 
@@ -48,7 +49,8 @@ export class PackChecker implements Checker {
     if (record === undefined || !('text' in outcome.values)) return;
     this.results += 1;
     const key = keyOf(record);
-    this.#reported.set(key, [...(this.#reported.get(key) ?? []), outcome]);
+    const parsed = { ...outcome, values: plainValues(outcome.values) };
+    this.#reported.set(key, [...(this.#reported.get(key) ?? []), parsed]);
     this.#compare([record]);
   }
 
@@ -82,7 +84,8 @@ export class PackChecker implements Checker {
       const { phase, outcome, run } = module;
       const reported = this.#reported.get(keyOf(module));
       if (reported === undefined || phase !== 'succeeded' || outcome === null) continue;
-      const { sum, text } = outcome.packedValues ? read(outcome.packedValues) : outcome.values;
+      const stored = outcome.packedValues ? read(outcome.packedValues) : outcome.values;
+      const { sum, text } = plainValues(stored);
       const { tail } = outcome.packedLog ? read(outcome.packedLog) : outcome;
       const same = reported.filter(
         ({ values }) => values['sum'] === sum && values['text'] === text,
