@@ -7,6 +7,7 @@ import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { producersOf } from '../../src/core/cell/state/foreach.ts';
 import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
 import { supports } from '../../src/core/cell/spec/level.ts';
+import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { KnownRun, ReplyCallback, SimClient } from '../history/sim-client.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -54,6 +55,7 @@ const INVOICES: RunSpec = {
 export class ChainUser {
   readonly #cluster: Cluster;
   readonly #random: Prng;
+  readonly #unwanted: Set<RunId>;
   /** The acknowledged runs of each chain. */
   readonly #chains: KnownRun[][] = [];
   #keys = 0;
@@ -61,7 +63,9 @@ export class ChainUser {
   /** Number of acknowledged reruns and resumes. */
   continued = 0;
 
-  constructor(cluster: Cluster, random: Prng) {
+  /** @param unwanted Receives the runs that the user tries to cancel. */
+  constructor(cluster: Cluster, random: Prng, unwanted = new Set<RunId>()) {
+    this.#unwanted = unwanted;
     this.#cluster = cluster;
     this.#random = random;
   }
@@ -115,7 +119,9 @@ export class ChainUser {
       this.#joins(chain, key)(error, run);
       if (run === undefined) return;
       this.continued += 1;
-      if (random.chance(CANCEL_RATE)) client.cancel(node, run, () => undefined);
+      if (!random.chance(CANCEL_RATE)) return;
+      this.#unwanted.add(run.runId);
+      client.cancel(node, run, () => undefined);
     };
     if (resumed === undefined) client.rerun(node, named, !isWhole, key, done);
     else client.submit(node, resumed, key, done);

@@ -3,6 +3,7 @@
  * rerun finished runs.
  */
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
+import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { KnownRun, SimClient } from '../history/sim-client.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -51,12 +52,13 @@ export class Repeating {
   #stopped = false;
   reruns = 0;
 
-  constructor(cluster: Cluster, mix: RepeatMix, random: Prng) {
+  /** @param unwanted Receives the runs that a client tries to cancel. */
+  constructor(cluster: Cluster, mix: RepeatMix, random: Prng, unwanted: Set<RunId>) {
     this.#cluster = cluster;
     this.#mix = mix;
     this.#random = random;
     this.#lists = random.fork('lists');
-    this.#chains = new ChainUser(cluster, random.fork('chains'));
+    this.#chains = new ChainUser(cluster, random.fork('chains'), unwanted);
   }
 
   /** Returns the pipeline to submit: a recent one, perhaps with longer lists, or `drawn` with some modules cached. */

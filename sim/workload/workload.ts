@@ -213,7 +213,7 @@ export class Workload {
     this.#repeating =
       mix.repeats === undefined
         ? undefined
-        : new Repeating(cluster, mix.repeats, random.fork('repeating'));
+        : new Repeating(cluster, mix.repeats, random.fork('repeating'), this.unwanted);
     this.#recorder = new Recorder({
       now: () => cluster.kernel.now,
       onEvent: (event) => cluster.onClient?.(event),
