@@ -24,10 +24,13 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
         module.flushCompileCache?.();
         // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
-        if (options.slots === 0) tuneGcForMemory();
         tuneGcForBuffers();
       };
-      return await startNode(options, { ...extras, earlySearch, beforeJoin, ownsProcess: true });
+      const all = { ...extras, earlySearch, beforeJoin, ownsProcess: true };
+      const node = await startNode(options, all);
+      // Only now can the collection free what reading the log took.
+      if (options.slots === 0) tuneGcForMemory();
+      return node;
     } catch (error) {
       // A tool that hangs must be killed before this process exits.
       await Promise.all([probed, earlySearch.multicast.close()]);

@@ -469,6 +469,12 @@ export class NodeRuntime {
 
   // ── Lifecycle ──
 
+  /** This is not part of `start`, whose callbacks would keep the snapshot file and the log in memory. */
+  #recover(preloaded: Preloaded | undefined): void {
+    const recovered = this.host.recover(preloaded);
+    this.context.keyWait.start(() => otherMembers(this.context, this.host, recovered));
+  }
+
   /**
    * Recovers the on-disk state and starts listening.
    * @param preloaded What `preload` has read from the same files. Without it, that takes one turn.
@@ -476,8 +482,7 @@ export class NodeRuntime {
    */
   start(preloaded?: Preloaded): void {
     const { transport } = this.context.ports;
-    const recovered = this.host.recover(preloaded);
-    this.context.keyWait.start(() => otherMembers(this.context, this.host, recovered));
+    this.#recover(preloaded);
     this.blobs.start();
     this.caches.start();
     this.images.start();
