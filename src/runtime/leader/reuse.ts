@@ -19,12 +19,16 @@ import type { NodeContext } from '../context.ts';
  * steps down, and its successor would begin with the same lookups.
  */
 const LOOKUPS_PER_TURN = 256;
+/** The number of modules that are checked per turn for whether they need a lookup. */
+const CHECKS_PER_TURN = 5000;
 
 export class Reuse {
   readonly #context: Pick<NodeContext, 'after'>;
   readonly #propose: (claims: readonly ClaimItem[]) => void;
-  /** The modules that wait for a later turn. A timer is set while there are any. */
+  /** The modules that wait for a later turn. */
   readonly #waiting = new Set<ModuleRecord>();
+  /** Parts of long lists that have not been checked yet. */
+  #unchecked: (readonly ModuleRecord[])[] = [];
 
   constructor(
     context: Pick<NodeContext, 'after'>,
@@ -36,6 +40,7 @@ export class Reuse {
 
   stop(): void {
     this.#waiting.clear();
+    this.#unchecked = [];
   }
 
   /** Checks all ready modules once, because the previous leader may not have processed them. */
@@ -63,13 +68,25 @@ export class Reuse {
     if (ready.length > 0) this.#take(state, ready);
   }
 
+  /** A timer is set unless this is true. */
+  get #isIdle(): boolean {
+    return this.#waiting.size + this.#unchecked.length === 0;
+  }
+
   #take(state: CellState, modules: readonly ModuleRecord[]): void {
-    const isIdle = this.#waiting.size === 0;
+    const wasIdle = this.#isIdle;
+    this.#check(modules.slice(0, CHECKS_PER_TURN));
+    for (let from = CHECKS_PER_TURN; from < modules.length; from += CHECKS_PER_TURN)
+      this.#unchecked.push(modules.slice(from, from + CHECKS_PER_TURN));
+    if (wasIdle) this.#lookUpSome(state);
+  }
+
+  #check(modules: readonly ModuleRecord[]): void {
     for (const module of modules) if (mayBeReused(module)) this.#waiting.add(module);
-    if (isIdle) this.#lookUpSome(state);
   }
 
   #lookUpSome(state: CellState): void {
+    if (this.#waiting.size === 0) this.#check(this.#unchecked.shift() ?? []);
     const modules: ModuleRecord[] = [];
     for (const module of this.#waiting) {
       if (modules.length === LOOKUPS_PER_TURN) break;
@@ -77,7 +94,7 @@ export class Reuse {
       // The run may have been removed, or replaced by a merge.
       if (moduleAt(state, module.run.number, module.index) === module) modules.push(module);
     }
-    if (this.#waiting.size > 0) this.#context.after(0, () => this.#lookUpSome(state));
+    if (!this.#isIdle) this.#context.after(0, () => this.#lookUpSome(state));
     const claims = [...resumable(state, modules), ...reusable(state, modules)];
     if (claims.length > 0) this.#propose(claims);
   }

@@ -35,7 +35,10 @@ import {
  */
 const ENTRY_STEPS = 50;
 const BYTES_PER_STEP = 8;
-/** An entry with more events than this is the last one of its turn. */
+/** If an entry has more than FEW_EVENTS events, each costs EVENT_STEPS steps. */
+const FEW_EVENTS = 100;
+const EVENT_STEPS = 20;
+/** An entry that changes more items than this leaves their memos to later turns. */
 const MANY_EVENTS = 2000;
 
 export interface ApplierHooks {
@@ -210,9 +213,10 @@ export class Applier {
   #ended(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {
     this.#index = entry.index;
     const events = applied?.events ?? [];
-    // A short entry can change all the items of a run.
-    if (events.length > MANY_EVENTS || events.some(isLongExpansion)) this.#slice.refill(0);
-    else digestSucceededItems(this.#state, events);
+    // A short entry can change many modules.
+    if (events.length > FEW_EVENTS) this.#slice.spent(events.length * EVENT_STEPS);
+    if (events.some(isLongExpansion)) this.#slice.refill(0);
+    if (events.length <= MANY_EVENTS) digestSucceededItems(this.#state, events);
     this.#prepare(startedWithLongLists(this.#state, events));
     this.#hooks.applied(entry, command, applied);
   }

@@ -8,10 +8,10 @@ import { FakeContext } from '../fake-context.ts';
 const COUNT = 600;
 
 /** Starts the lookups of a new leader whose ready modules all have a cached result. */
-function elected() {
+function elected(count = COUNT) {
   const cell = new TestCell();
   const session = cell.open('a');
-  const modules = Array.from({ length: COUNT }, (_, at) =>
+  const modules = Array.from({ length: count }, (_, at) =>
     module(`m${at}`, [], { cache: true, action: { type: 'run', command: 'same' } }),
   );
   const first = cell.submit(modules.slice(0, 1));
@@ -34,6 +34,12 @@ test('the leader looks up cached results incrementally, once per ready module', 
     reused,
     Array.from({ length: COUNT }, (_, at) => at),
   );
+});
+
+test('the lookups reach the last module of a run that is too long to check in one turn', () => {
+  const { fake, reused } = elected(5100);
+  fake.pass(10);
+  assert.deepEqual([reused.length, reused.at(-1)], [5100, 5099]);
 });
 
 test('result cache lookups stop when the leader steps down', () => {

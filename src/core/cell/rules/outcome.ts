@@ -290,3 +290,8 @@ export function ownFailure(code: string, message: string): Outcome {
     durationMs: 0,
   };
 }
+
+// This gives outcomes a general layout, for the reason that `state/run-record.ts` explains.
+Object.assign(keptOutcome, {
+  generalLayout: Object.assign(ownFailure('', ''), { startedAt: null, durationMs: null }),
+});

@@ -198,7 +198,7 @@ interface Comparison {
   readonly isListLost: boolean;
 }
 
-/** Memoises the comparison of a `foreach` module, which all its items share. */
+/** Memoises the comparison of a module that has items or gathers them. */
 const comparisons = new WeakMap<ModuleRecord, Comparison>();
 
 function compare(
@@ -210,7 +210,10 @@ function compare(
   const { run } = template;
   const spec = specOf(template);
   const generations = spec.needs.map((need) => run.modules[need]!.generation);
-  const stamp = `${before.revision} ${inputsHashOfModule(state, template)} ${generations.join()}`;
+  // The leader compares a module without items several times between two entries.
+  const entryIndex = spec.foreach === undefined ? state.appliedIndex : 0;
+  const inputsHash = inputsHashOfModule(state, template);
+  const stamp = `${entryIndex} ${before.revision} ${inputsHash} ${generations.join()}`;
   const known = comparisons.get(template);
   if (known?.stamp === stamp) return known;
   const earlierNeeds = new Map(
@@ -231,7 +234,8 @@ function compare(
   const count = before.expansions.get(entry.earlier)?.count ?? 0;
   const isListLost = entry.items === undefined && keys.length !== count;
   const comparison = { stamp, changedNeeds, keys: isListLost ? [] : keys, isListLost };
-  if (spec.foreach !== undefined) comparisons.set(template, comparison);
+  if (spec.foreach !== undefined || spec.needs.some((need) => run.expansions.has(need)))
+    comparisons.set(template, comparison);
   return comparison;
 }
 
@@ -296,10 +300,13 @@ function haveSameOutputs(
 
 /** Whether the memoised digests of two items show equal outputs, which saves describing them. */
 function haveSameDigest(a: ModuleRecord, b: ModuleRecord): boolean {
-  const [digest, other] = [a, b].map(({ item, phase, valuesDigest }) =>
-    item !== -1 && phase === 'succeeded' ? valuesDigest : null,
-  );
-  return digest?.every((word, at) => word === other?.[at]) === true;
+  const digest = digestOfItem(a);
+  const other = digestOfItem(b);
+  return digest !== null && other !== null && digest.every((word, at) => word === other[at]);
+}
+
+function digestOfItem({ item, phase, valuesDigest }: ModuleRecord): readonly number[] | null {
+  return item !== -1 && phase === 'succeeded' ? valuesDigest : null;
 }
 
 /** Whether `outputsText` is not empty. */
