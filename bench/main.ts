@@ -26,6 +26,7 @@ import { describeLoop, measureLoop } from './loop.bench.ts';
 import { describeMakespan, measureMakespan } from './makespan.bench.ts';
 import { describeMdns, measureMdns } from './mdns.bench.ts';
 import { describeMemory, measureMemory } from './memory.bench.ts';
+import { describeVoter, measureVoter } from './memory-voter.bench.ts';
 import { describePackages, measurePackages } from './packages.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
 import { PeerMissing } from './peers/bullmq-api.ts';
@@ -87,6 +88,11 @@ const alone: readonly Bench[] = [
     'memory',
     (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(15_000, 5000)),
     describeMemory,
+  ),
+  bench(
+    'voter',
+    (full) => (full ? measureVoter(10_000, 100_000) : measureVoter(1000, 10_000)),
+    describeVoter,
   ),
   bench('history', (full) => measureHistory(full ? 500_000 : 50_000, 7), describeHistory),
   bench('shares', (full) => measureShares(full ? 50_000 : 5000, full ? 3 : 1), describeShares),

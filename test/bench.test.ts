@@ -14,6 +14,7 @@ import { describeFiles, syntheticWorkloads, planFiles } from '../bench/makespan-
 import { workloads } from '../bench/makespan-workloads.ts';
 import { describeMdns, measureMdns } from '../bench/mdns.bench.ts';
 import { describeMemory, measureMemory } from '../bench/memory.bench.ts';
+import { describeVoter, measureVoter } from '../bench/memory-voter.bench.ts';
 import { describePage, measurePage, type PageFigures } from '../bench/page.bench.ts';
 import { describePlan, measurePlan } from '../bench/plan.bench.ts';
 import { describeSimulator, measureSimulator } from '../bench/simulator.bench.ts';
@@ -111,6 +112,14 @@ test('the mDNS benchmark records the responses to its queries on a private LAN [
   if (typeof figures === 'string') return t.skip(figures);
   assert.ok(figures.floodResponses > 0 && figures.floodResponses < 2, `${figures.floodResponses}`);
   assert.match(describeMdns(figures), /^ {2}with 20 queries a second: [\d.]+ responses /m);
+});
+
+test('the voter benchmark reports the memory of a node without slots beside its limits [full]', async (t) => {
+  const figures = await measureVoter(20, 50);
+  if (figures === undefined) return t.skip('needs /proc');
+  for (const { rssMb, peakMb } of [figures.runs, figures.items])
+    assert.ok(rssMb > 0 && peakMb >= rssMb);
+  assert.match(describeVoter(figures), /^ +20 retained runs.* 250 MB\n +50 items.* 450 MB$/m);
 });
 
 test("the memory benchmark completes every workload and samples each node's memory use [full]", async (t) => {
