@@ -29,7 +29,7 @@ import {
   readFilesRef,
   readOutcome,
 } from './spec-codec.ts';
-import { checked } from './values-codec.ts';
+import { checked } from './values-check.ts';
 
 const shape = commandShape({
   bytes: customCodec(

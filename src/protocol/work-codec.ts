@@ -17,7 +17,7 @@ import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
-import { checked } from './values-codec.ts';
+import { checked } from './values-check.ts';
 
 const codec = messageCodecOf(workMessage);
 /**

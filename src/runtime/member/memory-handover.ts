@@ -8,6 +8,7 @@ import { mutant, type Mutants } from '../../core/lib/mutants.ts';
 import type { Capabilities } from '../../records/capabilities.ts';
 import type { NodeContext } from '../context.ts';
 import type { RuntimeMutant } from '../mutants.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 
 /** A voter must have at least this many times the leader's memory. */
 const MEMORY_FACTOR_MIN = 2;
@@ -88,7 +89,7 @@ export class MemoryHandover {
     if (target === undefined) return undefined;
     this.#lastAttempt = { target: target.node, at: now };
     this.#pauseMs =
-      sinceAttemptMs >= PAUSE_RESET_MS ? PAUSE_MS_MIN : Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+      sinceAttemptMs >= PAUSE_RESET_MS ? PAUSE_MS_MIN : backoffMs(this.#pauseMs, PAUSE_MS_MAX, 1);
     return target;
   }
 

@@ -7,7 +7,7 @@ import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { LARGE_MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
-import { checkValues, opaqueValuesIn } from '../../protocol/values-codec.ts';
+import { checkValues, opaqueValuesIn } from '../../protocol/values-check.ts';
 import { decodeWorkUnchecked } from '../../protocol/work-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';

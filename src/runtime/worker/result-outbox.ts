@@ -9,6 +9,7 @@ import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/sp
 import type { NodeContext } from '../context.ts';
 import { sizeOf, TEXT_PER_MESSAGE } from '../leader/result-intake.ts';
 import type { Routine } from '../routine.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 
 /** The number of results in one message. The leader puts a whole message in one log entry. */
 const ITEMS_PER_MESSAGE_MAX = 512;
@@ -168,7 +169,7 @@ export class ResultOutbox {
       if (this.#isCongested()) break;
       message.at = now;
       if (message.largeText > 0)
-        message.resendAfterMs = Math.min(2 * message.resendAfterMs, RESEND_LARGE_AFTER_MAX_MS);
+        message.resendAfterMs = backoffMs(message.resendAfterMs, RESEND_LARGE_AFTER_MAX_MS, 1);
       this.#send(message.items, id);
     }
     return this.#sent.size > 0;
