@@ -12,7 +12,7 @@ const ITEMS = 1500;
 
 test('a follower streams a large run from its own replica, as the leader would show it [full]', async () => {
   const { cluster, servers } = accessCluster('large-views', 3);
-  const at = cluster.nodes.findIndex(({ runtime }) => runtime!.replica!.leads === false);
+  const at = cluster.nodes.findIndex(({ runtime }) => !runtime!.replica!.leads);
   const [call, api] = [servers[at]!, createNodeApi(cluster.nodes[at]!.runtime!)];
   const settled = async <T>(pending: Promise<T>): Promise<T> => {
     while ((await Promise.race([pending, setImmediate()])) === undefined) cluster.run(5);

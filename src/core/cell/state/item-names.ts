@@ -151,9 +151,11 @@ function* memoisedNames(
   slice: Slice,
 ): Generator<undefined, readonly string[]> {
   const foreach = run.spec.modules[template]!.foreach!;
+  const last = lastNames.get(foreach);
+  // The values of a literal list cannot change.
+  if (last !== undefined && foreach.source.type === 'list') return last.names;
   const values = namedValues(run, template);
   if (slice.spent(values.length)) yield undefined;
-  const last = lastNames.get(foreach);
   if (last?.values.length === values.length && last.values.every((one, at) => one === values[at]))
     return last.names;
   const plain = yield* namesFrom(run.spec.modules[template]!, values, level, slice);
