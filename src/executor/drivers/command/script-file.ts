@@ -12,9 +12,8 @@ import type { Shell } from './shell.ts';
 const FILE_NAME = 'skein-script';
 
 const OWN_NAME = /BASH_SOURCE|\$\{?0/;
-/** Matches `dirname "$0"` and `${0%/*}`. Elsewhere, `$0` often belongs to awk. */
-const DIRECTORY_OF_ARGUMENT = /\bdirname\b.*\$\{?0|\$\{0%\/\*/;
-const ANY_DIRECTORY = /\bdirname\b|%\/\*/;
+/** Matches the ways to drop the last part of a path: `dirname`, `${x%/*}`, `${x%$name}` and `${x:h}`. */
+const ANY_DIRECTORY = /\bdirname\b|\$\{[^}%]+%"?[/$]|:h\b/;
 
 /** The redirection keeps this out of the output of `-x`. */
 const RETURN_TO_START = '{ cd -- "$1" || exit; shift; } 2> /dev/null; ';
@@ -23,11 +22,12 @@ export function readsOwnName({ text }: ShellScript): boolean {
   return OWN_NAME.test(text);
 }
 
-/** Whether a script looks for files beside itself, as with `cd "$(dirname "${BASH_SOURCE[0]}")"`. */
+/**
+ * Whether a script may look for files beside itself, as with `cd "$(dirname "$0")"`. Its name may
+ * get there through any variable or function.
+ */
 function readsOwnDirectory(text: string): boolean {
-  return (
-    DIRECTORY_OF_ARGUMENT.test(text) || (text.includes('BASH_SOURCE') && ANY_DIRECTORY.test(text))
-  );
+  return OWN_NAME.test(text) && ANY_DIRECTORY.test(text);
 }
 
 /**

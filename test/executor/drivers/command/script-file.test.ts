@@ -49,6 +49,9 @@ const SCRIPTS = [
   'if [ $# = 0 ]; then "$0" again; else echo "$1" > "$OUT"; fi',
   'echo "echo library" > lib.sh\nsource "$(dirname "${BASH_SOURCE[0]}")/lib.sh" > "$OUT"',
   'self=${BASH_SOURCE[0]}\ntouch here\ncd "${self%/*}"\necho * $# > "$OUT"',
+  'touch here\nS=$(readlink -f "$0")\ncd "$(dirname "$S")"\nls > "$OUT"',
+  'touch here\nS=$(realpath "$0")\ncd "${S%/*}"\nls > "$OUT"',
+  'touch here\ncd "${0%"${0##*/}"}"\nls > "$OUT"',
   `touch here\ncd "$(dirname "$(readlink -f "$0")")"\nls > "$OUT"\n${GUARDED}`,
 ];
 
