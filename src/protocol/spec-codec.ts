@@ -39,9 +39,12 @@ import { SlicedReader } from './sliced-reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 import { readValues, valuesFields } from './values-codec.ts';
+import { CborCursor } from './wire-cbor.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
+/** The number of fields that precede those of `runRest`. */
+const MAIN_FIELDS = 7;
 const REST_FIELDS_MAX = Object.keys(runRest.fields).length;
 export const capabilitiesCodec = codecOf(nodeCapabilities);
 
@@ -99,7 +102,7 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   }
   const writer = new SlicedWriter();
   const rest = restCodec.fields(spec);
-  writer.list(7 + rest.length);
+  writer.list(MAIN_FIELDS + rest.length);
   for (const field of [
     spec.name,
     flat(spec.params),
@@ -186,6 +189,18 @@ export function* decodeSpecInSlices(
   // specification and must not enter the log.
   if (!surplus.found) encodedSpecs.set(spec, bytes);
   return spec;
+}
+
+/**
+ * Whether an encoded specification has `resumes`. This is faster than decoding it.
+ * @throws SkeinError FRAME_INVALID, possibly after yielding.
+ */
+export function* hasResumes(bytes: Uint8Array, slice: Slice): Generator<undefined, boolean> {
+  const position = MAIN_FIELDS + Object.keys(runRest.fields).indexOf('resumes');
+  const cursor = new CborCursor(bytes);
+  if (cursor.list() <= position) return false;
+  yield* cursor.skip(position, slice);
+  return cursor.isAtList;
 }
 
 function readModule(fields: Reader, templates: readonly ModuleSpec[]): ModuleSpec {

@@ -1,5 +1,6 @@
 /** The CBOR decoding options of the wire protocol, and an incremental decoder. */
 import { tokensToObject, Tokenizer, type DecodeOptions } from 'cborg';
+import type { Slice } from '../core/lib/slice.ts';
 import { errorMessage, SkeinError } from '../errors.ts';
 
 /**
@@ -16,6 +17,8 @@ export const wireCbor: DecodeOptions = {
 
 /** The top three bits of the first byte of a list. */
 const LIST_MAJOR_TYPE = 4;
+/** Reading one token costs this many `Slice` steps. */
+const TOKEN_STEPS = 2;
 
 /**
  * Decodes CBOR one item at a time. It accepts exactly the same input as cborg's `decode`. Every
@@ -54,6 +57,17 @@ export class CborCursor {
     if (typeof value === 'symbol')
       throw new SkeinError('FRAME_INVALID', 'not CBOR: unexpected end of data');
     return value;
+  }
+
+  /** Passes over the next `count` items without building them. */
+  *skip(count: number, slice: Slice): Generator<undefined, void> {
+    for (let left = count; left > 0; left--) {
+      const { type, value } = cbor(() => this.#tokens.next());
+      if (type.name === 'array') left += value as number;
+      else if (type.name === 'map') left += 2 * (value as number);
+      else if (type.name === 'tag') left++;
+      if (slice.spent(TOKEN_STEPS)) yield undefined;
+    }
   }
 
   /**

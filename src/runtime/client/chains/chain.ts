@@ -3,10 +3,11 @@
  * from the table `runReruns`, which outlives the runs, and from the records of the runs, because the
  * table keeps only the latest rows, and has fewer of them below level 7.
  */
-import { findRun } from '../../../core/cell/state/accessors.ts';
+import { findRun, isLatest } from '../../../core/cell/state/accessors.ts';
+import { isSkippedOffline } from '../../../core/cell/state/lists/node-lists.ts';
 import { duplicatesOf, hasId, runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
 import { factsOf } from '../../../core/cell/state/requests/facts.ts';
-import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 
@@ -20,7 +21,7 @@ export interface Member {
   readonly shortId: string;
   /** When the run was submitted, in wall-clock ms. It is 0 for a removed first run. */
   submittedAt: number;
-  /** Whether its user asked for the whole run, or named modules. Only level 7 records this. */
+  /** Whether its user asked for the whole run, or named modules. Below level 7, this is mostly unknown. */
   isExplicit: boolean;
   /** The runs that it reruns or resumes. */
   readonly parents: Set<Member>;
@@ -49,16 +50,31 @@ export function* memberOf(
     if (slice.spent(ROW_STEPS)) yield undefined;
   }
   for (const one of state.runs.values()) {
-    const { rerunOf, spec } = one;
-    const parent =
-      rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
-    if (parent !== undefined) link(members.of(parent), members.of(one), rerunOf !== 0);
+    const isRerun = one.rerunOf !== 0;
+    const parent = isRerun ? state.runs.get(one.rerunOf) : resumedBy(state, one);
+    if (parent !== undefined) link(members.of(parent), members.of(one), isRerun);
+    if (parent !== undefined && isRerun && !members.of(one).isExplicit) {
+      // `--failed` is refused for a run without failures.
+      members.of(one).isExplicit = !hasFailures(parent);
+      slice.spent(parent.modules.length);
+    }
     if (state.runsByKey.get(one.requestKey)?.length !== 1)
       for (const other of duplicatesOf(state, one))
         members.of(one).duplicates.add(members.of(other));
     if (slice.spent(1)) yield undefined;
   }
   return members.of(run);
+}
+
+/** `latest` no longer names the run that it named at submission. */
+function resumedBy(state: CellState, { spec: { resumes } }: RunRecord): RunRecord | undefined {
+  return resumes === undefined || isLatest(resumes.run) ? undefined : findRun(state, resumes.run);
+}
+
+export function hasFailures(run: RunRecord): boolean {
+  return (
+    run.phase !== 'succeeded' || countOf(run, 'failed') > 0 || run.modules.some(isSkippedOffline)
+  );
 }
 
 /** Returns the other members of a chain, newest first. */

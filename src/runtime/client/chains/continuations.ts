@@ -5,22 +5,15 @@
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
-import { distinct, itemName, namesOf } from '../../../core/cell/state/item-names.ts';
-import { newRunInSlices } from '../../../core/cell/state/run-record.ts';
-import {
-  isRunFinal,
-  type CellState,
-  type ModuleRecord,
-  type RunRecord,
-} from '../../../core/cell/state/state.ts';
-import { originOf } from '../../../core/cell/state/lineage.ts';
-import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
-import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
-import { memberOf, newestFirst, othersOf, reachable, type Member } from './chain.ts';
-import { effectsOf, unsettledOf } from './effects.ts';
-import { obstacleOf, type Obstacle } from './obstacles.ts';
-import { hasFailures, refusalOf } from './refusals.ts';
+import { adviceFor } from './advice.ts';
+import { hasFailures, memberOf, newestFirst, othersOf, reachable, type Member } from './chain.ts';
+import { effectsOf, successesBehindFailures, unsettledOf } from './effects.ts';
+import { obstacleOf } from './obstacles.ts';
+import { effectsOfRerun, effectsOfResume } from './open-effects.ts';
+import { refusalOf } from './refusals.ts';
+import { RunIndex } from './run-index.ts';
 
 /**
  * Returns the run whose failed modules `rerun --failed` of `named` runs, or a refusal. The reducer
@@ -34,30 +27,24 @@ export function* baseOfRerun(
   if (!canRerun(named)) return named;
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member)) return named;
-  // The summary of a run that finished below level 6 does not say which modules are effectful.
-  const spec =
-    (named.source && (yield* state.hooks.decodeSubmit(wholeBytes(named.source), slice))) ??
-    named.spec;
-  const effects = yield* effectsOf(spec, new Set(), slice);
-  function* obstacleFrom(base: Member): Generator<undefined, Obstacle | undefined> {
-    const { unfinished, downstream } = yield* unsettledOf(base.run!, slice);
-    const open = effects
-      .filter((position) => unfinished.has(position) || downstream.has(position))
-      .map((position) => ({ module: spec.modules[position]!, isAdded: () => false }));
-    return yield* obstacleOf(state, base, open, slice);
+  const index = new RunIndex(state, slice);
+  const spec = yield* index.specOf(named);
+  function* canContinue(from: Member): Generator<undefined, boolean> {
+    const run = from.run!;
+    if (!canRerun(run) || !(yield* hasResultsOf(run, named, slice))) return false;
+    if ((yield* successesBehindFailures(run, spec, slice)).length > 0) return false;
+    const open = yield* effectsOfRerun(run, spec, slice);
+    return (yield* obstacleOf(state, from, open, index)) === undefined;
   }
   const [newest = member] = [...reachable(member, ({ samePipeline }) => samePipeline)]
     .filter(({ run }) => run !== undefined && isRunFinal(run.phase))
     .sort(newestFirst);
-  if (
-    newest !== member &&
-    canRerun(newest.run!) &&
-    (yield* hasResultsOf(newest.run!, named, slice)) &&
-    (yield* obstacleFrom(newest)) === undefined
-  )
-    return newest.run!;
-  const obstacle = yield* obstacleFrom(member);
-  return obstacle === undefined ? named : refusalOf(obstacle, member, 'rerun');
+  if (newest !== member && (yield* canContinue(newest))) return newest.run!;
+  const effects = yield* effectsOfRerun(named, spec, slice);
+  const obstacle = yield* obstacleOf(state, member, effects, index);
+  if (obstacle === undefined) return named;
+  const request = { how: 'rerun', base: member, spec, effects } as const;
+  return refusalOf(obstacle, request, yield* adviceFor(state, request, obstacle, index, slice));
 }
 
 /** Returns the refusal for a submitted run that resumes another, if it could repeat an effect. */
@@ -73,23 +60,13 @@ export function* resumeRefusal(
   const checked = yield* checkInSlices(spec, slice);
   // The reducer refuses an invalid spec.
   if ('code' in checked) return undefined;
-  const { number } = named;
-  const init = { home: originOf(state, number), number, spec, requestKey: '', at: 0, revision: 0 };
-  const run = yield* newRunInSlices(init, checked, slice);
-  const repeated = new Set(spec.resumes!.repeated);
-  const lists = new Map<number, ReadonlySet<string>>();
-  const effects = (yield* effectsOf(spec, yield* effectfulNames(member, slice), slice))
-    .filter((position) => !repeated.has(position))
-    .map((position) => ({
-      module: spec.modules[position]!,
-      isAdded: (success: ModuleRecord) =>
-        success.item === -1 ||
-        getOrCreate(lists, position, () => listedNames(state, run, position)).has(
-          itemName(success),
-        ),
-    }));
-  const obstacle = yield* obstacleOf(state, member, effects, slice);
-  return obstacle && refusalOf(obstacle, member, 'resume');
+  const index = new RunIndex(state, slice);
+  const positions = yield* effectsOf(spec, yield* effectfulNames(member, slice), slice);
+  const effects = yield* effectsOfResume(named, spec, positions, index, slice);
+  const obstacle = yield* obstacleOf(state, member, effects, index);
+  if (obstacle === undefined) return undefined;
+  const request = { how: 'resume', base: member, spec, effects } as const;
+  return refusalOf(obstacle, request, yield* adviceFor(state, request, obstacle, index, slice));
 }
 
 /** Whether `rerun --failed` of `named` may have created `run`, by continuing from a newer run. */
@@ -139,12 +116,4 @@ function* effectfulNames(member: Member, slice: Slice): Generator<undefined, Set
       if (slice.spent(1)) yield undefined;
     }
   return names;
-}
-
-/** Returns the names of a module's items, if its list is known at submission. */
-function listedNames({ level }: CellState, run: RunRecord, position: number): ReadonlySet<string> {
-  const type = run.spec.modules[position]!.foreach?.source.type;
-  return new Set(
-    type === 'list' || type === 'param' ? distinct(namesOf(run, position, level)) : [],
-  );
 }

@@ -1,22 +1,13 @@
 /**
- * Finds the modules that a rerun or a resume must not repeat unasked, and what a run has done about
- * them. These *effects* are the effectful modules and the modules behind an approval.
+ * Finds the modules that a rerun or a resume must not repeat unasked. These *effects* are the
+ * effectful modules and the modules behind an approval.
  */
-import { entryOf } from '../../../core/cell/rules/resume.ts';
 import { orderInSlices } from '../../../core/cell/spec/needs.ts';
-import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
-import { specOf } from '../../../core/cell/state/accessors.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
-import { itemName } from '../../../core/cell/state/item-names.ts';
-import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
-import { hasNoteCode } from '../../../core/cell/state/note-codes.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
-import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
-
-/** Looking up one module or item by its name costs this many `Slice` steps. */
-export const LOOKUP_STEPS = 5;
 
 /**
  * Returns the positions of the effects in a spec, except for those that never run, and those that
@@ -69,82 +60,36 @@ export function* unsettledOf(run: RunRecord, slice: Slice): Generator<undefined,
 }
 
 /**
- * What a run has done about a module or an item that succeeded in another run:
- * - `succeeded`: it has a result for it.
- * - `own`: it has started it, or was going to run it itself.
- * - `unreached`: it was going to reuse the result, but ended first or could not.
- * - `absent`: it does not have the module or the item, for example because of `--only`.
+ * Returns the successes that `--failed` of a finished run would execute again, because they follow a
+ * failure. There is one for each module. Clean-ups are left out, and so are the modules behind named
+ * approvers, who are asked again.
  */
-export type Status = 'succeeded' | 'own' | 'unreached' | 'absent';
-
-/** Looks up modules and items by name, because the runs of a chain may have different pipelines. */
-export class RunIndex {
-  readonly #positions = new Map<RunRecord, Map<string, number>>();
-  readonly #items = new Map<ModuleRecord, Map<string, ModuleRecord>>();
-  readonly #slice: Slice;
-
-  constructor(slice: Slice) {
-    this.#slice = slice;
+export function* successesBehindFailures(
+  run: RunRecord,
+  spec: RunSpec,
+  slice: Slice,
+): Generator<undefined, ModuleRecord[]> {
+  const { downstream } = yield* unsettledOf(run, slice);
+  const askedAgain = new Set<number>();
+  for (const position of yield* orderInSlices(spec.modules, slice)) {
+    const { needs, wait } = spec.modules[position]!;
+    if (wait?.approvers !== undefined || needs.some((need) => askedAgain.has(need)))
+      askedAgain.add(position);
+    if (slice.spent(1 + needs.length)) yield undefined;
   }
-
-  /** Returns the record of a module in a run. For a `foreach` module, that is its template. */
-  *moduleIn(run: RunRecord, module: ModuleSpec): Generator<undefined, ModuleRecord | undefined> {
-    const positions = getOrCreate(this.#positions, run, () => new Map<string, number>());
-    if (positions.size === 0)
-      for (const [position, { name }] of run.spec.modules.entries()) {
-        positions.set(name, position);
-        if (this.#slice.spent(LOOKUP_STEPS)) yield undefined;
-      }
-    const [position] = namesOfModule(module).flatMap((name) => positions.get(name) ?? []);
-    return position === undefined ? undefined : run.modules[position];
+  const hasFailed = (need: number): boolean =>
+    run.modules[need]!.phase === 'failed' && !run.expansions.has(need);
+  const successes: ModuleRecord[] = [];
+  for (const position of yield* effectsOf(spec, new Set(), slice)) {
+    const { needs, effectful, condition } = spec.modules[position]!;
+    const cleansUp = ((condition?.under ?? 0) & (FAILURE | CANCELLED)) !== 0;
+    if (!downstream.has(position) || askedAgain.has(position) || cleansUp) continue;
+    // The rerun keeps an effectful result if its inputs turn out the same.
+    if (effectful && !needs.some(hasFailed)) continue;
+    const producers = producersOf(run, position);
+    const success = producers.find(({ phase }) => phase === 'succeeded');
+    if (success !== undefined) successes.push(success);
+    if (slice.spent(producers.length)) yield undefined;
   }
-
-  /** Returns the modules or items that have succeeded for a module in a run. */
-  *successesIn(run: RunRecord, module: ModuleSpec): Generator<undefined, ModuleRecord[]> {
-    const template = yield* this.moduleIn(run, module);
-    const producers = template === undefined ? [] : producersOf(run, template.index);
-    if (this.#slice.spent(LOOKUP_STEPS + producers.length)) yield undefined;
-    return producers.filter(({ phase }) => phase === 'succeeded');
-  }
-
-  /** @param success The success of `module`, or of one of its items, in another run. */
-  *statusIn(
-    run: RunRecord,
-    module: ModuleSpec,
-    success: ModuleRecord,
-  ): Generator<undefined, Status> {
-    if (this.#slice.spent(4 * LOOKUP_STEPS)) yield undefined;
-    const template = yield* this.moduleIn(run, module);
-    if (template === undefined || specOf(template).condition?.under === 0) return 'absent';
-    const hasItems = success.item !== -1 && run.expansions.has(template.index);
-    const record = hasItems ? (yield* this.#itemsOf(template)).get(itemId(success)) : template;
-    if (record === undefined) return 'absent';
-    if (record.phase === 'succeeded') return 'succeeded';
-    return awaitedReuse(record) ? 'unreached' : 'own';
-  }
-
-  *#itemsOf(template: ModuleRecord): Generator<undefined, Map<string, ModuleRecord>> {
-    const items = getOrCreate(this.#items, template, () => new Map<string, ModuleRecord>());
-    if (items.size === 0)
-      for (const item of producersOf(template.run, template.index)) {
-        items.set(itemId(item), item);
-        if (this.#slice.spent(LOOKUP_STEPS)) yield undefined;
-      }
-    return items;
-  }
-}
-
-/** Identifies an item within its list by its name, which follows from its value, file or node. */
-export function itemId(item: ModuleRecord): string {
-  return itemName(item) || `[${item.item}]`;
-}
-
-/** Whether a module was to reuse an earlier result, and ended without either reusing or replacing it. */
-function awaitedReuse(module: ModuleRecord): boolean {
-  const { phase, item, fence, acceptedFence, past } = module;
-  const entry = entryOf(module);
-  if (entry === undefined || entry.items?.[item] === 0) return false;
-  if (phase === 'skipped') return !hasNoteCode(module, 'conditionFalse');
-  if (phase === 'failed') return hasNoteCode(module, 'effectNotRepeated');
-  return fence + acceptedFence + past.length === 0;
+  return successes;
 }

@@ -6,15 +6,17 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
-import type { Slice } from '../../../core/lib/slice.ts';
 import { newestFirst, othersOf, reachable, type Member } from './chain.ts';
-import { RunIndex } from './effects.ts';
+import type { RunIndex } from './run-index.ts';
 
 /** An effect that the new run may execute. */
 export interface Effect {
   readonly module: ModuleSpec;
-  /** Whether the new run has this success's module or item, although the run that it continues lacks it. */
-  isAdded(success: ModuleRecord): boolean;
+  /**
+   * The items that the new run may have although the run that it continues lacks them. They are
+   * identified as by `RunIndex.keyOf`.
+   */
+  readonly added: ReadonlySet<string> | 'any';
 }
 
 /** The reason why a run cannot be continued. */
@@ -35,13 +37,12 @@ export function* obstacleOf(
   state: CellState,
   base: Member,
   effects: readonly Effect[],
-  slice: Slice,
+  index: RunIndex,
 ): Generator<undefined, Obstacle | undefined> {
   if (effects.length === 0) return undefined;
   const others = othersOf(base);
   const live = others.find(({ run }) => run !== undefined && !isRunFinal(run.phase));
   if (live !== undefined) return { type: 'live', member: live };
-  const index = new RunIndex(slice);
   const lineage = reachable(base, ({ parents }) => parents);
   const descendants = reachable(base, ({ children }) => children);
   for (const member of others) {
@@ -118,7 +119,11 @@ function* isDropped(
     if (status === 'succeeded' || status === 'own') return false;
     isAbsent ??= status === 'absent';
   }
-  return isAbsent !== true || effect.isAdded(success);
+  const { added } = effect;
+  if (isAbsent !== true || success.item === -1 || added === 'any') return true;
+  if (added.size === 0) return false;
+  const key = yield* index.keyOf(success);
+  return key === undefined || added.has(key);
 }
 
 function parentOf({ parents }: Member): Member | undefined {

@@ -2,17 +2,19 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { waitModule } from '../../../../sim/workload/waits.ts';
-import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { exactPaths, fileNames } from '../../../../src/core/cell/spec/file-names.ts';
+import type { ModuleSpec, Outcome, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
 import { FAILURE } from '../../../../src/core/cell/state/conditions.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import type { Resumes } from '../../../../src/records/run.ts';
 import { encodeSpec } from '../../../../src/protocol/spec-codec.ts';
 import { decide } from '../../../../src/runtime/client/chains/chain-gate.ts';
+import { keysOfList } from '../../../../src/runtime/client/chains/run-index.ts';
 import { resumingSpec } from '../../../../src/runtime/client/chains/resuming-spec.ts';
 import { replyAt } from '../../../../src/runtime/client/key-used.ts';
 import { failed, module, spec, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
-import { list, over } from '../../../core/cell/support/foreach-cells.ts';
+import { list, over, valueOf } from '../../../core/cell/support/foreach-cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
 
 type Request = Parameters<typeof decide>[1];
@@ -28,6 +30,8 @@ const send = (...names: string[]): ModuleSpec => {
 /** A cell whose requests are checked as a leader checks them. A refusal is thrown. */
 class Chain {
   readonly cell: TestCell;
+  /** The output values of every success. */
+  values: Outcome['values'] = { v: 1 };
 
   constructor(level: number | TestCell = 7) {
     this.cell = typeof level === 'number' ? new TestCell() : level;
@@ -80,7 +84,12 @@ class Chain {
       const [name, fence] = [moduleName(next), cell.claim(run, next.index, session)];
       if (fence === 0) continue;
       executed.push(name);
-      cell.result(run, next.index, fence, failing.includes(name) ? failed() : succeeded({ v: 1 }));
+      cell.result(
+        run,
+        next.index,
+        fence,
+        failing.includes(name) ? failed() : succeeded(this.values),
+      );
     }
   }
 
@@ -302,6 +311,126 @@ test('a cancelled rerun does not hide a success behind a failure', () => {
   assert.equal(chain.cell.state.runs.get(chain.failed(first))!.rerunOf, first);
 });
 
+const invoices = (prefix: string): string[] =>
+  Array.from({ length: 300 }, (_, at) => `${prefix}${String(at).padEnd(60, '-')}`);
+
+test('items are recognised although a finished run has shortened their names', () => {
+  for (const names of [invoices(''), invoices('https://billing.example.com/invoices/')]) {
+    const chain = new Chain();
+    const first = chain.ended(chain.submit([send(...names)]), ...items(7, 8));
+    const only = chain.ended(chain.resume(first, [send(names[7]!)], []));
+    const entry = { module: 0, earlier: 0, forced: false };
+    const kept = [{ ...entry, items: names.map((_, at) => Number(at === 7)) }];
+    assert.throws(() => chain.resume(only, [send(...names)], kept), /does not have that result/);
+    assert.throws(() => chain.failed(first), /--module 'send\[7\]'/);
+    const rest = chain.resume(only, [send(names[7]!, names[8]!)], [{ ...entry, items: [1, 0] }]);
+    assert.deepEqual(chain.finish(rest), items(1));
+  }
+});
+
+test('a file has the same key in a long list and on its own', () => {
+  const paths = Array.from({ length: 1000 }, (_, at) => `in/${'x'.repeat(at % 80)}  ${at >> 1}`);
+  const keys = (names: string): readonly (string | undefined)[] => {
+    const reader = module('send', [], over({ type: 'param', param: 'files', names }));
+    return runToCompletion((slice) => keysOfList(reader, slice))!;
+  };
+  const long = keys(fileNames(paths));
+  assert.notEqual(long[0], long[2]);
+  for (const namesOf of [fileNames, exactPaths])
+    assert.deepEqual(
+      paths.map((path) => keys(namesOf([path]))[0]),
+      long,
+    );
+});
+
+const computed = [
+  module('list'),
+  { ...effect('send', [0]), foreach: { ...over(valueOf(0)).foreach!, failFast: false } },
+];
+
+test('an item that has left a computed list is not repeated when the list is computed again', () => {
+  const chain = new Chain();
+  chain.values = { list: ['x', 'y'] };
+  const first = chain.ended(chain.submit(computed), ...items(1));
+  chain.values = { list: ['y'] };
+  const second = chain.ended(chain.resume(first, computed, [1], { repeated: [0] }), ...items(0));
+  assert.throws(() => chain.resume(second, computed, [1], { repeated: [0] }), /send \(x\) has/);
+  assert.deepEqual(chain.finish(chain.resume(second, computed, [0])), items(0));
+});
+
+test('a computed list may grow until its names are shortened', () => {
+  const chain = new Chain();
+  const names = invoices('https://billing.example.com/invoices/');
+  let run = 0;
+  for (const count of [2, 299, 300]) {
+    chain.values = { list: names.slice(0, count) };
+    run = run === 0 ? chain.submit(computed) : chain.resume(run, computed, [1], { repeated: [0] });
+    if (count === 300) assert.deepEqual(chain.finish(run), ['list', ...items(299)]);
+    else chain.finish(run);
+  }
+});
+
+test('--failed does not repeat a success that follows a failure in the newest run', () => {
+  for (const effectful of [false, true]) {
+    const chain = new Chain();
+    const lint = module('lint', [], { continueOnError: true });
+    const modules = [waitModule('gate', []), lint, module('deploy', [0, 1], { effectful })];
+    const first = chain.submit(modules);
+    const by = 'root@a';
+    chain.cell.apply({ type: 'answer', run: first, verb: 'approve', name: 'gate', values: {}, by });
+    const second = chain.ended(chain.failed(chain.ended(first, 'lint', 'deploy')), 'lint');
+    assert.throws(() => chain.failed(first), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
+    const reused = chain.resume(second, modules, [0, { module: 2, earlier: 2, forced: true }]);
+    assert.deepEqual(chain.finish(reused), ['lint']);
+  }
+});
+
+test('when no run has all results, the refusals name commands that work', () => {
+  const chain = new Chain();
+  const modules = [effect('a'), effect('b'), module('c', [0, 1])];
+  const first = chain.ended(chain.submit(modules), 'b');
+  const only = chain.ended(chain.resume(first, [modules[1]!], []));
+  const b = { module: 1, earlier: 0, forced: false };
+  const ends = (run: number, option: string): RegExp =>
+    RegExp(`RUN_OUTDATED[^\`]*\`[^\`]* ${chain.id(run)} ${option}\`$`);
+  assert.throws(() => chain.resume(first, modules, [0]), ends(first, '--rerun b'));
+  assert.throws(() => chain.resume(only, modules, [b]), ends(only, '--rerun a'));
+  assert.throws(() => chain.failed(first), ends(first, "--module 'b'"));
+  assert.deepEqual(chain.finish(chain.resume(first, modules, [0], { repeated: [1] })), ['b', 'c']);
+});
+
+test('--failed points to a resume of a partial run that has all results', () => {
+  const chain = new Chain();
+  const modules = [effect('a'), module('b', [0])];
+  const first = chain.ended(chain.submit(modules), 'a');
+  const only = chain.ended(chain.resume(first, [modules[0]!], []));
+  assert.throws(() => chain.failed(first), RegExp(`RUN_OUTDATED.*--resume ${chain.id(only)}\``));
+  assert.deepEqual(chain.finish(chain.resume(only, modules, [0])), ['b']);
+});
+
+test('a resume is not refused for effects that it reuses, and is told all the others', () => {
+  const chain = new Chain();
+  const modules = [effect('deploy'), module('test', [0])];
+  const first = chain.ended(chain.submit(modules), 'test');
+  chain.cell.apply({ type: 'remove', run: chain.ended(chain.failed(first), 'test') });
+  assert.deepEqual(chain.finish(chain.resume(first, modules, [0])), ['test']);
+
+  const other = chain.ended(chain.submit(effects), 'b', 'c');
+  chain.cell.apply({ type: 'remove', run: chain.ended(chain.failed(other), 'b') });
+  const advice = RegExp(`--resume ${chain.id(other)} --rerun b --rerun c\``);
+  for (const repeated of [[], [1]])
+    assert.throws(() => chain.resume(other, effects, [0], { repeated }), advice);
+  const repeats = chain.resume(other, effects, [0], { repeated: [1, 2] });
+  assert.deepEqual(chain.finish(repeats), ['b', 'c']);
+});
+
+test('a rerun of a run without failures counts as explicit at level 6', () => {
+  const chain = new Chain(6);
+  const first = chain.ended(chain.submit(effects));
+  chain.finish(chain.explicit(first));
+  assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'b'))), ['b']);
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
@@ -349,7 +478,9 @@ test('a submitted spec is decoded only if it resumes a run', () => {
   const run = chain.cell.state.runs.get(chain.submit(effects))!.runId;
   const found = (given: RunSpec): RunSpec | undefined =>
     runToCompletion((slice) => resumingSpec(encodeSpec(given), slice));
-  assert.equal(found({ ...spec(effects), resumes: { run, modules: [] } })?.resumes?.run, run);
+  for (const id of [run, run.split('-')[0]!, run.slice(0, 1), 'latest'])
+    assert.equal(found({ ...spec(effects), resumes: { run: id, modules: [] } })?.resumes?.run, id);
+  assert.equal(found({ ...spec(effects), keepFailed: true }), undefined);
   assert.equal(found({ ...spec(effects), env: { RUN: run } }), undefined);
   assert.equal(found(spec(effects)), undefined);
 });

@@ -1,0 +1,191 @@
+/** Finds the same module or item in the runs of a chain, which may have different pipelines. */
+import { entryOf } from '../../../core/cell/rules/resume.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { namesIn, shortened } from '../../../core/cell/spec/file-names.ts';
+import { LONG_LIST_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import { producersOf } from '../../../core/cell/state/foreach.ts';
+import { itemName } from '../../../core/cell/state/item-names.ts';
+import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
+import { hasNoteCode } from '../../../core/cell/state/note-codes.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
+import { mapInSlices, type Slice } from '../../../core/lib/slice.ts';
+
+/** Looking up one module or item costs this many `Slice` steps. */
+const LOOKUP_STEPS = 5;
+
+/** Matches the names that depend on an item's position, and so may be another item's in another run. */
+const POSITIONAL_NAME = /^\[\d+\]$| #\d+$/;
+
+/**
+ * What a run has done about a module or an item of another run:
+ * - `succeeded`: it has a result for it.
+ * - `own`: it has started it, or was going to run it itself.
+ * - `unreached`: it was going to reuse the result, but ended first or could not.
+ * - `absent`: it is not known to have the module or the item, for example because of `--only`.
+ */
+export type Status = 'succeeded' | 'own' | 'unreached' | 'absent';
+
+/** The items of one module in one run. */
+interface Items {
+  /** See `keysOfList`. */
+  readonly keys: readonly (string | undefined)[];
+  /** It is undefined unless the pipeline lists the values. */
+  readonly byValue: ReadonlyMap<string, ModuleRecord> | undefined;
+  readonly byName: ReadonlyMap<string, ModuleRecord>;
+  /** The number of successes, by the run that executed them. */
+  readonly successes: ReadonlyMap<number, number>;
+  readonly hasUnreached: boolean;
+}
+
+export class RunIndex {
+  readonly #specs = new Map<RunRecord, RunSpec>();
+  readonly #positions = new Map<RunRecord, Map<string, number>>();
+  readonly #items = new Map<ModuleRecord, Items>();
+  readonly #state: CellState;
+  readonly #slice: Slice;
+
+  constructor(state: CellState, slice: Slice) {
+    this.#state = state;
+    this.#slice = slice;
+  }
+
+  /** Returns the whole spec of a run, or its summary if no more is stored. */
+  *specOf(run: RunRecord): Generator<undefined, RunSpec> {
+    const spec =
+      this.#specs.get(run) ??
+      (run.source &&
+        (yield* this.#state.hooks.decodeSubmit(wholeBytes(run.source), this.#slice))) ??
+      run.spec;
+    this.#specs.set(run, spec);
+    return spec;
+  }
+
+  /** Returns the record of a module in a run. For a `foreach` module, that is its template. */
+  *moduleIn(run: RunRecord, module: ModuleSpec): Generator<undefined, ModuleRecord | undefined> {
+    const positions = getOrCreate(this.#positions, run, () => new Map<string, number>());
+    if (positions.size === 0)
+      for (const [position, { name }] of run.spec.modules.entries()) {
+        positions.set(name, position);
+        if (this.#slice.spent(LOOKUP_STEPS)) yield undefined;
+      }
+    const [position] = namesOfModule(module).flatMap((name) => positions.get(name) ?? []);
+    return position === undefined ? undefined : run.modules[position];
+  }
+
+  /** Returns the modules or items that have succeeded for a module in a run. */
+  *successesIn(run: RunRecord, module: ModuleSpec): Generator<undefined, ModuleRecord[]> {
+    const template = yield* this.moduleIn(run, module);
+    const producers = template === undefined ? [] : producersOf(run, template.index);
+    if (this.#slice.spent(LOOKUP_STEPS + producers.length)) yield undefined;
+    return producers.filter(({ phase }) => phase === 'succeeded');
+  }
+
+  /** @param other The record of `module`, or of one of its items, in another run. */
+  *statusIn(run: RunRecord, module: ModuleSpec, other: ModuleRecord): Generator<undefined, Status> {
+    if (this.#slice.spent(4 * LOOKUP_STEPS)) yield undefined;
+    const template = yield* this.moduleIn(run, module);
+    if (template === undefined || specOf(template).condition?.under === 0) return 'absent';
+    if (other.item === -1 || !run.expansions.has(template.index)) return statusOf(template);
+    const here = yield* this.#itemsOf(template);
+    const there = yield* this.#itemsOf(other.run.modules[other.template]!);
+    if (here.byValue !== undefined && there.byValue !== undefined)
+      return statusOf(here.byValue.get(there.keys[other.item]!));
+    // Names are shortened in long lists, so they are needed only if some result was not passed on.
+    const origin = executedIn(other);
+    if (other.phase === 'succeeded' && here.successes.get(origin) === there.successes.get(origin))
+      return 'succeeded';
+    const name = nameOf(other);
+    if (here.byName.has(name) && !POSITIONAL_NAME.test(name))
+      return statusOf(here.byName.get(name));
+    return here.hasUnreached ? 'unreached' : 'absent';
+  }
+
+  /** Returns an item's entry in `keysOfList`. */
+  *keyOf({ run, template, item }: ModuleRecord): Generator<undefined, string | undefined> {
+    return (yield* this.#itemsOf(run.modules[template]!)).keys[item];
+  }
+
+  *#itemsOf(template: ModuleRecord): Generator<undefined, Items> {
+    const known = this.#items.get(template);
+    if (known !== undefined) return known;
+    const module = (yield* this.specOf(template.run)).modules[template.index]!;
+    const keys = (yield* keysOfList(module, this.#slice)) ?? [];
+    const items = {
+      keys,
+      byValue: module.foreach?.source.type === 'list' ? new Map<string, ModuleRecord>() : undefined,
+      byName: new Map<string, ModuleRecord>(),
+      successes: new Map<number, number>(),
+      hasUnreached: false,
+    };
+    for (const item of producersOf(template.run, template.index)) {
+      items.byValue?.set(keys[item.item]!, item);
+      items.byName.set(nameOf(item), item);
+      const [status, origin] = [statusOf(item), executedIn(item)];
+      if (status === 'succeeded')
+        items.successes.set(origin, (items.successes.get(origin) ?? 0) + 1);
+      if (status === 'unreached') items.hasUnreached = true;
+      if (this.#slice.spent(4 * LOOKUP_STEPS)) yield undefined;
+    }
+    this.#items.set(template, items);
+    return items;
+  }
+}
+
+/**
+ * Returns a key for each item, if the list is known at submission. It does not depend on the other
+ * items, as display names do. Files with similar names may share a key, and a file without a known name
+ * has none.
+ */
+export function* keysOfList(
+  { foreach }: ModuleSpec,
+  slice: Slice,
+): Generator<undefined, readonly (string | undefined)[] | undefined> {
+  const source = foreach?.source;
+  if (source?.type === 'param' && source.names !== undefined)
+    return yield* mapInSlices(namesIn(source.names), fileKey, 4 * LOOKUP_STEPS, slice);
+  if (source?.type !== 'list') return undefined;
+  const counts = new Map<string, number>();
+  const keys: string[] = [];
+  for (const value of source.values) {
+    const text = jsonText(value);
+    const count = (counts.get(text) ?? 0) + 1;
+    counts.set(text, count);
+    keys.push(`${count} ${text}`);
+    if (slice.spent(LOOKUP_STEPS + text.length)) yield undefined;
+  }
+  return keys;
+}
+
+/** Returns the end of a file's name, which is all that a long list keeps. */
+function fileKey(name: string): string | undefined {
+  const short = shortened(name, LONG_LIST_NAME_LENGTH_MAX).slice(1 - LONG_LIST_NAME_LENGTH_MAX);
+  return name === '' ? undefined : `file ${short.slice(short.lastIndexOf('/') + 1)}`;
+}
+
+function nameOf(item: ModuleRecord): string {
+  return itemName(item) || `[${item.item}]`;
+}
+
+function executedIn({ reusedFrom, run }: ModuleRecord): number {
+  return reusedFrom || run.number;
+}
+
+function statusOf(module: ModuleRecord | undefined): Status {
+  if (module === undefined) return 'absent';
+  if (module.phase === 'succeeded') return 'succeeded';
+  return awaitedReuse(module) ? 'unreached' : 'own';
+}
+
+/** Whether a module was to reuse an earlier result, and ended without either reusing or replacing it. */
+function awaitedReuse(module: ModuleRecord): boolean {
+  const { phase, item, fence, acceptedFence, past } = module;
+  const entry = entryOf(module);
+  if (entry === undefined || entry.items?.[item] === 0) return false;
+  if (phase === 'skipped') return !hasNoteCode(module, 'conditionFalse');
+  if (phase === 'failed') return hasNoteCode(module, 'effectNotRepeated');
+  return fence + acceptedFence + past.length === 0;
+}
