@@ -4,7 +4,7 @@
  * once into a closure.
  */
 import type { ErrorCode } from '../../../errors.ts';
-import { jsonProblem, jsonText } from '../../lib/json-text.ts';
+import { jsonProblem } from '../../lib/json-text.ts';
 import type {
   AnyShape,
   FieldsShape,
@@ -128,7 +128,8 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
         const problem = jsonProblem(value);
         if (problem !== undefined)
           throw new Problem('PIPELINE_INVALID', `${path}${of}: ${problem}`);
-        texts.text(jsonText(value), SPEC_TEXT_LENGTH_MAX, path, of);
+        // Only the length counts, and the order of keys does not change that.
+        texts.text(JSON.stringify(value), SPEC_TEXT_LENGTH_MAX, path, of);
       };
     case 'textMap':
       return textMapCheck(shape, path);
