@@ -17,7 +17,7 @@ import {
   BLOB_CHUNK_BYTES,
   SUBMIT_PART_BYTES,
 } from './limits.ts';
-import { encodeWire } from './message-bytes.ts';
+import { encodeWire, inKeyOrder } from './message-bytes.ts';
 import { decodeWire, invalid, type Reader } from './reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
 import {
@@ -65,7 +65,9 @@ const codec = codecOf(shape);
 const types = Object.keys(shape.variants) as Command['type'][];
 
 export function encodeCommand(command: Command): Uint8Array {
-  return encodeWire(codec.fields(command));
+  const keepsOrder =
+    command.type === 'results' && command.items.some(({ outcome }) => outcome.keepsOrder);
+  return encodeWire(codec.fields(command), keepsOrder ? inKeyOrder : undefined);
 }
 
 /** @throws SkeinError FRAME_INVALID */

@@ -5,6 +5,9 @@ import { SLAB_BYTES } from './limits.ts';
 /** A reusable encoding buffer, large enough for nearly all messages and commands. */
 const scratch = new Uint8Array(512 * 1024);
 
+/** Writes the keys of each map in their own order. By default, shorter keys come first. */
+export const inKeyOrder: EncodeOptions = { mapSorter: () => 0 };
+
 let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
@@ -20,8 +23,8 @@ function encodeToScratch(value: unknown, options?: EncodeOptions): Uint8Array {
 }
 
 /** Encodes arrays, strings, numbers, booleans, null and bytes into a buffer of their own. */
-export function encodeWire(value: unknown): Uint8Array {
-  return new Uint8Array(encodeToScratch(value));
+export function encodeWire(value: unknown, options?: EncodeOptions): Uint8Array {
+  return new Uint8Array(encodeToScratch(value, options));
 }
 
 /**

@@ -244,6 +244,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     memoryExact,
     cpuMs,
     outcome.inputsDiffered,
+    outcome.keepsOrder,
   ];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
@@ -262,6 +263,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 13) fields.push(memoryExact === true);
   if (last >= 14) fields.push(cpuMs ?? null);
   if (last >= 15) fields.push(outcome.inputsDiffered === true);
+  if (last >= 16) fields.push(outcome.keepsOrder === true);
   return fields;
 }
 
@@ -297,6 +299,7 @@ export function readOutcome(reader: Reader): Outcome {
   const memoryExact = reader.remaining > 0 && reader.boolean();
   const cpuMs = reader.remaining === 0 ? null : reader.intOrNull();
   const inputsDiffered = reader.remaining > 0 && reader.boolean();
+  const keepsOrder = reader.remaining > 0 && reader.boolean();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -317,6 +320,7 @@ export function readOutcome(reader: Reader): Outcome {
     ...(memoryExact && { memoryExact }),
     ...(cpuMs === null ? {} : { cpuMs }),
     ...(inputsDiffered && { inputsDiffered }),
+    ...(keepsOrder && { keepsOrder }),
   };
 }
 

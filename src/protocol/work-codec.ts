@@ -12,7 +12,7 @@ import {
   withoutValueTypes,
   withPlainValues,
 } from './downgrade.ts';
-import { encodeMessage } from './message-bytes.ts';
+import { encodeMessage, inKeyOrder } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';
 import { messageCodecOf } from './record-codec.ts';
@@ -38,7 +38,9 @@ export function encodeWork(given: WorkMessage, level: number): Uint8Array {
   const latest = level >= 3 ? plain : beforeLevel3(plain);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
   const said = level >= 1 ? recent : messageAtLevel0(recent);
-  return encodeMessage(codec.fields(known[level]?.(said) ?? said));
+  const hasValues = said.type === 'results' || said.type === 'assign';
+  const options = hasValues && supports(level, 'keyOrder') ? inKeyOrder : undefined;
+  return encodeMessage(codec.fields(known[level]?.(said) ?? said), options);
 }
 
 /** @throws SkeinError FRAME_INVALID */

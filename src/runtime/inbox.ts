@@ -68,6 +68,10 @@ export class Inbox {
     this.#parts = parts;
     this.#work = new CheckedWork(context, {
       handle: (from, message) => this.work(from, message),
+      renew: (from, keepalive) => {
+        const { leader, cell } = parts.host;
+        if (keepalive.cell === cell) leader?.renewLease(from, keepalive);
+      },
       malformed: (from, error) => this.#dropped(from, 'work', error),
     });
   }

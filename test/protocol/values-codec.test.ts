@@ -24,6 +24,7 @@ import { CheckedWork } from '../../src/runtime/rpc/checked-work.ts';
 import { cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { largeValue, smallValue } from '../core/lib/value-arbitraries.ts';
 import { FakeContext } from '../runtime/fake-context.ts';
+import { workMessages } from './samples.ts';
 import { withItemText } from '../../src/runtime/leader/item-values.ts';
 import { Slice } from '../../src/core/lib/slice.ts';
 import {
@@ -105,6 +106,7 @@ test("a node's messages wait while its large values are checked, and those of ot
   const seen: string[] = [];
   const work = new CheckedWork(fake.context, {
     handle: (from, { type }) => seen.push(`${from} ${type}`),
+    renew: () => assert.fail('no keepalive was sent'),
     malformed: (from) => seen.push(`${from} malformed`),
   });
   const receive = (from: string, message: WorkMessage): void =>
@@ -126,13 +128,56 @@ test("a node's messages wait while its large values are checked, and those of ot
   ]);
 });
 
+test('leases are renewed while large values are checked, but stop lists and keepalives wait', () => {
+  const fake = new FakeContext();
+  const seen: string[] = [];
+  const work = new CheckedWork(fake.context, {
+    handle: (_from, message) =>
+      seen.push(
+        message.type === 'keepaliveReply' ? `reply [${message.stop.join()}]` : message.type,
+      ),
+    renew: () => seen.push('renew'),
+    malformed: () => assert.fail('every message is valid'),
+  });
+  const sample = <T extends WorkMessage['type']>(type: T) =>
+    workMessages.find((one): one is Extract<WorkMessage, { type: T }> => one.type === type)!;
+  const messages: WorkMessage[] = [
+    assign(heldValues({ list: Array.from({ length: 100_000 }, (_, at) => at) })),
+    { ...sample('keepaliveReply'), stop: [1] },
+    { ...sample('keepaliveReply'), stop: [] },
+    ...(['sessionReply', 'pollVoter', 'voterReport', 'keepalive'] as const).map(sample),
+  ];
+  for (const message of messages) work.receive(nodeId('peer'), encodeWork(message, LEVEL));
+  assert.deepEqual(seen.splice(0), [
+    'reply []',
+    'reply []',
+    'sessionReply',
+    'pollVoter',
+    'voterReport',
+    'renew',
+  ]);
+  fake.pass(100);
+  assert.deepEqual(seen, ['assign', 'reply [1]', 'keepalive']);
+});
+
+test('a node of this level gets the keys of small values in their own order', () => {
+  const text = '{"map":{"name":"x","id":[{"b":1,"a":2}]}}';
+  for (const message of [results, assign]) {
+    const sent = message(JSON.parse(text) as OutputValues);
+    assert.ok(JSON.stringify(decodeWork(encodeWork(sent, LEVEL))).includes(text));
+    assert.ok(
+      JSON.stringify(decodeWork(encodeWork(sent, 6))).includes('{"id":[{"a":2,"b":1}],"name"'),
+    );
+  }
+});
+
 test("a large item is sent as text, and arrives as the item's value", () => {
   const value = Array.from({ length: 1000 }, (_, id) => ({ name: 'row', id }));
   const plain = assign({}) as Extract<WorkMessage, { type: 'assign' }>;
   const item = { template: 0, number: 0, source: { type: 'value', value } } as const;
   const claims = [{ ...plain.items[0]!, item }];
   const held = { ...plain, items: claims.map(withItemText) };
-  assert.ok(Buffer.from(encodeWork(held, LEVEL)).includes('{"id":999,"name":"row"}'));
+  assert.ok(Buffer.from(encodeWork(held, LEVEL)).includes('{"name":"row","id":999}'));
   assert.deepEqual(decodeWork(encodeWork(held, LEVEL)), { ...plain, items: claims });
   assert.deepEqual(encodeWork(held, 6), encodeWork({ ...plain, items: claims }, 6));
   const broken = { ...plain, items: [{ ...claims[0]!, item: { ...item, text: '[' } }] };

@@ -66,5 +66,5 @@ export function withItemText(claim: AssignItem): AssignItem {
   if (typeof value !== 'object' || value === null) return claim;
   const held = opaqueFormOf(value) ?? heldValue(value);
   const isLarge = isOpaque(held) && held.text.length > ITEM_TEXT_LENGTH_MIN;
-  return isLarge ? { ...claim, item: { ...item, text: held.sorted } } : claim;
+  return isLarge ? { ...claim, item: { ...item, text: held.text } } : claim;
 }

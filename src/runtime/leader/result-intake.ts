@@ -1,14 +1,16 @@
 /**
  * Batches module results on the leader. All results that arrive in one event loop turn share a log
  * entry. Each worker learns whether its own results were accepted. Large results are proposed one
- * message per turn, and a copy of one never enters the log.
+ * message per turn, and a copy of one that is pending or has ended its module stays out of the log.
  */
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 import { isOpaque, type OutputValue } from '../../core/lib/values/opaque-json.ts';
+import { mayHoldMap } from '../../core/lib/values/output-values.ts';
 
 /**
  * The limits on the number and size of the results in one entry. A single worker message always
@@ -110,7 +112,8 @@ export class ResultIntake {
   }
 
   #propose(batch: readonly Queued[]): void {
-    const items = batch.length === 1 ? batch[0]!.items : batch.flatMap((queued) => queued.items);
+    const given = batch.length === 1 ? batch[0]!.items : batch.flatMap((queued) => queued.items);
+    const items = supports(this.#replica.state.level, 'keyOrder') ? given.map(withKeyOrder) : given;
     const jitter = this.#context.ports.random.float();
     this.#replica.propose(
       { type: 'results', now: this.#replica.stamp(), jitter, items },
@@ -128,11 +131,18 @@ export class ResultIntake {
   }
 }
 
+/** Marks a result whose values hold maps, so that every replica keeps the order of their keys. */
+export function withKeyOrder(item: ResultItem): ResultItem {
+  return Object.values(item.outcome.values).some(mayHoldMap)
+    ? { ...item, outcome: { ...item.outcome, keepsOrder: true } }
+    : item;
+}
+
 /** Whether the state holds this very result, so that applying it again would change nothing. */
 function isRecorded(state: CellState, { run, module, generation, fence }: ResultItem): boolean {
   const record = moduleAt(state, run, module);
   return (
-    record?.phase === 'succeeded' &&
+    (record?.phase === 'succeeded' || record?.phase === 'failed') &&
     record.generation === generation &&
     record.acceptedFence === fence &&
     !state.ending.has(fence)

@@ -1,6 +1,7 @@
 /**
  * Checks the large output values in work messages, in slices, before the messages are handled. The
- * later messages of the same node wait, so that a `stop` never overtakes its claim.
+ * later messages of the same node wait, so that a `stop` never overtakes its claim. Only the
+ * renewal of a lease goes ahead, because exclusive modules are killed if it is late.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
@@ -18,6 +19,8 @@ const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;
 
 export interface CheckedWorkHooks {
   handle(from: NodeId, message: WorkMessage): void;
+  /** Renews the sender's lease with a keepalive that `handle` will get later. */
+  renew(from: NodeId, keepalive: Extract<WorkMessage, { type: 'keepalive' }>): void;
   malformed(from: NodeId, error: SkeinError): void;
 }
 
@@ -58,6 +61,7 @@ export class CheckedWork {
     const known = this.#queues.get(from);
     if (known === undefined && opaqueValuesIn(message).length === 0)
       return this.#hooks.handle(from, message);
+    if (known !== undefined && !this.#renewAhead(from, message)) return;
     const queue = known ?? { messages: [], bytes: 0 };
     if (queue.bytes + bytes > WAITING_BYTES_MAX) return;
     queue.messages.push({ message, bytes });
@@ -69,6 +73,25 @@ export class CheckedWork {
       (slice) => this.#drain(from, queue, slice),
       () => undefined,
     );
+  }
+
+  /** Handles what renews a lease, and returns whether the message must still wait for its turn. */
+  #renewAhead(from: NodeId, message: WorkMessage): boolean {
+    switch (message.type) {
+      case 'sessionReply':
+      case 'pollVoter':
+      case 'voterReport':
+        this.#hooks.handle(from, message);
+        return false;
+      case 'keepaliveReply':
+        this.#hooks.handle(from, { ...message, stop: [] });
+        return message.stop.length > 0;
+      case 'keepalive':
+        this.#hooks.renew(from, message);
+        return true;
+      default:
+        return true;
+    }
   }
 
   *#drain(from: NodeId, queue: Queue, slice: Slice): Generator<undefined, void> {

@@ -261,6 +261,40 @@ test('large results are proposed in separate turns, and a copy of an unanswered 
   assert.deepEqual(answers, ['1 ', '3 ']);
 });
 
+test('a large failure that has ended its module does not enter the log again', () => {
+  const cell = new TestCell();
+  const run = cell.submit([module('make')]);
+  const fence = cell.claim(run, 0, cell.open('a'));
+  const error = { code: 'MODULE_THREW', message: 'no' };
+  const outcome = { ...large(fence).outcome, ok: false, error };
+  cell.result(run, 0, fence, outcome);
+  const { fake, intake, proposed } = intakes(cell);
+  intake.add([{ ...large(fence), run, module: 0, outcome }], () => undefined);
+  fake.pass(10);
+  assert.deepEqual(
+    proposed.map(({ items }) => items.length),
+    [0],
+  );
+});
+
+test('results whose values hold maps keep their key order, but only from level 7 on', () => {
+  for (const level of [6, 7]) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const { fake, intake, proposed } = intakes(cell);
+    const items = [[{ b: 1, a: 2 }], ['{']].map((list, at) => ({
+      ...item(at + 1),
+      outcome: succeeded({ list }),
+    }));
+    intake.add(items, () => undefined);
+    fake.pass(10);
+    assert.deepEqual(
+      proposed[0]!.items.map(({ outcome }) => outcome.keepsOrder),
+      [level === 7 || undefined, undefined],
+    );
+  }
+});
+
 test('a large result that the state already holds does not enter the log again', () => {
   const cell = new TestCell();
   const run = cell.submit([module('make')]);

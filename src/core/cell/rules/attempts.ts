@@ -23,7 +23,7 @@ import {
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
-import { ownFailure, logOfOutcome, withFailedValues } from './outcome.ts';
+import { ownFailure, logOfOutcome, withFailedValues, type ReportedValues } from './outcome.ts';
 import { memoryForNext, raiseMemory } from '../state/raised-memory.ts';
 import { restPhase } from '../state/waves.ts';
 import { isWorthRetry, retryWaitMs } from './retry.ts';
@@ -210,7 +210,7 @@ export function failAttempt(
   jitter: number,
   last: boolean,
   events: CellEvent[],
-  reported: Outcome['values'] = {},
+  reported: ReportedValues = { values: {} },
 ): void {
   const { retry } = specOf(module);
   const code = outcome.error?.code ?? '';

@@ -45,6 +45,8 @@ const noValues: Outcome['values'] = {};
 /** The bits that it keeps. */
 const STORED_UNREAD = 0b11_1100;
 
+export type ReportedValues = Pick<Outcome, 'values' | 'keepsOrder'>;
+
 export interface KeptOutcome {
   readonly outcome: Outcome;
   readonly valuesBytes: number;
@@ -235,6 +237,7 @@ export function keptOutcome(
   if (unread !== 0 && ok && module.item !== -1 && supports(level, 'unreadOfItems'))
     outcome.unread = unread;
   if (reported.inputsDiffered === true) outcome.inputsDiffered = true;
+  if (reported.keepsOrder === true && ok) outcome.keepsOrder = true;
   if (files !== undefined) outcome.files = files;
   if (digests !== undefined) outcome.digests = digests;
   if (names !== undefined) outcome.names = names;
@@ -252,12 +255,14 @@ export function withFailedValues(
   { level }: CellState,
   { run }: ModuleRecord,
   outcome: Outcome,
-  values: Outcome['values'],
+  { values, keepsOrder }: ReportedValues,
 ): KeptOutcome {
   const size = supports(level, 'valuesOfFailures') ? sizeOfValues(level, run, values) : 0;
   if (size === 0) return { outcome, valuesBytes: 0 };
-  if (typeof size === 'number')
-    return { outcome: { ...outcome, values: keptValues(values) }, valuesBytes: size };
+  if (typeof size === 'number') {
+    const kept = { ...outcome, values: keptValues(values), ...(keepsOrder && { keepsOrder }) };
+    return { outcome: kept, valuesBytes: size };
+  }
   const { error } = outcome;
   const noted = error && keptError({ ...error, message: `${error.message}; ${size}` });
   return { outcome: { ...outcome, error: noted }, valuesBytes: 0 };

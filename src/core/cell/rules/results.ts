@@ -255,8 +255,8 @@ function failed(
   if (code === 'INPUT_MISSING' || lost)
     return missedInput(state, module, item.fence, kept.outcome, events);
   // The values of a success that was rejected are invalid or outdated.
-  const values = item.outcome.ok ? {} : item.outcome.values;
-  failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, values);
+  const reported = item.outcome.ok ? undefined : item.outcome;
+  failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, reported);
   // The files of a worker's failure are on the node that received them.
   if (isForWorkers(module) && module.phase === 'failed' && module.outcome?.files !== undefined)
     keepHolders(state, module, item.holders ?? []);

@@ -111,6 +111,7 @@
  *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
  *      replies that renew a lease. The messages `pollVoter` and `cellClosed`.
  *    - Results and claims carry large output values as JSON text.
+ *    - An outcome with `keepsOrder` is logged and stored with its maps in their own order.
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  */
@@ -281,6 +282,8 @@ export const featureLevels = {
   voterPolls: 7,
   /** A large output value is sent and logged as JSON text. */
   opaqueValues: 7,
+  /** The maps in output values keep the order of their keys. */
+  keyOrder: 7,
   /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
   chains: 7,
   /** The message `cellClosed`. */

@@ -13,7 +13,7 @@ import { errorFields, moduleError } from './module-error.ts';
 import { recordText } from './record-encoding.ts';
 import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from './types.ts';
 import type { Cid } from '../../lib/ids.ts';
-import { hashedAhead, parseValues } from '../../lib/values/output-values.ts';
+import { hashedAhead, parseValues, stringify } from '../../lib/values/output-values.ts';
 
 export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
@@ -39,7 +39,7 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
   } = outcome;
   return [
     ok,
-    recordText(values),
+    outcome.keepsOrder ? orderedText(values) : recordText(values),
     error === null ? null : errorFields(error),
     exitCode,
     tail,
@@ -53,12 +53,21 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
   ];
 }
 
+/** Sorts the names of the outputs, but not the keys inside their values. */
+function orderedText(values: Outcome['values']): string {
+  const members = Object.keys(values)
+    .sort()
+    .map((name) => `${JSON.stringify(name)}:${stringify(values[name])}`);
+  return `{${members.join()}}`;
+}
+
 /** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
 function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
   const { packedValues, packedLog, unread } = outcome;
-  const { memoryExact, cpuMs, milliCpuAsked = 0, inputsDiffered } = outcome;
-  const hasUsage = (memoryExact ?? cpuMs ?? inputsDiffered) !== undefined;
+  const { memoryExact, cpuMs, milliCpuAsked = 0, inputsDiffered, keepsOrder } = outcome;
+  const flags = keepsOrder ? [inputsDiffered === true, true] : inputsDiffered ? [true] : [];
+  const hasUsage = (memoryExact ?? cpuMs) !== undefined || flags.length > 0;
   const isLevel6 = hasUsage || (packedValues ?? packedLog ?? unread) !== undefined;
   if (logIndex !== undefined || isLevel6)
     return [
@@ -70,8 +79,8 @@ function lastPlain(outcome: Outcome): EncodedValue[] {
       ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
       ...(unread !== undefined || hasUsage ? [unread ?? 0] : []),
       ...(hasUsage ? [memoryExact === true] : []),
-      ...((cpuMs ?? inputsDiffered) === undefined ? [] : [cpuMs ?? null, milliCpuAsked]),
-      ...(inputsDiffered ? [true] : []),
+      ...(cpuMs === undefined && flags.length === 0 ? [] : [cpuMs ?? null, milliCpuAsked]),
+      ...flags,
     ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
@@ -139,6 +148,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const [cpuMs, milliCpuAsked] =
     reader.remaining === 0 ? [null, 0] : [reader.numberOrNull(), reader.count()];
   const inputsDiffered = reader.remaining > 0 && reader.flag();
+  const keepsOrder = reader.remaining > 0 && reader.flag();
   reader.end();
   return {
     ok,
@@ -163,6 +173,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(memoryExact && { memoryExact }),
     ...(cpuMs !== null && { cpuMs, milliCpuAsked }),
     ...(inputsDiffered && { inputsDiffered }),
+    ...(keepsOrder && { keepsOrder }),
   };
 }
 

@@ -275,6 +275,11 @@ export interface Outcome {
    * must not be reused. It exists from level 6 on.
    */
   readonly inputsDiffered?: true;
+  /**
+   * Set by the leader, from level 7 on, if the values hold maps. The log and snapshots then keep the
+   * order of their keys. Without it, that order may differ between replicas.
+   */
+  readonly keepsOrder?: true;
   /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */
   readonly packages?: string;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */

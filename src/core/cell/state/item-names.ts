@@ -7,7 +7,7 @@ import { changed } from '../../../records/level.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
-import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
+import { isFiles, itemsAhead, namesOfFiles, producersOf } from './foreach.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
   LEGACY_FOREACH_ITEMS_MAX,
@@ -18,9 +18,16 @@ import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../spec/types.ts';
-import { legacyValueName, valueNamesInSlices, rowNamesInSlices } from './names/value-names.ts';
+import {
+  legacyValueName,
+  valueNamesInSlices,
+  rowNamesInSlices,
+  type FieldOrder,
+} from './names/value-names.ts';
 import { nodeOfItem } from './lists/node-lists.ts';
 import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
+import { own as ownField } from '../../lib/own.ts';
+import { mayHoldMap } from '../../lib/values/output-values.ts';
 
 /** One pass over one name costs this many `Slice` steps. */
 const NAME_STEPS = 10;
@@ -89,9 +96,31 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
 }
 
 /** Returns the names that `level` gives to the items of a list. They may repeat. */
-export function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
+export function namesOf(
+  run: RunRecord,
+  template: number,
+  level: number,
+  cellLevel = level,
+): readonly string[] {
   const values = namedValues(run, template);
-  return runToCompletion((slice) => namesFrom(run.spec.modules[template]!, values, level, slice));
+  const order = fieldOrderOf(run, template, cellLevel);
+  return runToCompletion((slice) =>
+    namesFrom(run.spec.modules[template]!, values, order, level, slice),
+  );
+}
+
+/** Sorts the fields of maps that were output below level 7, whose order depends on the replica. */
+function fieldOrderOf(run: RunRecord, template: number, cellLevel: number): FieldOrder {
+  const foreach = run.spec.modules[template]!.foreach!;
+  const { source } = foreach;
+  const isUnordered =
+    supports(cellLevel, 'keyOrder') &&
+    source.type === 'value' &&
+    source.matrix !== true &&
+    producersOf(run, source.module).some(
+      ({ outcome }) => !outcome?.keepsOrder && mayHoldMap(ownField(outcome?.values, source.output)),
+    );
+  return isUnordered ? 'sorted' : fieldsOfItems(foreach);
 }
 
 /** Returns what the names of a list are derived from: its values, or the names of its files. */
@@ -109,20 +138,23 @@ function namedValues(run: RunRecord, template: number): readonly Json[] {
 function* namesFrom(
   { foreach, rows }: ModuleSpec,
   values: readonly Json[],
+  order: FieldOrder,
   level: number,
   slice: Slice,
 ): Generator<undefined, readonly string[]> {
   if (isFiles(foreach!.source)) return values as readonly string[];
-  const order = fieldsOfItems(foreach);
   if (rows !== undefined)
-    return yield* rowNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice);
+    return yield* rowNamesInSlices(values, ITEM_NAME_LENGTH_MAX, fieldsOfItems(foreach), slice);
   return supports(level, 'shortItemNames')
     ? yield* valueNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice)
     : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
 }
 
 /** The last names of each list, with the values that they were derived from. */
-const lastNames = new WeakMap<ForeachSpec, { values: readonly Json[]; names: readonly string[] }>();
+const lastNames = new WeakMap<
+  ForeachSpec,
+  { values: readonly Json[]; isSorted: boolean; names: readonly string[] }
+>();
 /** The results of `distinctNamesOf` in which no name repeats. */
 const areDistinct = new WeakSet<readonly string[]>();
 
@@ -130,8 +162,13 @@ const areDistinct = new WeakSet<readonly string[]>();
  * Returns `distinct(namesOf(…))`. Naming a long list is slow, so the last result is reused if every
  * value is still the same. The result therefore does not depend on earlier calls.
  */
-function distinctNamesOf(run: RunRecord, template: number, level: number): readonly string[] {
-  if (!supports(level, 'shortItemNames')) return distinct(namesOf(run, template, level));
+function distinctNamesOf(
+  run: RunRecord,
+  template: number,
+  level: number,
+  cellLevel = level,
+): readonly string[] {
+  if (!supports(level, 'shortItemNames')) return distinct(namesOf(run, template, level, cellLevel));
   return runToCompletion((slice) => memoisedNames(run, template, level, slice));
 }
 
@@ -156,12 +193,18 @@ function* memoisedNames(
   if (last !== undefined && foreach.source.type === 'list') return last.names;
   const values = namedValues(run, template);
   if (slice.spent(values.length)) yield undefined;
-  if (last?.values.length === values.length && last.values.every((one, at) => one === values[at]))
+  const order = fieldOrderOf(run, template, level);
+  const isSorted = order === 'sorted';
+  if (
+    last?.isSorted === isSorted &&
+    last.values.length === values.length &&
+    last.values.every((one, at) => one === values[at])
+  )
     return last.names;
-  const plain = yield* namesFrom(run.spec.modules[template]!, values, level, slice);
+  const plain = yield* namesFrom(run.spec.modules[template]!, values, order, level, slice);
   const names = yield* distinctInSlices(plain, slice);
   if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
-  lastNames.set(foreach, { values, names });
+  lastNames.set(foreach, { values, isSorted, names });
   return names;
 }
 
@@ -207,11 +250,13 @@ function distinctInSlices(names: readonly string[], slice: Slice): Generator<und
  * Returns the item names that a finishing run keeps in its summary. If a list exceeds the budget,
  * its names are shortened; below level 3 they are dropped.
  * @param itemsMax Longer lists get no names.
+ * @param cellLevel The cell's level, if the names are those of a lower one.
  */
 export function keptItemNames(
   run: RunRecord,
   level: number,
   itemsMax = Infinity,
+  cellLevel = level,
 ): (position: number) => Pick<ModuleSpec, 'itemNames'> {
   let left = SUMMARY_TEXT_LENGTH_MAX;
   const kept = new Map<number, readonly string[]>();
@@ -221,7 +266,7 @@ export function keptItemNames(
     if (foreach === undefined || (isFiles(foreach.source) && !supports(level, 'distinctItemNames')))
       continue;
     const names = supports(level, 'distinctItemNames')
-      ? distinctNamesOf(run, template, level)
+      ? distinctNamesOf(run, template, level, cellLevel)
       : namesOf(run, template, level);
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {

@@ -14,6 +14,13 @@ export function hasOpaque(values: OutputValues): boolean {
   return false;
 }
 
+/** Whether a value may be or contain a map. A large one is not parsed to find out. */
+export function mayHoldMap(value: OutputValue | undefined): boolean {
+  if (isOpaque(value)) return !value.text.startsWith('"') && value.text.includes('{');
+  if (Array.isArray(value)) return (value as readonly Json[]).some(mayHoldMap);
+  return typeof value === 'object' && value !== null;
+}
+
 /** Returns the total length of the values that are held as text. */
 export function opaqueLength(values: OutputValues = {}): number {
   let length = 0;

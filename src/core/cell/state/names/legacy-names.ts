@@ -40,7 +40,7 @@ export function keptNames(run: RunRecord, level: number): (position: number) => 
   const current = keptItemNames(run, level);
   if (!supports(level, 'keptLegacyNames')) return current;
   // No script can have the old names of a list that was too long for those versions.
-  const legacy = keptItemNames(run, LEGACY_LEVEL, LEGACY_FOREACH_ITEMS_MAX);
+  const legacy = keptItemNames(run, LEGACY_LEVEL, LEGACY_FOREACH_ITEMS_MAX, level);
   return (position) => {
     const kept = current(position);
     const { itemNames: legacyItemNames = [] } = legacy(position);

@@ -1,6 +1,6 @@
 /**
  * Names the values of a list. Finished runs store these names, so they must not depend on a node's
- * locale or on the order of a map's keys.
+ * locale, or on an order of keys that differs between replicas.
  */
 import { jsonText } from '../../../lib/json-text.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../spec/limits.ts';
@@ -14,6 +14,9 @@ import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 const VALUE_STEPS = 10;
 
 type JsonMap = Readonly<Record<string, Json>>;
+
+/** The order of a map's fields. An empty list stands for the map's own order. */
+export type FieldOrder = readonly string[] | 'sorted';
 
 /**
  * Returns the name of each value. A map, as from a matrix, is shown as its comma-separated values.
@@ -33,7 +36,7 @@ export function valueNames(
 export function* valueNamesInSlices(
   written: readonly Json[],
   lengthMax: number,
-  order: readonly string[],
+  order: FieldOrder,
   slice: Slice,
 ): Generator<undefined, string[]> {
   const map = <T, Mapped>(list: readonly T[], make: (item: T, at: number) => Mapped) =>
@@ -106,7 +109,7 @@ export function* rowNamesInSlices(
 export function legacyValueName(
   written: Json,
   lengthMax = ITEM_NAME_LENGTH_MAX,
-  order: readonly string[] = [],
+  order: FieldOrder = [],
 ): string {
   const fields = isMap(written) ? fieldsOf(written, order).map(([, field]) => field) : [written];
   const text = fields.every(isPrimitive) ? fields.map(plainText).join(', ') : jsonText(written);
@@ -115,7 +118,8 @@ export function legacyValueName(
 
 type Field = readonly [name: string, value: Json];
 
-function fieldsOf(map: JsonMap, order: readonly string[]): Field[] {
+function fieldsOf(map: JsonMap, order: FieldOrder): Field[] {
+  if (order === 'sorted') return Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1));
   return Object.entries(map).sort(([a], [b]) => order.indexOf(a) - order.indexOf(b));
 }
 
