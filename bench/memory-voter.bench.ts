@@ -103,7 +103,7 @@ export async function memoryAfter(
         bootstrap: nodes.flatMap(({ addresses }) => addresses),
       });
       nodes.push(node);
-      await until(`a leader for ${name}`, async () => (await node.api.status()).leader !== '');
+      await until(`a leader for ${name}`, () => node.api.status().leader !== '');
     }
     const voter = await cluster.launch('n2', { args: ['--key-file', keyFile] });
     await until('three voters', async () => (await voter.status()).voters.length === 3, ANSWER_MS);

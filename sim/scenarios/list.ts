@@ -165,9 +165,13 @@ import { usersShareSlots } from './scheduling/users-share-slots.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
 import { historyApart } from './history/history-apart.ts';
 import { historySurvives } from './history/history-survives.ts';
-import { effectThroughMerge, fenceTimeout, fenceTimeoutApart } from './stalls/fence-timeout.ts';
-import { loneStalls, stallAfterGrowth } from './stalls/lone-stalls.ts';
-import { minorityPolls, slowElections } from './stalls/slow-elections.ts';
+import { effectThroughMerge } from './stalls/effect-through-merge.ts';
+import { fenceTimeoutApart } from './stalls/fence-timeout-apart.ts';
+import { fenceTimeout } from './stalls/fence-timeout.ts';
+import { loneStalls } from './stalls/lone-stalls.ts';
+import { minorityPolls } from './stalls/minority-polls.ts';
+import { slowElections } from './stalls/slow-elections.ts';
+import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,

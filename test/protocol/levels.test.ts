@@ -79,7 +79,8 @@ for (const { commit, level, said } of releases) {
       level < 6
         ? ['messagePart', 'started', 'recall', 'roster', 'rosterReply', 'findTools', 'foundTools']
         : [];
-    const newer = [...ofLevel5, ...ofLevel6];
+    const ofLevel7 = level < 7 ? ['pollVoter', 'voterReport', 'cellClosed'] : [];
+    const newer = [...ofLevel5, ...ofLevel6, ...ofLevel7];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

@@ -598,6 +598,16 @@ export const workMessages: WorkMessage[] = [
     version: '',
   },
   {
+    type: 'sessionReply',
+    id: 1,
+    session: 4,
+    error: '',
+    hint: nobody,
+    level: 7,
+    version: '0.4.0',
+    fenceMs: 30_000,
+  },
+  {
     type: 'pin',
     id: 7,
     cell,

@@ -1,6 +1,6 @@
 /**
- * Goal: a cell's log is deleted completely and does not reappear, and a node whose disk recovers
- * can lead again.
+ * Goal: a cell's log is deleted completely and does not reappear, and the only node stays the
+ * leader while its disk hangs.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
@@ -87,13 +87,14 @@ test("a cell's log is deleted completely, but only after its last write finishes
   assert.equal(before.split('/')[0], host.member.split('/')[0]);
 });
 
-test('a node with a stalled disk reports it once, and cannot be leader until the disk recovers', () => {
+test('the only node reports a stalled disk once, and stays the leader', () => {
   const fixture = new Fixture();
   const { host, fake } = fixture;
+  const { leader } = host;
   fixture.fault = ({ type }) => (type === 'sync' ? { type: 'delay', delayMs: 3000 } : undefined);
   host.replica!.propose({ type: 'cancel', now: 1, run: 1, reason: '' });
   fixture.pass(2000);
-  assert.equal(host.leader, undefined);
+  assert.ok(host.leader === leader);
   assert.equal(fake.notes.filter(({ event }) => event === 'disk-stalled').length, 1);
   assert.deepEqual(
     fake.context.troubles.list().map(({ code }) => code),
@@ -102,5 +103,5 @@ test('a node with a stalled disk reports it once, and cannot be leader until the
   fixture.fault = () => undefined;
   fixture.pass(1500);
   assert.deepEqual(fake.context.troubles.list(), []);
-  assert.ok(host.leader !== undefined, 'it does not wait for longer than the disk needs');
+  assert.ok(host.leader === leader);
 });

@@ -1,12 +1,12 @@
 /**
  * The only voter has a slow disk, is paused and is suspended: first alone, then while a second node
- * joins. Nobody could take over its modules, so it keeps them. Once three nodes vote, it must not.
+ * joins. Nobody could take over its modules, so it keeps them.
  */
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
-import { demandUninterrupted, fillWithEffects, pauseFor, slowDisk, suspendFor } from './script.ts';
+import { demandUninterrupted, pauseFor, slowDisk, suspendFor } from './script.ts';
 
 export const loneStalls: Scenario = {
   name: 'lone-stalls',
@@ -47,24 +47,3 @@ function stall(scene: Scene, node: SimNode, ms: number): void {
   suspendFor(scene, node, ms);
   scene.run(2000);
 }
-
-export const stallAfterGrowth: Scenario = {
-  name: 'stall-after-growth',
-  description:
-    'the only voter hangs just as two more nodes get a vote, and kills its modules in time',
-  proof: { mutants: ['sole-voter-lease-kept'], invariants: ['S20'] },
-  scenery: { nodes: 3, absent: 2, slots: 1 },
-  play(scene) {
-    const first = scene.leader;
-    const key = fillWithEffects(scene, 60_000);
-    scene.bootAll();
-    const hasVoters = (): boolean => {
-      const { voters, outgoing } = scene.others(first)[0]!.replica?.config ?? {};
-      return voters?.length === 3 && outgoing?.length === 0;
-    };
-    scene.until('three voters', hasVoters, 20_000, 0.5);
-    pauseFor(scene, first, 12_000);
-    scene.demand('L3', scene.executionsOf(key).length === 2, 'no other node took the module over');
-    scene.demandSuccess(key, 90_000);
-  },
-};

@@ -1,9 +1,9 @@
 /**
  * Elections take longer than the fence timeout, because every disk is slow. No leader is counting
- * down a session meanwhile, so no module is killed. A minority cannot know that, and kills its own.
+ * down a session meanwhile, so no module is killed.
  */
-import type { Scenario } from '../scenario.ts';
 import { modulesOf } from '../../runner/stage.ts';
+import type { Scenario } from '../scenario.ts';
 import { demandUninterrupted, fillWithEffects, pauseFor, slowDisk, suspendFor } from './script.ts';
 
 export const slowElections: Scenario = {
@@ -30,22 +30,5 @@ export const slowElections: Scenario = {
     scene.run(3000);
     demandUninterrupted(scene, key, 'an election');
     scene.demandSuccess(key, 120_000);
-  },
-};
-
-export const minorityPolls: Scenario = {
-  name: 'minority-polls',
-  description: 'a deposed leader and one voter cannot extend the leases of their effectful modules',
-  proof: { mutants: ['any-voter-extends'], invariants: ['S20'] },
-  scenery: { nodes: 5, slots: 2 },
-  play(scene) {
-    const key = scene.submit(modulesOf(5, { kind: 'ok', durationMs: 30_000 }, { effectful: true }));
-    scene.run(1000);
-    const minority = scene.five().slice(0, 2);
-    scene.split(minority);
-    scene.run(12_000);
-    scene.demand('L3', scene.executionsOf(key).length > 5, 'the majority took over no module');
-    scene.healAll();
-    scene.demandSuccess(key, 60_000);
   },
 };

@@ -9,9 +9,8 @@ import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
 export function fenceTimeoutApi(client: ClusterClient, { context }: NodeRuntime) {
-  const defaultMs = context.timing.selfFenceMs;
-
   async function fenceTimeout() {
+    const defaultMs = context.timing.selfFenceMs;
     const { wantedMs, grantedMs, offline } = await client.read('fenceTimeout', null, STRONG);
     const timeoutMs = Math.max(wantedMs, defaultMs);
     const activeMs = Math.max(grantedMs, defaultMs);
@@ -23,6 +22,7 @@ export function fenceTimeoutApi(client: ClusterClient, { context }: NodeRuntime)
 
     /** @param ms 0 restores the default of the profile. */
     async setFenceTimeout(ms: number, options: WriteOptions = {}) {
+      const defaultMs = context.timing.selfFenceMs;
       if (ms !== 0 && (ms < defaultMs || ms > FENCE_TIMEOUT_MS_MAX))
         throw new SkeinError(
           'REQUEST_INVALID',

@@ -121,8 +121,12 @@ testRule(
 test("a backfill does not push out a trigger's other runs", () => {
   const cell = newCell();
   const [, ...backfilled] = Array.from({ length: 27 }, addTrigger(cell, 'daily'));
-  for (const run of backfilled)
-    Object.assign(cell.state.runs.get(run)!.spec.trigger!, { backfill: true });
+  for (const run of backfilled) {
+    // Finished runs share equal parts of their specs, so the trigger is replaced, not changed.
+    const record = cell.state.runs.get(run)!;
+    const trigger = { ...record.spec.trigger!, backfill: true };
+    Object.assign(record, { spec: { ...record.spec, trigger } });
+  }
   pass(cell, 8 * DAY_MS);
   assert.deepEqual(due(cell), backfilled.slice(0, 1));
 });

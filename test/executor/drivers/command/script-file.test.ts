@@ -31,8 +31,9 @@ function fromFile(t: TestContext, script: string): string {
   const cwd = join(temporaryFolder(t), 'work');
   const OUT = join(cwd, '../out');
   mkdirSync(cwd);
-  writeFileSync(join(cwd, '.script'), script, { mode: 0o700 });
-  const { status, stderr } = spawnSync('./.script', { cwd, env: { ...process.env, OUT } });
+  const name = './.script';
+  writeFileSync(join(cwd, name), script, { mode: 0o700 });
+  const { status, stderr } = spawnSync(name, { cwd, env: { ...process.env, OUT } });
   assert.equal(status, 0, String(stderr));
   return readFileSync(OUT, 'utf8');
 }
