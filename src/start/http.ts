@@ -36,6 +36,8 @@ export interface NodeServices {
   readonly shares: ReturnType<Shares['connect']>;
   readonly triggers: Triggers;
   readonly repositories: FollowedRepositories;
+  /** Resolves once the runtime has started. */
+  readonly started: Promise<void>;
 }
 
 export function serveHttp(
@@ -94,5 +96,6 @@ export function serveHttp(
     port: options.httpPort,
     certificate: basis.certificate,
     socket: { server: dataDir.server },
+    started: services.started,
   });
 }

@@ -61,10 +61,9 @@ async function assemble(
     exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
   );
   const { transport, blobStore } = ports;
-  const services = await startServices(basis, ports, exit.resolve);
+  const started = Promise.withResolvers<void>();
+  const services = await startServices(basis, ports, started.promise, exit.resolve);
   const { runtime, api, blobs, auditOutbox, triggers, repositories } = services;
-  await setImmediate();
-  const preloaded = await inSlices((slice) => preload(runtime.context, slice));
   await setImmediate();
   const http = access && (await serveHttp(basis, access, transport, services));
   if (http !== undefined) {
@@ -75,9 +74,13 @@ async function assemble(
     basis.traces &&
     new (await import('../io/tracing/tracer.ts')).Tracer(basis.traces, runtime, observer);
   extras.beforeJoin?.();
+  await setImmediate();
+  const preloaded = await inSlices((slice) => preload(runtime.context, slice));
+  await setImmediate();
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start(preloaded);
+  started.resolve();
   auditOutbox.start();
   tracer?.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
@@ -115,6 +118,7 @@ async function assemble(
 async function startServices(
   basis: Basis,
   ports: Ports,
+  started: Promise<void>,
   exited: (exit: NodeExit) => void,
 ): Promise<NodeServices> {
   const { options, extras, dataDir, opened } = basis;
@@ -161,6 +165,7 @@ async function startServices(
     shares: basis.shares.local,
     user: basis.confinement.user,
     certificate: basis.certificate,
+    started,
   });
   opened.push(() => triggers.close());
   const auditOutbox = new AuditOutbox(runtime, auditFile(dataDir.path));
@@ -175,7 +180,7 @@ async function startServices(
     auditOutbox,
     rotator,
   };
-  return { ...kernel, shares, triggers, repositories };
+  return { ...kernel, shares, triggers, repositories, started };
 }
 
 function keyRotator(

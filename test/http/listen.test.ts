@@ -9,9 +9,10 @@ import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import type { ServerResponse } from 'node:http';
 import test, { type TestContext } from 'node:test';
+import { fastify } from 'fastify';
 import { openEventStream } from '../../src/http/streams/event-stream.ts';
 import { FIRST_REQUEST_MS_MAX, SSE_STREAMS_MAX } from '../../src/http/limits.ts';
-import { listenHttp, type ListenInit } from '../../src/http/server/listen.ts';
+import { listenHttp, newServer, portOf, type ListenInit } from '../../src/http/server/listen.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
@@ -315,4 +316,19 @@ test('the keep-alive timeout exceeds that of typical clients and proxies', async
   const { listener } = await listen(t);
   const { headers } = await fetch(`${listener.url}/livez`);
   assert.ok(Number(/timeout=(\d+)/.exec(headers.get('keep-alive') ?? '')?.[1]) > 60);
+});
+
+test('a request that arrives before the node has started is answered afterwards', async (t) => {
+  const started = Promise.withResolvers<void>();
+  const app = fastify().get('/', () => 'answered');
+  await app.ready();
+  const routing = t.mock.method(app, 'routing');
+  const server = newServer(app, started.promise).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const answer = read(`http://127.0.0.1:${portOf(server)}/`);
+  await once(server, 'request');
+  assert.equal(routing.mock.callCount(), 0);
+  started.resolve();
+  assert.deepEqual(await answer, { status: 200, text: 'answered' });
 });

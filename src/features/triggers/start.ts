@@ -19,6 +19,8 @@ export interface TriggersInit extends ReceiverInit {
   /** The user who reads watched directories, if modules run as another one. */
   readonly user: ModuleUser | undefined;
   readonly certificate: CertificateFiles | undefined;
+  /** Resolves once the runtime has started. */
+  readonly started: Promise<void>;
 }
 
 export interface Triggers {
@@ -31,7 +33,7 @@ export interface Triggers {
 
 /** @throws SkeinError OPTION_INVALID when the port for webhooks cannot be bound. */
 export async function startTriggers(init: TriggersInit): Promise<Triggers> {
-  const { runtime, triggers, blobs, observer, node, secretOf, certificate } = init;
+  const { runtime, triggers, blobs, observer, node, secretOf, certificate, started } = init;
   const directory = join(init.dataDir, 'watches');
   const watches = new Watches(runtime, triggers, blobs, init.shares, directory, init.user);
   if (runtime.context.init.isRehearsal !== true)
@@ -41,7 +43,7 @@ export async function startTriggers(init: TriggersInit): Promise<Triggers> {
   const listener =
     port === undefined
       ? undefined
-      : await listenForHooks({ receiver, observer, host, port, certificate });
+      : await listenForHooks({ receiver, observer, host, port, certificate, started });
   return {
     compile: triggerCompiler(blobs, secretOf),
     webhooks: receiver,

@@ -44,6 +44,11 @@ export interface ListenInit extends Omit<
    * The caller keeps ownership of a bound server; closing HTTP only stops handling its connections.
    */
   readonly socket?: { readonly path: string } | { readonly server: NetServer };
+  /**
+   * Requests wait until this resolves, so that a node that is still reading its log refuses none.
+   * @default requests are handled at once
+   */
+  readonly started?: Promise<void>;
 }
 
 export interface HttpListener {
@@ -79,13 +84,13 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     pageUrls: () => pageUrls(init.host, portOf(tcp), init.certificate?.current()),
   });
   await app.ready();
-  const tcp = newServer(app);
+  const tcp = newServer(app, init.started);
   const closeHandshakes =
     init.certificate === undefined
       ? undefined
       : acceptTls(tcp, init.certificate, (secure, socket) => connections.secured(secure, socket));
   connections.watch(tcp);
-  const local = newServer(app);
+  const local = newServer(app, init.started);
   local.maxConnections = HTTP_CONNECTIONS_MAX;
   local.on('connection', (socket: Socket) => localSockets.add(socket));
   const hand = (socket: Socket): void => void local.emit('connection', socket);
@@ -115,10 +120,15 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   return { ...listener, https: { url: httpsUrl, fingerprint: certificate.leaf.fingerprint256 } };
 }
 
-export function newServer(app: FastifyInstance): Server {
+/** @param started Requests wait until this resolves. */
+export function newServer(app: FastifyInstance, started?: Promise<void>): Server {
+  let pending: Promise<void> | undefined = started?.then(() => void (pending = undefined));
   return createServer(
     { headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0, keepAliveTimeout: KEEP_ALIVE_MS },
-    (request, response) => app.routing(request, response),
+    (request, response) => {
+      if (pending === undefined) app.routing(request, response);
+      else void pending.then(() => request.destroyed || app.routing(request, response));
+    },
   );
 }
 

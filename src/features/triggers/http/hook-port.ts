@@ -19,6 +19,8 @@ export interface HookPortInit {
   readonly port: number;
   /** The certificate with which the port also serves HTTPS. */
   readonly certificate: CertificateFiles | undefined;
+  /** Deliveries wait until this resolves. */
+  readonly started?: Promise<void>;
 }
 
 export interface HookPort {
@@ -34,7 +36,7 @@ export async function listenForHooks(init: HookPortInit): Promise<HookPort> {
   answerProblems(app, init.observer, [{ method: 'POST', pattern: /^\/hooks\/[^/]+$/ }]);
   serve(app, hookOperations, { webhooks: init.receiver, deliveries: deliveryBodies() });
   await app.ready();
-  const server = newServer(app);
+  const server = newServer(app, init.started);
   const connections = new Connections();
   const closeHandshakes =
     certificate &&
