@@ -1,7 +1,7 @@
 /** Starts a node in this process. What only waits for others begins before the node's code loads. */
 import module from 'node:module';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
-import { tuneGcForBuffers, tuneGcForMemory } from '../io/gc-tuning.ts';
+import { shrinkHeap, tuneGcForBuffers, tuneGcForMemory } from '../io/gc-tuning.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
 import type { StartNode } from '../start/running-node.ts';
 
@@ -23,13 +23,14 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         onAssembled?.();
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
         module.flushCompileCache?.();
-        // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
+        // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
         tuneGcForBuffers();
+        if (options.slots === 0) tuneGcForMemory();
       };
       const all = { ...extras, earlySearch, beforeJoin, ownsProcess: true };
       const node = await startNode(options, all);
       // Only now can the collection free what reading the log took.
-      if (options.slots === 0) tuneGcForMemory();
+      if (options.slots === 0) shrinkHeap();
       return node;
     } catch (error) {
       // A tool that hangs must be killed before this process exits.

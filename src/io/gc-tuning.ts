@@ -1,10 +1,9 @@
 /**
  * Tunes garbage collection for file transfers and, on a node without slots, for little memory.
  *
- * Buffers live outside the V8 heap, and V8 starts a
- * full mark for every 64 MiB of them. During a transfer that happens ten times a second and uses
- * half of the node's CPU. A V8 flag makes it count buffers together with the heap, so short-lived
- * buffers no longer look like growth.
+ * Buffers live outside the V8 heap, and V8 starts a full mark for every 64 MiB of them. During a
+ * transfer that happens ten times a second and uses half of the node's CPU. A V8 flag makes it count
+ * buffers together with the heap, so short-lived buffers no longer look like growth.
  *
  * V8 still marks when that total grows by a tenth, but frees dead buffers in a minor collection only
  * once there are 64 MiB of them. A ballast buffer raises the total, so that the minor collection
@@ -92,8 +91,9 @@ function setYoungGrowth(factor: number): void {
   setFlagsFromString(`--semi-space-growth-factor=${factor}`);
 }
 
-/** Gives back what the heap has grown by during start-up, which V8 would do only once it is idle. */
-function shrinkHeap(): void {
+/** Returns unused heap space to the system, which V8 would do only once it is idle. */
+export function shrinkHeap(): void {
+  if (!hasTunableGc) return;
   const isExposed = globalThis.gc !== undefined;
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as NodeJS.GCFunction;
