@@ -352,6 +352,11 @@ export class Replica {
     });
   }
 
+  /** Whether a snapshot from the leader is being written to disk. */
+  get isInstalling(): boolean {
+    return this.#installing;
+  }
+
   get leads(): boolean {
     return this.raft.role === 'leader';
   }

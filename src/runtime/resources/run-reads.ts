@@ -1,5 +1,6 @@
 /** Lists, shows and explains runs and their modules. */
 import { requireValues } from '../../core/cell/state/packs/unavailable.ts';
+import { isSkeinError } from '../../errors.ts';
 import type {
   ModuleExplanation,
   ReadOptions,
@@ -7,14 +8,14 @@ import type {
   RunSummary,
   RunView,
 } from '../api.ts';
-import type { ClusterClient, Resource } from '../client/cluster-client.ts';
+import { STRONG, type ClusterClient, type Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import { withChangedFiles } from '../client/views/changed-files.ts';
 import { withGossip, withoutLeader } from '../client/views/explanations.ts';
 import { nodeViews } from '../client/views/node-views.ts';
 import { listOfViews } from '../client/views/run-list.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import type { AnswerOf, RowAnswerOf } from '../client/queries.ts';
+import type { AnswerOf, ArgumentOf, RowAnswerOf } from '../client/queries.ts';
 import { LazyAnswer, type Lazy } from '../client/views/lazy-answer.ts';
 import type { LazyRunResults } from '../client/views/results.ts';
 import type { LazyRunView } from '../client/views/views.ts';
@@ -33,8 +34,14 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
   ): Promise<AnswerOf<Name> | RowAnswerOf<Name>> {
     const { runId, modules } = await client.summary(run, options);
     const isLarge = modules.total > LARGE_RUN_MODULES;
-    // The read is not aborted, because nobody would close its answer.
-    return promised(undefined, (done) => runtime.readLazily(name, runId, isLarge, done));
+    try {
+      // The read is not aborted, because nobody would close its answer.
+      return await promised(undefined, (done) => runtime.readLazily(name, runId, isLarge, done));
+    } catch (error) {
+      if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+      // After a merge, the replica of the new cell may not have the run yet.
+      return client.read(name, runId as ArgumentOf<Name>, { ...STRONG, signal: options.signal });
+    }
   }
 
   return {
