@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import type { Json, ModuleSpec, RunSpec } from '../../../../../src/core/cell/spec/types.ts';
+import { moduleName } from '../../../../../src/core/cell/state/accessors.ts';
+import { runToCompletion } from '../../../../../src/core/lib/slice.ts';
+import type { Resumes } from '../../../../../src/records/run.ts';
+import { decide } from '../../../../../src/runtime/client/chains/chain-gate.ts';
+import { failed, spec, succeeded, TestCell } from '../../../../core/cell/support/cells.ts';
+
+type Request = Parameters<typeof decide>[1];
+
+/** A cell whose requests are checked as a leader checks them. A refusal is thrown. */
+export class Chain {
+  readonly cell: TestCell;
+  /** The output values of every success. */
+  values: Record<string, Json> = { v: 1 };
+
+  constructor(level: number | TestCell = 7) {
+    this.cell = typeof level === 'number' ? new TestCell() : level;
+    if (typeof level !== 'number') return;
+    this.cell.apply({ type: 'level', level });
+    this.cell.open('a');
+  }
+
+  id(run: number): string {
+    return this.cell.state.runs.get(run)!.shortId;
+  }
+
+  submit(modules: ModuleSpec[]): number {
+    return this.#send({ type: 'submit', requestKey: this.#key() }, spec(modules));
+  }
+
+  failed(run: number, requestKey = this.#key()): number {
+    return this.#send({ type: 'rerun', requestKey, run, failedOnly: true, modules: [] });
+  }
+
+  explicit(run: number, ...modules: number[]): number {
+    return this.#send({ type: 'rerun', requestKey: this.#key(), run, failedOnly: false, modules });
+  }
+
+  /** @param kept The positions of the modules to reuse, or their entries. */
+  resume(
+    run: number,
+    modules: ModuleSpec[],
+    kept: (number | Resumes['modules'][number])[],
+    { requestKey = this.#key(), ...more }: { requestKey?: string; repeated?: number[] } = {},
+  ): number {
+    const resumes = {
+      run: this.cell.state.runs.get(run)!.runId,
+      modules: kept.map((at) =>
+        typeof at === 'number' ? { module: at, earlier: at, forced: false } : at,
+      ),
+      ...more,
+    };
+    return this.#send({ type: 'submit', requestKey }, { ...spec(modules), resumes });
+  }
+
+  /** Finishes a run, in which the named modules fail. Returns the names of those that executed. */
+  finish(run: number, ...failing: string[]): string[] {
+    const { cell } = this;
+    const session = [...cell.state.sessions.keys()].at(-1)!;
+    const executed: string[] = [];
+    for (;;) {
+      const next = cell.state.runs.get(run)!.modules.find(({ phase }) => phase === 'ready');
+      if (next === undefined) return executed;
+      const [name, fence] = [moduleName(next), cell.claim(run, next.index, session)];
+      if (fence === 0) continue;
+      executed.push(name);
+      cell.result(
+        run,
+        next.index,
+        fence,
+        failing.includes(name) ? failed() : succeeded(this.values),
+      );
+    }
+  }
+
+  ended(run: number, ...failing: string[]): number {
+    this.finish(run, ...failing);
+    return run;
+  }
+
+  #key(): string {
+    return `${this.cell.state.cellId} ${this.cell.index}`;
+  }
+
+  #send(request: Request, given?: RunSpec): number {
+    const { cell } = this;
+    cell.now += 1000;
+    const verdict = runToCompletion((slice) => decide(cell.state, request, given, slice));
+    const reply = !('requestKey' in verdict)
+      ? verdict
+      : cell.apply(verdict.type === 'submit' ? { ...verdict, spec: given! } : verdict);
+    if (reply.type === 'error') throw new Error(`${reply.code}: ${reply.message}`);
+    assert.ok(reply.type === 'run');
+    return reply.run;
+  }
+}
