@@ -6,7 +6,7 @@
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
 import { answerForKey } from '../../../core/cell/state/requests.ts';
-import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
@@ -37,9 +37,9 @@ export class ChainGate {
   /** @param bytes The encoded specification, for a submit request. */
   pass(request: Request, bytes: Uint8Array, append: Append, done: Done): void {
     if (mutant(this.#context.init, 'chain-ignored')) return append(request, done);
-    const enqueue = (named: RunRecord | undefined, spec?: RunSpec): void => {
-      if (named === undefined) return append(request, done);
-      this.#enqueue(named.spec.name, done, (finished) =>
+    const enqueue = (pipeline: string | undefined, spec?: RunSpec): void => {
+      if (pipeline === undefined) return append(request, done);
+      this.#enqueue(pipeline, done, (finished) =>
         inTurns(
           this.#context,
           (slice) => decide(this.#leader.appliedState, request, spec, slice),
@@ -47,11 +47,14 @@ export class ChainGate {
         ),
       );
     };
-    if (request.type === 'rerun') return enqueue(this.#leader.run(request.run));
+    if (request.type === 'rerun') return enqueue(this.#leader.run(request.run)?.spec.name);
     inTurns(
       this.#context,
       (slice) => resumingSpec(bytes, slice),
-      (spec) => enqueue(spec && findRun(this.#leader.appliedState, spec.resumes!.run), spec),
+      (spec) => {
+        const named = spec && findRun(this.#leader.appliedState, spec.resumes!.run);
+        enqueue((named?.spec ?? spec)?.name, spec);
+      },
     );
   }
 

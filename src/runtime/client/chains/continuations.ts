@@ -2,9 +2,10 @@
  * Decides what becomes of `rerun --failed` and `--resume`, given the other runs of the chain. A rerun
  * continues from the newest run if it can. Either is refused if it could repeat an effect.
  */
+import { refuse } from '../../../core/cell/spec/reply.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
-import { findRun } from '../../../core/cell/state/accessors.ts';
+import { findRun, isLatest } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { adviceFor } from './advice.ts';
@@ -53,7 +54,13 @@ export function* resumeRefusal(
   spec: RunSpec,
   slice: Slice,
 ): Generator<undefined, Reply | undefined> {
-  const named = spec.resumes && findRun(state, spec.resumes.run);
+  if (spec.resumes === undefined) return undefined;
+  if (isLatest(spec.resumes.run))
+    return refuse(
+      'REQUEST_INVALID',
+      '`resumes.run` must be a run ID, because `latest` would name the new run itself; `skein runs view latest` shows the ID',
+    );
+  const named = findRun(state, spec.resumes.run);
   if (named === undefined || !isRunFinal(named.phase)) return undefined;
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member)) return undefined;

@@ -340,6 +340,12 @@ test('a rerun of a run without failures counts as explicit at level 6', () => {
   assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'b'))), ['b']);
 });
 
+test('a spec cannot resume `latest`, which would be the new run itself', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b');
+  assert.throws(() => chain.resume(first, effects, [0], { run: 'latest' }), /must be a run ID/);
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);

@@ -42,7 +42,7 @@ export class Chain {
     run: number,
     modules: ModuleSpec[],
     kept: (number | Resumes['modules'][number])[],
-    { requestKey = this.#key(), ...more }: { requestKey?: string; repeated?: number[] } = {},
+    { requestKey = this.#key(), ...more }: { requestKey?: string } & Partial<Resumes> = {},
   ): number {
     const resumes = {
       run: this.cell.state.runs.get(run)!.runId,
