@@ -1,10 +1,10 @@
 /** Finds the same module or item in the runs of a chain, which may have different pipelines. */
 import { entryOf } from '../../../core/cell/rules/resume.ts';
-import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { namesIn, shortened } from '../../../core/cell/spec/file-names.ts';
-import { LONG_LIST_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { ITEM_NAME_LENGTH_MAX, LONG_LIST_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
-import { producersOf } from '../../../core/cell/state/foreach.ts';
+import { itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
 import { itemName } from '../../../core/cell/state/item-names.ts';
 import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
 import { hasNoteCode } from '../../../core/cell/state/note-codes.ts';
@@ -31,9 +31,9 @@ export type Status = 'succeeded' | 'own' | 'unreached' | 'absent';
 
 /** The items of one module in one run. */
 interface Items {
-  /** See `keysOfList`. */
+  /** See `keysOfList`. A computed list of values has keys too, while its values are available. */
   readonly keys: readonly (string | undefined)[];
-  /** It is undefined unless the pipeline lists the values. */
+  /** It is undefined unless the items are values that are all known. */
   readonly byValue: ReadonlyMap<string, ModuleRecord> | undefined;
   readonly byName: ReadonlyMap<string, ModuleRecord>;
   /** The number of successes, by the run that executed them. */
@@ -99,8 +99,7 @@ export class RunIndex {
     if (other.phase === 'succeeded' && here.successes.get(origin) === there.successes.get(origin))
       return 'succeeded';
     const name = nameOf(other);
-    if (here.byName.has(name) && !POSITIONAL_NAME.test(name))
-      return statusOf(here.byName.get(name));
+    if (here.byName.has(name) && isIdentifying(name)) return statusOf(here.byName.get(name));
     return here.hasUnreached ? 'unreached' : 'absent';
   }
 
@@ -113,10 +112,12 @@ export class RunIndex {
     const known = this.#items.get(template);
     if (known !== undefined) return known;
     const module = (yield* this.specOf(template.run)).modules[template.index]!;
-    const keys = (yield* keysOfList(module, this.#slice)) ?? [];
+    const values = valuesOf(template, module);
+    const keys =
+      (yield* values ? keysOfValues(values, this.#slice) : keysOfList(module, this.#slice)) ?? [];
     const items = {
       keys,
-      byValue: module.foreach?.source.type === 'list' ? new Map<string, ModuleRecord>() : undefined,
+      byValue: values && new Map<string, ModuleRecord>(),
       byName: new Map<string, ModuleRecord>(),
       successes: new Map<number, number>(),
       hasUnreached: false,
@@ -147,10 +148,13 @@ export function* keysOfList(
   const source = foreach?.source;
   if (source?.type === 'param' && source.names !== undefined)
     return yield* mapInSlices(namesIn(source.names), fileKey, 4 * LOOKUP_STEPS, slice);
-  if (source?.type !== 'list') return undefined;
+  return source?.type === 'list' ? yield* keysOfValues(source.values, slice) : undefined;
+}
+
+function* keysOfValues(values: readonly Json[], slice: Slice): Generator<undefined, string[]> {
   const counts = new Map<string, number>();
   const keys: string[] = [];
-  for (const value of source.values) {
+  for (const value of values) {
     const text = jsonText(value);
     const count = (counts.get(text) ?? 0) + 1;
     counts.set(text, count);
@@ -158,6 +162,22 @@ export function* keysOfList(
     if (slice.spent(LOOKUP_STEPS + text.length)) yield undefined;
   }
   return keys;
+}
+
+/** Returns the values of a module's items, unless they are files, nodes, or no longer in memory. */
+function valuesOf({ run, index }: ModuleRecord, module: ModuleSpec): readonly Json[] | undefined {
+  const source = module.foreach?.source;
+  if (source?.type === 'list') return source.values;
+  if (source?.type !== 'value' || run.expansions.has(source.module)) return undefined;
+  const items = itemsAhead(run, module);
+  if (items.length !== run.expansions.get(index)?.count) return undefined;
+  return items.map((item) => (item.type === 'value' ? item.value : null));
+}
+
+/** Whether a name stands for the same item in every run. One that may have been cut does not. */
+function isIdentifying(name: string): boolean {
+  const mayBeCut = name.length === LONG_LIST_NAME_LENGTH_MAX || name.length >= ITEM_NAME_LENGTH_MAX;
+  return !mayBeCut && !POSITIONAL_NAME.test(name);
 }
 
 /** Returns the end of a file's name, which is all that a long list keeps. */

@@ -346,6 +346,21 @@ test('a spec cannot resume `latest`, which would be the new run itself', () => {
   assert.throws(() => chain.resume(first, effects, [0], { run: 'latest' }), /must be a run ID/);
 });
 
+test('items of a computed list are not confused if their names are cut', () => {
+  const url = `https://billing.example.com/${'invoices/'.repeat(10)}`;
+  // The values of a gathered list are not compared, so its items are known only by name.
+  for (const source of [module('list'), module('list', [], over(list(1)))]) {
+    const modules = [source, computed[1]!];
+    const chain = new Chain();
+    const isGathered = source.foreach !== undefined;
+    chain.values = { list: isGathered ? `${url}x` : [`${url}x`, `${url}y`] };
+    const first = chain.ended(chain.submit(modules), ...items(1));
+    chain.values = { list: isGathered ? `${url}y` : [`${url}y`] };
+    const second = chain.ended(chain.resume(first, modules, [1], { repeated: [0] }), ...items(0));
+    assert.throws(() => chain.resume(second, modules, [], { repeated: [0] }), /not have that/);
+  }
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
