@@ -78,9 +78,8 @@ function* lastAskedAt(
 ): Generator<undefined, number> {
   let latest = 0;
   for (const { run, isExplicit, submittedAt } of members) {
-    const named = run?.spec.resumes?.repeated;
-    const isNamed = named?.includes((yield* index.moduleIn(run!, module))?.index ?? -1) === true;
-    if (isExplicit || isNamed) latest = Math.max(latest, submittedAt);
+    if (isExplicit || (run !== undefined && (yield* index.wasNamed(run, module))))
+      latest = Math.max(latest, submittedAt);
   }
   return latest;
 }

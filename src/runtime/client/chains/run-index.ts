@@ -33,6 +33,8 @@ export type Status = 'succeeded' | 'own' | 'unreached' | 'absent';
 interface Items {
   /** See `keysOfList`. A computed list of values has keys too, while its values are available. */
   readonly keys: readonly (string | undefined)[];
+  /** The keys of a list that was never expanded, if they are all known. */
+  readonly listed: ReadonlySet<string | undefined> | undefined;
   /** It is undefined unless the items are values that are all known. */
   readonly byValue: ReadonlyMap<string, ModuleRecord> | undefined;
   readonly byName: ReadonlyMap<string, ModuleRecord>;
@@ -89,7 +91,8 @@ export class RunIndex {
     if (this.#slice.spent(4 * LOOKUP_STEPS)) yield undefined;
     const template = yield* this.moduleIn(run, module);
     if (template === undefined || specOf(template).condition?.under === 0) return 'absent';
-    if (other.item === -1 || !run.expansions.has(template.index)) return statusOf(template);
+    if (other.item === -1) return statusOf(template);
+    if (!run.expansions.has(template.index)) return yield* this.#unexpandedStatus(template, other);
     const here = yield* this.#itemsOf(template);
     const there = yield* this.#itemsOf(other.run.modules[other.template]!);
     if (here.byValue !== undefined && there.byValue !== undefined)
@@ -108,6 +111,24 @@ export class RunIndex {
     return (yield* this.#itemsOf(run.modules[template]!)).keys[item];
   }
 
+  /** A run that never expanded a list has replaced none of its items, unless it was asked to. */
+  *#unexpandedStatus(template: ModuleRecord, other: ModuleRecord): Generator<undefined, Status> {
+    const { run, index } = template;
+    const { foreach } = (yield* this.specOf(run)).modules[index]!;
+    if (foreach === undefined && run.source !== null) return statusOf(template);
+    const { listed } = yield* this.#itemsOf(template);
+    const key = yield* this.keyOf(other);
+    if (listed !== undefined && key !== undefined && !listed.has(key)) return 'absent';
+    if (yield* this.wasNamed(run, specOf(template))) return 'own';
+    return awaitedReuse(template) ? 'unreached' : 'absent';
+  }
+
+  /** Whether a run was submitted with a module in `--rerun`. */
+  *wasNamed(run: RunRecord, module: ModuleSpec): Generator<undefined, boolean> {
+    const template = yield* this.moduleIn(run, module);
+    return template !== undefined && run.spec.resumes?.repeated?.includes(template.index) === true;
+  }
+
   *#itemsOf(template: ModuleRecord): Generator<undefined, Items> {
     const known = this.#items.get(template);
     if (known !== undefined) return known;
@@ -115,8 +136,10 @@ export class RunIndex {
     const values = valuesOf(template, module);
     const keys =
       (yield* values ? keysOfValues(values, this.#slice) : keysOfList(module, this.#slice)) ?? [];
+    const isListed = keys.length > 0 && !template.run.expansions.has(template.index);
     const items = {
       keys,
+      listed: isListed && !keys.includes(undefined) ? new Set(keys) : undefined,
       byValue: values && new Map<string, ModuleRecord>(),
       byName: new Map<string, ModuleRecord>(),
       successes: new Map<number, number>(),

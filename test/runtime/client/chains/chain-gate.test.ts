@@ -361,6 +361,20 @@ test('items of a computed list are not confused if their names are cut', () => {
   }
 });
 
+test('a run that never expanded a list neither hides nor adds an item', () => {
+  const chain = new Chain();
+  const after = (...names: string[]): ModuleSpec[] => [
+    module('prep'),
+    { ...send(...names), needs: [0] },
+  ];
+  const entry = { module: 1, earlier: 1, forced: false, items: [0] };
+  const first = chain.ended(chain.submit(after('a', 'b')), ...items(1));
+  const second = chain.ended(chain.resume(first, after('b'), [entry], { repeated: [0] }), 'prep');
+  const third = chain.ended(chain.resume(second, after('b'), []), 'prep');
+  assert.throws(() => chain.resume(third, after('a', 'b'), []), /send \(a\) has succeeded/);
+  assert.deepEqual(chain.finish(chain.resume(third, after('b'), [])), ['prep', ...items(0)]);
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
