@@ -175,7 +175,8 @@ export class Resumption {
       ...(stale && { stale }),
       ...(renamed && { renamed }),
       ...(checkpoints.length > 0 && { checkpoints }),
-      ...(repeated.length > 0 && { repeated }),
+      // Without this list, the leader takes a missing entry for a request to repeat the module.
+      repeated,
     };
     const rerun = [...this.#overrides.rerun, ...this.#unreplaced(spec)];
     const linked = { ...withCacheOverrides(spec, { rerun }), resumes };

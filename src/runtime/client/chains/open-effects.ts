@@ -38,7 +38,6 @@ export function* effectsOfResume(
   index: RunIndex,
   slice: Slice,
 ): Generator<undefined, Effect[]> {
-  const repeated = new Set(spec.resumes!.repeated);
   const entries = new Map(spec.resumes!.modules.map((entry) => [entry.module, entry]));
   const reused = new Set<number>();
   /** The effectful modules that fail if they cannot be reused. */
@@ -62,11 +61,12 @@ export function* effectsOfResume(
   }
   const effects: Effect[] = [];
   for (const position of positions) {
-    if (repeated.has(position) || reused.has(position) || guarded.has(position)) continue;
-    const module = spec.modules[position]!;
+    if (reused.has(position) || guarded.has(position)) continue;
+    const [module, entry] = [spec.modules[position]!, entries.get(position)];
+    if (yield* index.isNamed(spec.resumes!, position, module, entry, base)) continue;
     const added = (yield* hasListOf(base, spec, module, reused, index))
       ? noItems
-      : yield* listedItems(module, entries.get(position), slice);
+      : yield* listedItems(module, entry, slice);
     effects.push({ module, added });
   }
   return effects;

@@ -3,7 +3,7 @@ import { entryOf } from '../../../core/cell/rules/resume.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { namesIn, shortened } from '../../../core/cell/spec/file-names.ts';
 import { ITEM_NAME_LENGTH_MAX, LONG_LIST_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { specOf } from '../../../core/cell/state/accessors.ts';
+import { findRun, specOf } from '../../../core/cell/state/accessors.ts';
 import { itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
 import { itemName } from '../../../core/cell/state/item-names.ts';
 import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
@@ -13,6 +13,7 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
 import { mapInSlices, type Slice } from '../../../core/lib/slice.ts';
+import type { ResumedModule, Resumes } from '../../../records/run.ts';
 
 /** Looking up one module or item costs this many `Slice` steps. */
 const LOOKUP_STEPS = 5;
@@ -125,8 +126,27 @@ export class RunIndex {
 
   /** Whether a run was submitted with a module in `--rerun`. */
   *wasNamed(run: RunRecord, module: ModuleSpec): Generator<undefined, boolean> {
+    const { resumes } = run.spec;
     const template = yield* this.moduleIn(run, module);
-    return template !== undefined && run.spec.resumes?.repeated?.includes(template.index) === true;
+    if (template === undefined || resumes === undefined || run.rerunOfId !== '') return false;
+    const base = findRun(this.#state, resumes.run);
+    return yield* this.isNamed(resumes, template.index, module, entryOf(template), base);
+  }
+
+  /**
+   * Whether a resume of `base` names a module in `--rerun`. Older clients send no `repeated`, and the
+   * log lacks it below level 7. They only leave out the entry for a module that has succeeded.
+   */
+  *isNamed(
+    { repeated }: Resumes,
+    position: number,
+    module: ModuleSpec,
+    entry: ResumedModule | undefined,
+    base: RunRecord | undefined,
+  ): Generator<undefined, boolean> {
+    if (repeated !== undefined) return repeated.includes(position);
+    if (entry !== undefined || base === undefined) return false;
+    return (yield* this.successesIn(base, module)).length > 0;
   }
 
   *#itemsOf(template: ModuleRecord): Generator<undefined, Items> {

@@ -375,6 +375,19 @@ test('a run that never expanded a list neither hides nor adds an item', () => {
   assert.deepEqual(chain.finish(chain.resume(third, after('b'), [])), ['prep', ...items(0)]);
 });
 
+test('an older client repeats a module by leaving out its entry', () => {
+  for (const level of [6, 7]) {
+    const chain = new Chain(level);
+    chain.isOldClient = true;
+    const first = chain.ended(chain.submit(effects), 'c');
+    chain.finish(chain.resume(first, effects, [1]), 'c');
+    const third = chain.resume(first, effects, [1]);
+    assert.deepEqual(chain.finish(third, 'a'), ['a', 'c']);
+    assert.throws(() => chain.resume(first, effects, [0, 1]), /c has already succeeded/);
+    assert.deepEqual(chain.finish(chain.failed(third)), ['a']);
+  }
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);

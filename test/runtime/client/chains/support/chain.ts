@@ -13,6 +13,8 @@ export class Chain {
   readonly cell: TestCell;
   /** The output values of every success. */
   values: Record<string, Json> = { v: 1 };
+  /** Whether resumes lack `repeated`, as those of version 0.3.0 do. */
+  isOldClient = false;
 
   constructor(level: number | TestCell = 7) {
     this.cell = typeof level === 'number' ? new TestCell() : level;
@@ -49,6 +51,7 @@ export class Chain {
       modules: kept.map((at) =>
         typeof at === 'number' ? { module: at, earlier: at, forced: false } : at,
       ),
+      ...(!this.isOldClient && { repeated: [] }),
       ...more,
     };
     return this.#send({ type: 'submit', requestKey }, { ...spec(modules), resumes });
