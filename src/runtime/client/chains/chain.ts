@@ -21,8 +21,11 @@ export interface Member {
   readonly shortId: string;
   /** When the run was submitted, in wall-clock ms. It is 0 for a removed first run. */
   submittedAt: number;
-  /** Whether its user asked for the whole run, or named modules. Below level 7, this is mostly unknown. */
-  isExplicit: boolean;
+  /**
+   * It is `explicit` if its user asked for the whole run, or named modules. Below level 7, the log does
+   * not record that.
+   */
+  kind: 'explicit' | 'other' | 'unknown';
   /** The runs that it reruns or resumes. */
   readonly parents: Set<Member>;
   /** The runs that rerun or resume it. */
@@ -44,7 +47,8 @@ export function* memberOf(
     for (const { runId, rerunId, rerunKey, kind, at } of factsOf(state, 'runReruns', key)) {
       const child = members.withId(rerunKey, rerunId);
       if (child.run === undefined) child.submittedAt = at;
-      child.isExplicit ||= kind === 'explicit' || kind === 'backfill';
+      if (kind === 'explicit' || kind === 'backfill') child.kind = 'explicit';
+      else if (kind !== undefined && child.kind === 'unknown') child.kind = 'other';
       link(members.withId(key, runId), child, kind === 'failed' || kind === 'explicit');
     }
     if (slice.spent(ROW_STEPS)) yield undefined;
@@ -53,9 +57,9 @@ export function* memberOf(
     const isRerun = one.rerunOf !== 0;
     const parent = isRerun ? state.runs.get(one.rerunOf) : resumedBy(state, one);
     if (parent !== undefined) link(members.of(parent), members.of(one), isRerun);
-    if (parent !== undefined && isRerun && !members.of(one).isExplicit) {
+    if (parent !== undefined && isRerun && members.of(one).kind === 'unknown') {
       // `--failed` is refused for a run without failures.
-      members.of(one).isExplicit = !hasFailures(parent);
+      if (!hasFailures(parent)) members.of(one).kind = 'explicit';
       slice.spent(parent.modules.length);
     }
     if (state.runsByKey.get(one.requestKey)?.length !== 1)
@@ -132,7 +136,7 @@ function newMember(run: RunRecord | undefined, shortId: string): Member {
     run,
     shortId,
     submittedAt: run?.submittedAt ?? 0,
-    isExplicit: false,
+    kind: 'unknown',
     parents: new Set(),
     children: new Set(),
     samePipeline: new Set(),

@@ -77,9 +77,12 @@ function* lastAskedAt(
   index: RunIndex,
 ): Generator<undefined, number> {
   let latest = 0;
-  for (const { run, isExplicit, submittedAt } of members) {
-    if (isExplicit || (run !== undefined && (yield* index.wasNamed(run, module))))
-      latest = Math.max(latest, submittedAt);
+  for (const { run, kind, submittedAt } of members) {
+    const isAsked =
+      kind === 'explicit' ||
+      (run !== undefined && (yield* index.wasNamed(run, module))) ||
+      (run !== undefined && kind === 'unknown' && (yield* index.isExplicit(run)));
+    if (isAsked) latest = Math.max(latest, submittedAt);
   }
   return latest;
 }

@@ -14,6 +14,7 @@ import { jsonText } from '../../../core/lib/json-text.ts';
 import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
 import { mapInSlices, type Slice } from '../../../core/lib/slice.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
+import { hasDiscardedResult } from './explicit-reruns.ts';
 
 /** Looking up one module or item costs this many `Slice` steps. */
 const LOOKUP_STEPS = 5;
@@ -48,6 +49,7 @@ export class RunIndex {
   readonly #specs = new Map<RunRecord, RunSpec>();
   readonly #positions = new Map<RunRecord, Map<string, number>>();
   readonly #items = new Map<ModuleRecord, Items>();
+  readonly #explicit = new Map<RunRecord, boolean>();
   readonly #state: CellState;
   readonly #slice: Slice;
 
@@ -122,6 +124,17 @@ export class RunIndex {
     if (listed !== undefined && key !== undefined && !listed.has(key)) return 'absent';
     if (yield* this.wasNamed(run, specOf(template))) return 'own';
     return awaitedReuse(template) ? 'unreached' : 'absent';
+  }
+
+  /** Whether a rerun's records show that it was not made by `--failed`. */
+  *isExplicit(run: RunRecord): Generator<undefined, boolean> {
+    const before = this.#state.runs.get(run.rerunOf);
+    if (before === undefined || run.source === null) return false;
+    const isExplicit =
+      this.#explicit.get(run) ??
+      (yield* hasDiscardedResult(run, before, yield* this.specOf(run), this.#slice));
+    this.#explicit.set(run, isExplicit);
+    return isExplicit;
   }
 
   /** Whether a run was submitted with a module in `--rerun`. */

@@ -388,6 +388,13 @@ test('an older client repeats a module by leaving out its entry', () => {
   }
 });
 
+test('a rerun that has discarded a success counts as explicit at level 6', () => {
+  const chain = new Chain(6);
+  const first = chain.ended(chain.submit(effects), 'b');
+  chain.finish(chain.explicit(first));
+  assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'a'))), ['a']);
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
