@@ -24,7 +24,7 @@ export const errorCodes = {
   RUN_KEPT: 'The run is kept, so it cannot be removed.',
   RUN_SUCCEEDED: 'The run has no failed modules to rerun.',
   RUN_OUTDATED:
-    'Continuing from this run could repeat a side effect that has succeeded in another rerun or resume.',
+    'Continuing from this run could repeat a side effect that has succeeded in it, or in another rerun or resume.',
   RUN_SPEC_GONE: 'The specification of the run is no longer stored, so it cannot be rerun.',
   WAIT_NOT_FOUND: 'The run has no approval or event with this name.',
   WAIT_NOT_OPEN:

@@ -4,8 +4,9 @@ import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { successesBehindFailures } from './behind-failures.ts';
 import { hasFailures, newestFirst, othersOf, reachable, type Member } from './chain.ts';
-import { effectsOf, successesBehindFailures } from './effects.ts';
+import { effectsOf } from './effects.ts';
 import { obstacleOf, type Effect, type Obstacle } from './obstacles.ts';
 import { effectsOfRerun, listedItems } from './open-effects.ts';
 import type { RunIndex } from './run-index.ts';
@@ -26,8 +27,14 @@ export type NextStep =
   /** A newer run has done all the work. */
   | { readonly type: 'done'; readonly member: Member }
   | { readonly type: 'rerun'; readonly member: Member }
-  /** `reuse` names the modules that have to be kept with `--reuse`. */
-  | { readonly type: 'resume'; readonly member: Member; readonly reuse: readonly string[] };
+  | {
+      readonly type: 'resume';
+      readonly member: Member;
+      /** The modules that have to be kept with `--reuse`. */
+      readonly reuse: readonly string[];
+      /** The modules that the user has named in `--rerun`, if the resumed run stays the same. */
+      readonly rerun?: readonly string[];
+    };
 
 export interface Advice {
   /** It is undefined if no run can be continued without a repeat. */
@@ -44,14 +51,25 @@ export function* adviceFor(
   slice: Slice,
 ): Generator<undefined, Advice> {
   if (obstacle.type === 'live') return { next: undefined, repeats: [] };
-  const member = candidateFor(obstacle, request.base);
+  const member = candidateFor(obstacle, request);
+  const next = member && (yield* stepFrom(state, request, member, index, slice));
   return {
-    next: member && (yield* stepFrom(state, request, member, index, slice)),
+    next: next ?? (obstacle.type === 'unkept' ? resumeKeeping(request) : undefined),
     repeats:
       request.how === 'resume'
         ? yield* repeatsOfResume(state, request, index, slice)
         : yield* repeatsOfRerun(request.base.run!, obstacle, index),
   };
+}
+
+/** Returns a resume of the same run that keeps the successes which the request could repeat. */
+function resumeKeeping({ how, base, spec, effects }: RefusedRequest): NextStep {
+  const reuse = effects.flatMap(({ module, unkept }) => (unkept === undefined ? [] : module.name));
+  return { type: 'resume', member: base, reuse, rerun: how === 'resume' ? repeatedIn(spec) : [] };
+}
+
+function repeatedIn({ resumes, modules }: RunSpec): string[] {
+  return (resumes!.repeated ?? []).flatMap((at) => modules[at]?.name ?? []);
 }
 
 function* repeatsOfResume(
@@ -60,7 +78,7 @@ function* repeatsOfResume(
   index: RunIndex,
   slice: Slice,
 ): Generator<undefined, string[]> {
-  const names = (spec.resumes!.repeated ?? []).flatMap((at) => spec.modules[at]?.name ?? []);
+  const names = repeatedIn(spec);
   for (const effect of effects) {
     if ((yield* obstacleOf(state, base, [effect], index)) !== undefined)
       names.push(effect.module.name);
@@ -83,9 +101,10 @@ function* repeatsOfRerun(
 }
 
 /** Returns the run that may have the results that `base` lacks. */
-function candidateFor(obstacle: Obstacle, base: Member): Member | undefined {
+function candidateFor(obstacle: Obstacle, { how, base }: RefusedRequest): Member | undefined {
   if (obstacle.type === 'partition') return undefined;
   if (obstacle.type === 'dropped') return obstacle.member;
+  if (obstacle.type === 'unkept' && how === 'resume') return undefined;
   const newest = othersOf(base).find(({ run }) => run !== undefined);
   return newest !== undefined && newestFirst(newest, base) < 0 ? newest : undefined;
 }
@@ -100,7 +119,7 @@ function* stepFrom(
   const run = member.run!;
   const own = yield* index.specOf(run);
   const successes = yield* successesBehindFailures(run, own, slice);
-  const reuse = successes.map((success) => specOf(success).name);
+  const reuse = Array.from(successes.values(), (success) => specOf(success).name);
   if (how === 'rerun' && reuse.length === 0) {
     if (hasFailures(run)) {
       const effects = yield* effectsOfRerun(run, own, slice);

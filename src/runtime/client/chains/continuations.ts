@@ -2,6 +2,7 @@
  * Decides what becomes of `rerun --failed` and `--resume`, given the other runs of the chain. A rerun
  * continues from the newest run if it can. Either is refused if it could repeat an effect.
  */
+import { supports } from '../../../core/cell/spec/level.ts';
 import { refuse } from '../../../core/cell/spec/reply.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -10,7 +11,7 @@ import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/s
 import type { Slice } from '../../../core/lib/slice.ts';
 import { adviceFor } from './advice.ts';
 import { hasFailures, memberOf, newestFirst, othersOf, reachable, type Member } from './chain.ts';
-import { effectsOf, successesBehindFailures, unsettledOf } from './effects.ts';
+import { effectsOf, isApproval, unsettledOf } from './effects.ts';
 import { obstacleOf } from './obstacles.ts';
 import { effectsOfRerun, effectsOfResume } from './open-effects.ts';
 import { refusalOf } from './refusals.ts';
@@ -27,13 +28,12 @@ export function* baseOfRerun(
 ): Generator<undefined, RunRecord | Reply> {
   if (!canRerun(named)) return named;
   const member = yield* memberOf(state, named, slice);
-  if (isAlone(state, member)) return named;
+  if (isAlone(state, member) && !mayHaveEffects(state, named)) return named;
   const index = new RunIndex(state, slice);
   const spec = yield* index.specOf(named);
   function* canContinue(from: Member): Generator<undefined, boolean> {
     const run = from.run!;
     if (!canRerun(run) || !(yield* hasResultsOf(run, named, slice))) return false;
-    if ((yield* successesBehindFailures(run, spec, slice)).length > 0) return false;
     const open = yield* effectsOfRerun(run, spec, slice);
     return (yield* obstacleOf(state, from, open, index)) === undefined;
   }
@@ -63,7 +63,7 @@ export function* resumeRefusal(
   const named = findRun(state, spec.resumes.run);
   if (named === undefined || !isRunFinal(named.phase)) return undefined;
   const member = yield* memberOf(state, named, slice);
-  if (isAlone(state, member)) return undefined;
+  if (isAlone(state, member) && !mayHaveEffects(state, named)) return undefined;
   const checked = yield* checkInSlices(spec, slice);
   // The reducer refuses an invalid spec.
   if ('code' in checked) return undefined;
@@ -90,6 +90,12 @@ export function* mayHaveCreated(
 
 function canRerun(run: RunRecord): boolean {
   return isRunFinal(run.phase) && run.source !== null && hasFailures(run);
+}
+
+/** The summary of a finished run shows its effectful modules only from level 6. */
+function mayHaveEffects({ level }: CellState, { spec }: RunRecord): boolean {
+  if (!supports(level, 'mergeFacts')) return true;
+  return spec.modules.some((module) => module.effectful || isApproval(module));
 }
 
 /** Whether no other run of the chain can exist, on this side of a partition or another. */

@@ -3,9 +3,9 @@
  * effectful modules and the modules behind an approval.
  */
 import { orderInSlices } from '../../../core/cell/spec/needs.ts';
-import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../core/cell/state/conditions.ts';
-import { producersOf } from '../../../core/cell/state/foreach.ts';
+import { isSkippedOffline } from '../../../core/cell/state/lists/node-lists.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 
@@ -15,22 +15,20 @@ import type { Slice } from '../../../core/lib/slice.ts';
  * @param wasEffectful The names of the modules that were effectful in other runs of the chain.
  */
 export function* effectsOf(
-  { modules }: RunSpec,
+  spec: RunSpec,
   wasEffectful: ReadonlySet<string>,
   slice: Slice,
 ): Generator<undefined, number[]> {
-  const approved = new Set<number>();
+  const approved = yield* withDependents(spec, isApproval, slice);
   const effects: number[] = [];
-  for (const position of yield* orderInSlices(modules, slice)) {
-    const { name, needs, effectful, wait, condition, publishes } = modules[position]!;
-    if (needs.some((need) => approved.has(need) || modules[need]!.wait?.kind === 'approval'))
-      approved.add(position);
+  for (const position of yield* orderInSlices(spec.modules, slice)) {
+    const { name, effectful, wait, condition, publishes } = spec.modules[position]!;
     const under = condition?.under ?? SUCCESS;
     const isWork = wait === undefined && publishes === undefined;
     const isOrdinary = (under & ~(FAILURE | CANCELLED)) !== 0;
     if (isWork && isOrdinary && (effectful || approved.has(position) || wasEffectful.has(name)))
       effects.push(position);
-    if (slice.spent(1 + needs.length)) yield undefined;
+    if (slice.spent(1)) yield undefined;
   }
   return effects;
 }
@@ -46,8 +44,8 @@ export interface Unsettled {
 export function* unsettledOf(run: RunRecord, slice: Slice): Generator<undefined, Unsettled> {
   const unfinished = new Set<number>();
   const downstream = new Set<number>();
-  for (const { template, phase } of run.modules) {
-    if (phase !== 'succeeded') unfinished.add(template);
+  for (const record of run.modules) {
+    if (record.phase !== 'succeeded' && !isLeftOut(record)) unfinished.add(record.template);
     if (slice.spent(1)) yield undefined;
   }
   for (const position of yield* orderInSlices(run.spec.modules, slice, run)) {
@@ -59,37 +57,37 @@ export function* unsettledOf(run: RunRecord, slice: Slice): Generator<undefined,
   return { unfinished, downstream };
 }
 
-/**
- * Returns the successes that `--failed` of a finished run would execute again, because they follow a
- * failure. There is one for each module. Clean-ups are left out, and so are the modules behind named
- * approvers, who are asked again.
- */
-export function* successesBehindFailures(
-  run: RunRecord,
-  spec: RunSpec,
+/** Whether an item was skipped in a way that a rerun takes over. */
+function isLeftOut(record: ModuleRecord): boolean {
+  return (
+    record.item !== -1 &&
+    record.phase === 'skipped' &&
+    !isSkippedOffline(record) &&
+    record.run.modules[record.template]!.phase === 'succeeded'
+  );
+}
+
+/** Returns the positions of the modules that `isChosen` selects, and of everything downstream. */
+export function* withDependents(
+  { modules }: RunSpec,
+  isChosen: (module: ModuleSpec, position: number) => boolean,
   slice: Slice,
-): Generator<undefined, ModuleRecord[]> {
-  const { downstream } = yield* unsettledOf(run, slice);
-  const askedAgain = new Set<number>();
-  for (const position of yield* orderInSlices(spec.modules, slice)) {
-    const { needs, wait } = spec.modules[position]!;
-    if (wait?.approvers !== undefined || needs.some((need) => askedAgain.has(need)))
-      askedAgain.add(position);
-    if (slice.spent(1 + needs.length)) yield undefined;
+): Generator<undefined, Set<number>> {
+  const found = new Set<number>();
+  for (const position of yield* orderInSlices(modules, slice)) {
+    const module = modules[position]!;
+    if (module.needs.some((need) => found.has(need)) || isChosen(module, position))
+      found.add(position);
+    if (slice.spent(1 + module.needs.length)) yield undefined;
   }
-  const hasFailed = (need: number): boolean =>
-    run.modules[need]!.phase === 'failed' && !run.expansions.has(need);
-  const successes: ModuleRecord[] = [];
-  for (const position of yield* effectsOf(spec, new Set(), slice)) {
-    const { needs, effectful, condition } = spec.modules[position]!;
-    const cleansUp = ((condition?.under ?? 0) & (FAILURE | CANCELLED)) !== 0;
-    if (!downstream.has(position) || askedAgain.has(position) || cleansUp) continue;
-    // The rerun keeps an effectful result if its inputs turn out the same.
-    if (effectful && !needs.some(hasFailed)) continue;
-    const producers = producersOf(run, position);
-    const success = producers.find(({ phase }) => phase === 'succeeded');
-    if (success !== undefined) successes.push(success);
-    if (slice.spent(producers.length)) yield undefined;
-  }
-  return successes;
+  return found;
+}
+
+export function isApproval({ wait }: ModuleSpec): boolean {
+  return wait?.kind === 'approval';
+}
+
+/** Whether a module also runs after a failure or a cancel, and so follows every attempt. */
+export function isCleanup({ condition }: ModuleSpec): boolean {
+  return ((condition?.under ?? 0) & (FAILURE | CANCELLED)) !== 0;
 }

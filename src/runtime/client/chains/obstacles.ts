@@ -14,9 +14,11 @@ export interface Effect {
   readonly module: ModuleSpec;
   /**
    * The items that the new run may have although the run that it continues lacks them. They are
-   * identified as by `RunIndex.keyOf`.
+   * identified as by `keysOfList`.
    */
   readonly added: ReadonlySet<string> | 'any';
+  /** A success of the continued run itself that the new run may not keep. */
+  readonly unkept?: ModuleRecord | undefined;
 }
 
 /** The reason why a run cannot be continued. */
@@ -27,6 +29,8 @@ export type Obstacle =
   | { readonly type: 'executed'; readonly member: Member; readonly success: ModuleRecord }
   /** An ancestor has a success that was not passed on. */
   | { readonly type: 'dropped'; readonly member: Member; readonly success: ModuleRecord }
+  /** The new run may execute a success of the continued run again, because of a dependency or a change. */
+  | { readonly type: 'unkept'; readonly member: Member; readonly success: ModuleRecord }
   /** A later member has been removed, so its successes are unknown. */
   | { readonly type: 'removed'; readonly member: Member }
   /** Another side of a partition may continue the same run. */
@@ -67,7 +71,10 @@ export function* obstacleOf(
     }
   }
   const dropped = yield* droppedSuccess(base, effects, index);
-  return dropped ?? (isKnownElsewhere(state, base.run!) ? { type: 'partition' } : undefined);
+  if (dropped !== undefined) return dropped;
+  if (isKnownElsewhere(state, base.run!)) return { type: 'partition' };
+  const success = effects.find(({ unkept }) => unkept !== undefined)?.unkept;
+  return success && { type: 'unkept', member: base, success };
 }
 
 /** Returns when a user last asked one of these runs to execute a module regardless, or 0. */
@@ -121,11 +128,7 @@ function* isDropped(
     if (status === 'succeeded' || status === 'own') return false;
     isAbsent ??= status === 'absent';
   }
-  const { added } = effect;
-  if (isAbsent !== true || success.item === -1 || added === 'any') return true;
-  if (added.size === 0) return false;
-  const key = yield* index.keyOf(success);
-  return key === undefined || added.has(key);
+  return isAbsent !== true || (yield* index.mayBeAmong(success, effect.added));
 }
 
 function parentOf({ parents }: Member): Member | undefined {

@@ -7,7 +7,8 @@ import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { ResumedModule } from '../../../records/run.ts';
-import { effectsOf, unsettledOf } from './effects.ts';
+import { successesBehindFailures } from './behind-failures.ts';
+import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
 import type { Effect } from './obstacles.ts';
 import { keysOfList, type RunIndex } from './run-index.ts';
 
@@ -22,11 +23,12 @@ export function* effectsOfRerun(
   const { unfinished, downstream } = yield* unsettledOf(base, slice);
   const mayRun = (position: number): boolean =>
     unfinished.has(position) || downstream.has(position);
+  const unkept = yield* successesBehindFailures(base, spec, slice);
   return (yield* effectsOf(spec, new Set(), slice)).filter(mayRun).map((position) => {
     const module = spec.modules[position]!;
     const source = module.foreach?.source;
     const mayChange = source !== undefined && 'module' in source && mayRun(source.module);
-    return { module, added: mayChange ? 'any' : noItems };
+    return { module, added: mayChange ? 'any' : noItems, unkept: unkept.get(position) };
   });
 }
 
@@ -39,37 +41,104 @@ export function* effectsOfResume(
   slice: Slice,
 ): Generator<undefined, Effect[]> {
   const entries = new Map(spec.resumes!.modules.map((entry) => [entry.module, entry]));
-  const reused = new Set<number>();
-  /** The effectful modules that fail if they cannot be reused. */
-  const guarded = new Set<number>();
-  const mayRepeat = spec.resumes!.isRerun === true;
-  const bypassed = new Set(spec.repeats?.map(({ module }) => module));
-  for (const position of yield* orderInSlices(spec.modules, slice)) {
-    const [module, entry] = [spec.modules[position]!, entries.get(position)];
-    if (slice.spent(1 + module.needs.length)) yield undefined;
-    const earlier = entry && (yield* index.moduleIn(base, module));
-    if (entry === undefined || earlier?.index !== entry.earlier || bypassed.has(position)) continue;
-    const results = resultsFor(module, entry, earlier, reused);
-    if (slice.spent(results?.length ?? 0)) yield undefined;
-    if (results?.every(({ phase }) => phase === 'succeeded') !== true) continue;
-    if (module.effectful && !mayRepeat) guarded.add(position);
-    const hasSameInputs = entry.forced || module.needs.every((need) => reused.has(need));
-    const hasSameImages = entry.forced || module.effectful || !usesPins(module);
-    const asksAgain = module.wait?.approvers !== undefined;
-    if (hasSameInputs && hasSameImages && !asksAgain && results.every(isIntact))
-      reused.add(position);
-  }
+  const { reused, kept, settled, executed } = yield* predictReuse(
+    base,
+    spec,
+    entries,
+    index,
+    slice,
+  );
+  // An answer is reused only if nothing before it runs again.
+  const changed = yield* withDependents(spec, (_, at) => executed.has(at), slice);
+  const approvedAgain = yield* withDependents(
+    spec,
+    (module, at) => isApproval(module) && changed.has(at),
+    slice,
+  );
   const effects: Effect[] = [];
   for (const position of positions) {
-    if (reused.has(position) || guarded.has(position)) continue;
+    if (settled.has(position)) continue;
     const [module, entry] = [spec.modules[position]!, entries.get(position)];
     if (yield* index.isNamed(spec.resumes!, position, module, entry, base)) continue;
     const added = (yield* hasListOf(base, spec, module, reused, index))
       ? noItems
       : yield* listedItems(module, entry, slice);
-    effects.push({ module, added });
+    const isSafe =
+      kept.has(position) || isCleanup(module) || (approvedAgain.has(position) && !module.effectful);
+    const unkept = isSafe ? undefined : yield* listedSuccess(base, module, index, slice);
+    effects.push({ module, added, unkept });
   }
   return effects;
+}
+
+/** What is certain about the modules of a resume, by position. */
+interface Reuse {
+  /** The modules that take over all their results. */
+  readonly reused: Set<number>;
+  /** The modules that repeat none of their successes, except to rebuild lost artifacts. */
+  readonly kept: Set<number>;
+  /** The modules that execute nothing. An effectful one fails if it cannot be reused. */
+  readonly settled: Set<number>;
+  /** The modules that do not take over all their results, unless they are skipped. */
+  readonly executed: Set<number>;
+}
+
+function* predictReuse(
+  base: RunRecord,
+  spec: RunSpec,
+  entries: ReadonlyMap<number, ResumedModule>,
+  index: RunIndex,
+  slice: Slice,
+): Generator<undefined, Reuse> {
+  const reuse: Reuse = {
+    reused: new Set(),
+    kept: new Set(),
+    settled: new Set(),
+    executed: new Set(),
+  };
+  const { reused, kept, settled, executed } = reuse;
+  const bypassed = new Set(spec.repeats?.map(({ module }) => module));
+  for (const position of yield* orderInSlices(spec.modules, slice)) {
+    const [module, entry] = [spec.modules[position]!, entries.get(position)];
+    const earlier = yield* index.moduleIn(base, module);
+    const producers = earlier === undefined ? [] : producersOf(base, earlier.index);
+    if (slice.spent(1 + module.needs.length + producers.length)) yield undefined;
+    const asksAgain = module.wait?.approvers !== undefined;
+    if (
+      entry === undefined ||
+      earlier?.index !== entry.earlier ||
+      bypassed.has(position) ||
+      asksAgain
+    ) {
+      const maySkip = module.condition !== undefined && earlier?.phase === 'skipped';
+      if (!maySkip) executed.add(position);
+      continue;
+    }
+    const hasNewItems = module.condition === undefined && entry.items?.includes(0) === true;
+    if (hasNewItems || producers.some(({ phase }) => phase === 'failed')) executed.add(position);
+    const isGuarded = module.effectful && spec.resumes!.isRerun !== true;
+    const hasSameInputs = entry.forced || module.needs.every((need) => reused.has(need));
+    const hasSameImages = entry.forced || module.effectful || !usesPins(module);
+    if (isGuarded || (hasSameInputs && hasSameImages)) kept.add(position);
+    const results = resultsFor(module, entry, earlier, reused);
+    if (results?.every(({ phase }) => phase === 'succeeded') !== true) continue;
+    if (hasSameInputs && hasSameImages && results.every(isIntact)) reused.add(position);
+    if (isGuarded || reused.has(position)) settled.add(position);
+  }
+  return reuse;
+}
+
+/** Returns a success of `base` that is the module itself, or may be one of its items. */
+function* listedSuccess(
+  base: RunRecord,
+  module: ModuleSpec,
+  index: RunIndex,
+  slice: Slice,
+): Generator<undefined, ModuleRecord | undefined> {
+  const listed = yield* listedItems(module, undefined, slice);
+  for (const success of yield* index.successesIn(base, module))
+    if (yield* index.mayBeAmong(success, listed)) return success;
+  return undefined;
 }
 
 /** Returns the items of a list that `entry` does not reuse. A computed list may have any. */

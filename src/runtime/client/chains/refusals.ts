@@ -36,24 +36,37 @@ export function refusalOf(
       'RUN_OUTDATED',
       `run ${id} may have been rerun on the other side of a partition; run ${command(how, base)} there, or here once \`skein status\` shows no partition, or accept a repeat with ${repeat}`,
     );
-  const other = obstacle.member.shortId;
-  const cause =
-    obstacle.type === 'removed'
-      ? `run ${other} has been removed, so continuing from run ${id} could repeat its side effects`
-      : obstacle.type === 'dropped'
-        ? `${moduleTitle(obstacle.success)} has succeeded in run ${other}, but run ${id} does not have that result`
-        : `${moduleTitle(obstacle.success)} has already succeeded in run ${other}, so continuing from run ${id} could repeat it`;
+  const cause = causeOf(obstacle, id);
   if (next === undefined)
     return refuse(
       'RUN_OUTDATED',
       `${cause}; no run has all the results, so to accept a repeat, run ${repeat}`,
     );
-  const reuse = next.type === 'resume' ? options('--reuse', next.reuse) : '';
-  const alternative = obstacle.type === 'dropped' ? `, or repeat it with ${repeat}` : '';
+  const more =
+    next.type === 'resume'
+      ? options('--rerun', next.rerun ?? []) + options('--reuse', next.reuse)
+      : '';
+  const alternative =
+    obstacle.type === 'dropped' || obstacle.type === 'unkept'
+      ? `, or repeat it with ${repeat}`
+      : '';
   return refuse(
     'RUN_OUTDATED',
-    `${cause}; continue with ${command(next.type, next.member, reuse)}${alternative}`,
+    `${cause}; continue with ${command(next.type, next.member, more)}${alternative}`,
   );
+}
+
+/** @param id The short ID of the run that the user named. */
+function causeOf(obstacle: Exclude<Obstacle, { type: 'live' | 'partition' }>, id: string): string {
+  const other = obstacle.member.shortId;
+  if (obstacle.type === 'removed')
+    return `run ${other} has been removed, so continuing from run ${id} could repeat its side effects`;
+  const title = moduleTitle(obstacle.success);
+  return {
+    dropped: `${title} has succeeded in run ${other}, but run ${id} does not have that result`,
+    executed: `${title} has already succeeded in run ${other}, so continuing from run ${id} could repeat it`,
+    unkept: `${title} has succeeded in run ${id}, and could run again because it or a dependency is not reused`,
+  }[obstacle.type];
 }
 
 function command(how: Continuation, { shortId }: Member, more = ''): string {

@@ -109,8 +109,20 @@ export class RunIndex {
     return here.hasUnreached ? 'unreached' : 'absent';
   }
 
+  /** Whether a record is a whole module, or an item that may have one of these keys. */
+  *mayBeAmong(
+    record: ModuleRecord,
+    keys: ReadonlySet<string> | 'any',
+  ): Generator<undefined, boolean> {
+    if (record.item === -1 || keys === 'any') return true;
+    if (keys.size === 0) return false;
+    if (this.#slice.spent(LOOKUP_STEPS)) yield undefined;
+    const key = yield* this.#keyOf(record);
+    return key === undefined || keys.has(key);
+  }
+
   /** Returns an item's entry in `keysOfList`. */
-  *keyOf({ run, template, item }: ModuleRecord): Generator<undefined, string | undefined> {
+  *#keyOf({ run, template, item }: ModuleRecord): Generator<undefined, string | undefined> {
     return (yield* this.#itemsOf(run.modules[template]!)).keys[item];
   }
 
@@ -120,7 +132,7 @@ export class RunIndex {
     const { foreach } = (yield* this.specOf(run)).modules[index]!;
     if (foreach === undefined && run.source !== null) return statusOf(template);
     const { listed } = yield* this.#itemsOf(template);
-    const key = yield* this.keyOf(other);
+    const key = yield* this.#keyOf(other);
     if (listed !== undefined && key !== undefined && !listed.has(key)) return 'absent';
     if (yield* this.wasNamed(run, specOf(template))) return 'own';
     return awaitedReuse(template) ? 'unreached' : 'absent';

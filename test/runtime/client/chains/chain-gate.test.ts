@@ -212,7 +212,8 @@ test('a run that was cancelled before it reused an item does not hide its succes
 
 test('a cancelled rerun does not hide a success behind a failure', () => {
   const chain = new Chain();
-  const modules = [module('lint', [], { continueOnError: true }), effect('deploy', [0])];
+  const lint = module('lint', [], { continueOnError: true });
+  const modules = [lint, module('build', [0]), effect('deploy', [1])];
   const first = chain.ended(chain.submit(modules), 'lint');
   const cancelled = chain.failed(first);
   chain.cell.apply({ type: 'cancel', run: cancelled, reason: '' });
@@ -279,7 +280,7 @@ test('a computed list may grow until its names are shortened', () => {
   }
 });
 
-test('--failed does not repeat a success that follows a failure in the newest run', () => {
+test('--failed does not repeat a success that follows a failure', () => {
   for (const effectful of [false, true]) {
     const chain = new Chain();
     const lint = module('lint', [], { continueOnError: true });
@@ -288,7 +289,9 @@ test('--failed does not repeat a success that follows a failure in the newest ru
     const by = 'root@a';
     chain.cell.apply({ type: 'answer', run: first, verb: 'approve', name: 'gate', values: {}, by });
     const second = chain.ended(chain.failed(chain.ended(first, 'lint', 'deploy')), 'lint');
-    assert.throws(() => chain.failed(first), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
+    const advice = RegExp(`--resume ${chain.id(second)} --reuse deploy`);
+    for (const run of [first, second]) assert.throws(() => chain.failed(run), advice);
+    if (!effectful) assert.throws(() => chain.resume(second, modules, [0, 2]), advice);
     const reused = chain.resume(second, modules, [0, { module: 2, earlier: 2, forced: true }]);
     assert.deepEqual(chain.finish(reused), ['lint']);
   }
@@ -393,6 +396,33 @@ test('a rerun that has discarded a success counts as explicit at level 6', () =>
   const first = chain.ended(chain.submit(effects), 'b');
   chain.finish(chain.explicit(first));
   assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'a'))), ['a']);
+});
+
+test('--failed does not repeat an effect that follows a failed item', () => {
+  const chain = new Chain();
+  const lint = { ...send('p', 'q'), name: 'lint', effectful: false, continueOnError: true };
+  const first = chain.ended(chain.submit([lint, effect('deploy', [0])]), 'lint[0]', 'deploy');
+  const second = chain.ended(chain.failed(first), 'lint[0]');
+  for (const run of [first, second])
+    assert.throws(() => chain.failed(run), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
+  assert.deepEqual(chain.finish(chain.explicit(second, 1), 'lint[0]'), ['lint[0]', 'deploy']);
+});
+
+test('--failed is accepted if an effect can be compared, or its approval is needed again', () => {
+  const chain = new Chain();
+  const lint = module('lint', [], { continueOnError: true });
+  const compared = chain.submit([lint, module('build', [0]), effect('deploy', [1])]);
+  assert.deepEqual(chain.finish(chain.failed(chain.ended(compared, 'lint'))), ['lint', 'build']);
+
+  const modules = [lint, waitModule('gate', [0]), module('deploy', [1])];
+  const first = chain.ended(chain.submit(modules), 'lint');
+  chain.approve(first);
+  chain.finish(first);
+  for (const again of [() => chain.failed(first), () => chain.resume(first, modules, [1, 2])]) {
+    const run = again();
+    assert.deepEqual(chain.finish(run), ['lint']);
+    chain.cell.apply({ type: 'cancel', run, reason: '' });
+  }
 });
 
 /** Returns a copy of a cell that has taken over on another side of a partition. */

@@ -57,6 +57,12 @@ export class Chain {
     return this.#send({ type: 'submit', requestKey }, { ...spec(modules), resumes });
   }
 
+  /** Approves the module `gate`, if it is waiting. Returns whether it was. */
+  approve(run: number): boolean {
+    const answer = { verb: 'approve', name: 'gate', values: {}, by: 'root@a' } as const;
+    return this.cell.apply({ type: 'answer', run, ...answer }).type !== 'error';
+  }
+
   /** Finishes a run, in which the named modules fail. Returns the names of those that executed. */
   finish(run: number, ...failing: string[]): string[] {
     const { cell } = this;

@@ -1,0 +1,76 @@
+/** Finds the effects that `--failed` would repeat although they succeeded in the run that it reruns. */
+import { rowNeeds } from '../../../core/cell/spec/lists/rows.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { producersOf } from '../../../core/cell/state/foreach.ts';
+import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
+
+/**
+ * Returns one such success for each module, by position. Cleanups are left out, and so is the work
+ * behind an approval that has to be given again.
+ * @param spec The whole spec of `run`, which has finished.
+ */
+export function* successesBehindFailures(
+  run: RunRecord,
+  spec: RunSpec,
+  slice: Slice,
+): Generator<undefined, Map<number, ModuleRecord>> {
+  const { downstream } = yield* unsettledOf(run, slice);
+  const approved = yield* withDependents(spec, isApproval, slice);
+  const approvedAgain = yield* withDependents(
+    spec,
+    (module, at) =>
+      isApproval(module) && (module.wait!.approvers !== undefined || downstream.has(at)),
+    slice,
+  );
+  const successes = new Map<number, ModuleRecord>();
+  for (const position of yield* effectsOf(spec, new Set(), slice)) {
+    if (!downstream.has(position) || approvedAgain.has(position)) continue;
+    if (isCleanup(spec.modules[position]!)) continue;
+    const producers = producersOf(run, position);
+    const own = producers.filter(({ phase }) => phase === 'succeeded');
+    if (slice.spent(producers.length)) yield undefined;
+    if (own.length === 0) continue;
+    // Changed inputs are a reason to repeat an effectful module, but not on an old approval.
+    if (approved.has(position) || (yield* hasIncomparableNeed(own, spec, downstream, slice)))
+      successes.set(position, own[0]!);
+  }
+  return successes;
+}
+
+/**
+ * Whether a rerun could repeat one of a module's successes although nothing has changed. It compares
+ * outputs, so a dependency that runs again and had none always counts as changed.
+ */
+function* hasIncomparableNeed(
+  successes: readonly ModuleRecord[],
+  spec: RunSpec,
+  downstream: ReadonlySet<number>,
+  slice: Slice,
+): Generator<undefined, boolean> {
+  const { run, template } = successes[0]!;
+  const { needs, foreach } = spec.modules[template]!;
+  const byRow = rowNeeds(spec, template);
+  for (const need of needs) {
+    // An item depends only on its own entry of its list.
+    if (foreach !== undefined && 'module' in foreach.source && foreach.source.module === need)
+      continue;
+    const module = spec.modules[need]!;
+    const successRunsAgain = downstream.has(need) && (!module.effectful || isCleanup(module));
+    const all = producersOf(run, need);
+    const read = byRow.includes(need) ? successes.flatMap(({ item }) => all[item] ?? []) : all;
+    for (const producer of read) {
+      const { phase } = producer;
+      if (phase === 'succeeded' ? successRunsAgain && !hasOutputs(producer) : phase !== 'skipped')
+        return true;
+      if (slice.spent(1)) yield undefined;
+    }
+  }
+  return false;
+}
+
+function hasOutputs({ outcome }: ModuleRecord): boolean {
+  const { values = {}, files = {}, packedValues } = outcome ?? {};
+  return packedValues !== undefined || Object.keys({ ...values, ...files }).length > 0;
+}
