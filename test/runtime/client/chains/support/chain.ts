@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
-import type { Json, ModuleSpec, RunSpec } from '../../../../../src/core/cell/spec/types.ts';
+import type {
+  Json,
+  ModuleSpec,
+  Outcome,
+  RunSpec,
+} from '../../../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../../../src/core/cell/state/accessors.ts';
+import type { ModuleRecord } from '../../../../../src/core/cell/state/state.ts';
 import { runToCompletion } from '../../../../../src/core/lib/slice.ts';
 import type { Resumes } from '../../../../../src/records/run.ts';
 import { decide } from '../../../../../src/runtime/client/chains/chain-gate.ts';
@@ -65,21 +71,24 @@ export class Chain {
 
   /** Finishes a run, in which the named modules fail. Returns the names of those that executed. */
   finish(run: number, ...failing: string[]): string[] {
+    const executed: string[] = [];
+    this.execute(run, (record) => {
+      const name = moduleName(record);
+      executed.push(name);
+      return failing.includes(name) ? failed() : succeeded(this.values);
+    });
+    return executed;
+  }
+
+  /** Executes the modules of a run until none is ready. */
+  execute(run: number, outcomeOf: (record: ModuleRecord) => Outcome): void {
     const { cell } = this;
     const session = [...cell.state.sessions.keys()].at(-1)!;
-    const executed: string[] = [];
     for (;;) {
       const next = cell.state.runs.get(run)!.modules.find(({ phase }) => phase === 'ready');
-      if (next === undefined) return executed;
-      const [name, fence] = [moduleName(next), cell.claim(run, next.index, session)];
-      if (fence === 0) continue;
-      executed.push(name);
-      cell.result(
-        run,
-        next.index,
-        fence,
-        failing.includes(name) ? failed() : succeeded(this.values),
-      );
+      if (next === undefined) return;
+      const fence = cell.claim(run, next.index, session);
+      if (fence !== 0) cell.result(run, next.index, fence, outcomeOf(next));
     }
   }
 
