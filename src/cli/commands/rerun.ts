@@ -23,7 +23,7 @@ export const rerun = defineCommand({
   summary: 'Submit a finished run again and follow it',
   details: [
     'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
-    '`--failed` continues from the newest rerun of the run. It is refused if it could repeat an effectful or approved module that has succeeded in that run, or in another rerun or resume.',
+    '`--failed` continues from the newest rerun of the run. It is refused if it could repeat an approved success, or an effectful module that has succeeded in another rerun or resume.',
     'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
     'Files on a share are listed again. If they have changed, `--failed` and `--module` are refused.',
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',

@@ -118,11 +118,11 @@ function* stepFrom(
 ): Generator<undefined, NextStep | undefined> {
   const run = member.run!;
   const own = yield* index.specOf(run);
-  const successes = yield* successesBehindFailures(run, own, slice);
+  const successes = yield* successesBehindFailures(run, own, 'all', slice);
   const reuse = Array.from(successes.values(), (success) => specOf(success).name);
   if (how === 'rerun' && reuse.length === 0) {
     if (hasFailures(run)) {
-      const effects = yield* effectsOfRerun(run, own, slice);
+      const effects = yield* effectsOfRerun(run, own, 'all', slice);
       if ((yield* obstacleOf(state, member, effects, index)) === undefined)
         return { type: 'rerun', member };
     } else if (newestFirst(member, base) < 0) {

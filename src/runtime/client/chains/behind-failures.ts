@@ -7,6 +7,12 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
 
 /**
+ * The successes to look for. In the run that the user names, only `approved` ones are protected: its
+ * other effects run again with a warning, like everything else that follows a failure.
+ */
+export type Protected = 'approved' | 'all';
+
+/**
  * Returns one such success for each module, by position. Cleanups are left out, and so is the work
  * behind an approval that has to be given again.
  * @param spec The whole spec of `run`, which has finished.
@@ -14,6 +20,7 @@ import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from '.
 export function* successesBehindFailures(
   run: RunRecord,
   spec: RunSpec,
+  which: Protected,
   slice: Slice,
 ): Generator<undefined, Map<number, ModuleRecord>> {
   const { downstream } = yield* unsettledOf(run, slice);
@@ -33,7 +40,10 @@ export function* successesBehindFailures(
     if (slice.spent(producers.length)) yield undefined;
     if (own.length === 0) continue;
     // Changed inputs are a reason to repeat an effectful module, but not on an old approval.
-    if (approved.has(position) || (yield* hasIncomparableNeed(own, spec, downstream, slice)))
+    if (
+      approved.has(position) ||
+      (which === 'all' && (yield* hasIncomparableNeed(own, spec, downstream, slice)))
+    )
       successes.set(position, own[0]!);
   }
   return successes;

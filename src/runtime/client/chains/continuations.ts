@@ -34,14 +34,14 @@ export function* baseOfRerun(
   function* canContinue(from: Member): Generator<undefined, boolean> {
     const run = from.run!;
     if (!canRerun(run) || !(yield* hasResultsOf(run, named, slice))) return false;
-    const open = yield* effectsOfRerun(run, spec, slice);
+    const open = yield* effectsOfRerun(run, spec, 'all', slice);
     return (yield* obstacleOf(state, from, open, index)) === undefined;
   }
   const [newest = member] = [...reachable(member, ({ samePipeline }) => samePipeline)]
     .filter(({ run }) => run !== undefined && isRunFinal(run.phase))
     .sort(newestFirst);
   if (newest !== member && (yield* canContinue(newest))) return newest.run!;
-  const effects = yield* effectsOfRerun(named, spec, slice);
+  const effects = yield* effectsOfRerun(named, spec, 'approved', slice);
   const obstacle = yield* obstacleOf(state, member, effects, index);
   if (obstacle === undefined) return named;
   const request = { how: 'rerun', base: member, spec, effects } as const;

@@ -7,7 +7,7 @@ import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { ResumedModule } from '../../../records/run.ts';
-import { successesBehindFailures } from './behind-failures.ts';
+import { successesBehindFailures, type Protected } from './behind-failures.ts';
 import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
 import type { Effect } from './obstacles.ts';
 import { keysOfList, type RunIndex } from './run-index.ts';
@@ -18,12 +18,13 @@ const noItems: ReadonlySet<string> = new Set();
 export function* effectsOfRerun(
   base: RunRecord,
   spec: RunSpec,
+  which: Protected,
   slice: Slice,
 ): Generator<undefined, Effect[]> {
   const { unfinished, downstream } = yield* unsettledOf(base, slice);
   const mayRun = (position: number): boolean =>
     unfinished.has(position) || downstream.has(position);
-  const unkept = yield* successesBehindFailures(base, spec, slice);
+  const unkept = yield* successesBehindFailures(base, spec, which, slice);
   return (yield* effectsOf(spec, new Set(), slice)).filter(mayRun).map((position) => {
     const module = spec.modules[position]!;
     const source = module.foreach?.source;

@@ -398,14 +398,13 @@ test('a rerun that has discarded a success counts as explicit at level 6', () =>
   assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'a'))), ['a']);
 });
 
-test('--failed does not repeat an effect that follows a failed item', () => {
+test('--failed repeats an effect that follows a failed item only if its run is named', () => {
   const chain = new Chain();
   const lint = { ...send('p', 'q'), name: 'lint', effectful: false, continueOnError: true };
   const first = chain.ended(chain.submit([lint, effect('deploy', [0])]), 'lint[0]', 'deploy');
   const second = chain.ended(chain.failed(first), 'lint[0]');
-  for (const run of [first, second])
-    assert.throws(() => chain.failed(run), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
-  assert.deepEqual(chain.finish(chain.explicit(second, 1), 'lint[0]'), ['lint[0]', 'deploy']);
+  assert.throws(() => chain.failed(first), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
+  assert.deepEqual(chain.finish(chain.failed(second), 'lint[0]'), ['lint[0]', 'deploy']);
 });
 
 test('--failed is accepted if an effect can be compared, or its approval is needed again', () => {

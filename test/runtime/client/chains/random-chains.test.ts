@@ -204,7 +204,25 @@ class User {
     }
     this.#runs.set(created, this.#runs.get(this.#record(created).rerunOf) ?? command);
     if (how === 'resume') for (const name of rerun) this.#done.get(name)!.clear();
+    else if (this.#record(created).rerunOf === run) this.#allowRepeatsBehindFailures(run);
     return created;
+  }
+
+  /** `--failed` runs the successes of the named run again if they follow a failure and have no approval. */
+  #allowRepeatsBehindFailures(run: number): void {
+    const { modules } = this.#runs.get(run)!;
+    const hasFailed = ({ name }: Sketch): boolean =>
+      this.#workOf(run, name).some(({ phase }) => phase !== 'succeeded');
+    for (const { name } of modules) {
+      const upstream = upstreamOf(modules, name).filter((one) => one.name !== name);
+      if (this.#isApproved(name) || !upstream.some(hasFailed)) continue;
+      const items = this.#workOf(run, name)
+        .filter(({ phase }) => phase === 'succeeded')
+        .map((record) => this.#itemOf(record));
+      const done = this.#done.get(name)!;
+      for (const work of done)
+        if (items.includes((JSON.parse(work) as [string])[0])) done.delete(work);
+    }
   }
 
   /** Lists the successes of the earlier run, as the CLI does. */
