@@ -1,12 +1,14 @@
 /** The HTTP requests that benchmarks send to a node, each on a connection of its own. */
 import { get, request, type IncomingMessage } from 'node:http';
+import { text as textOf } from 'node:stream/consumers';
 
 /** Reads and discards the response to a GET request. */
 export async function read(url: string): Promise<void> {
   const response = await new Promise<IncomingMessage>((resolve, reject) =>
     get(url, { agent: false }, resolve).once('error', reject),
   );
-  if (response.statusCode !== 200) throw new Error(`${url}: ${response.statusCode}`);
+  if (response.statusCode !== 200)
+    throw new Error(`${url}: ${response.statusCode} ${await textOf(response)}`);
   for await (const chunk of response) void chunk;
 }
 
@@ -21,7 +23,5 @@ export async function send(method: string, url: string, body?: unknown): Promise
   request(url, { method, headers, agent: false }, resolve)
     .once('error', reject)
     .end(body === undefined ? undefined : JSON.stringify(body));
-  let text = '';
-  for await (const chunk of (await promise).setEncoding('utf8')) text += String(chunk);
-  return text;
+  return textOf(await promise);
 }

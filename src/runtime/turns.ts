@@ -14,7 +14,7 @@ const waiting = new WeakMap<NodeContext, Array<() => void>>();
  * Queues a callback for a later event loop turn. Only one callback runs per turn, so many
  * concurrent tasks block the node no longer than a single task does.
  */
-function inNextTurn(context: NodeContext, callback: () => void): void {
+export function inNextTurn(context: NodeContext, callback: () => void): void {
   let queue = waiting.get(context);
   if (queue === undefined) waiting.set(context, (queue = []));
   const next = (): void => {

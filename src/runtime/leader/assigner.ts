@@ -5,7 +5,7 @@
 import type { CellId, Fence, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
 import { isNeverRebuilt, presentHolders } from '../../core/cell/state/copies.ts';
-import { specOf } from '../../core/cell/state/accessors.ts';
+import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { filesOfNeed, itemSource, listedFile, valuesFor } from '../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
@@ -35,6 +35,7 @@ import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
 import { submitterOf } from '../../core/cell/submitter.ts';
 import { encodeWork } from '../../protocol/work-codec.ts';
 import { claimBytes, INPUT_BYTES_PER_MESSAGE } from './claim-size.ts';
+import { LargeItemPacer } from './large-item-pacer.ts';
 import { SentNeeds } from './sent-needs.ts';
 import { valuesForItem, withItemText } from './item-values.ts';
 import { isQueued } from '../../core/cell/state/ahead/queued.ts';
@@ -74,6 +75,7 @@ export class Assigner {
   readonly #init: AssignerInit;
   readonly #sentNeeds = new SentNeeds(() => this.#context.newWriteId());
   readonly #queues = new Map<SoftSession, Assignment[]>();
+  readonly #pacer: LargeItemPacer;
   /**
    * The most recently sent specification, encoded for one protocol level. All workers of a run
    * receive it at about the same time, so it is encoded only once.
@@ -86,9 +88,18 @@ export class Assigner {
     this.#init = init;
     this.#context = init.context;
     this.#cell = init.cell;
+    this.#pacer = new LargeItemPacer(init.context);
   }
 
   assign(state: CellState, session: SoftSession, module: ModuleRecord, fence: Fence): void {
+    if (module.item === -1 || !this.#pacer.isFull) return this.#send(state, session, module, fence);
+    this.#pacer.postpone(fence, () => {
+      const isClaimed = state.sessions.get(session.id)?.claims.get(fence) === module;
+      if (isClaimed && openNeeds(module) === 0) this.#send(state, session, module, fence);
+    });
+  }
+
+  #send(state: CellState, session: SoftSession, module: ModuleRecord, fence: Fence): void {
     const { run } = module;
     if (
       session.node !== this.#context.self &&
@@ -101,6 +112,7 @@ export class Assigner {
     const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
     const whole = withItemText(assignItemOf(state, module, fence));
+    this.#pacer.count(whole.item?.text?.length ?? 0);
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
     const bytes = claimBytes(whole, level);
     if (typeof bytes === 'string') return this.#init.refused(whole, bytes);

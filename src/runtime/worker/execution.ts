@@ -1,4 +1,5 @@
 /** Converts a claim from the leader into the `Execution` that the executor runs. */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
 import { indexOfItem, requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
@@ -158,13 +159,16 @@ function valueOf(source: ItemSource, { rows }: ModuleSpec): SpelledValue {
   };
 }
 
+/** Memoises `inOrder`, because a queued claim is described again when it starts. */
+const ordered = new WeakMap<object, Json>();
+
 /**
  * Sorts the keys of all objects, so that a `foreach` item serializes identically on every node. The
  * wire encoding also sorts keys, but claims that the leader assigns to itself are never encoded.
  */
 function inOrder(value: Json): Json {
   return typeof value === 'object' && value !== null
-    ? (JSON.parse(jsonText(value)) as Json)
+    ? getOrCreate(ordered, value, () => JSON.parse(jsonText(value)) as Json)
     : value;
 }
 

@@ -8,7 +8,8 @@ import { Assigner } from '../../../src/runtime/leader/assigner.ts';
 import { INPUT_BYTES_PER_MESSAGE } from '../../../src/runtime/leader/claim-size.ts';
 import type { SoftSession } from '../../../src/runtime/leader/leader-sessions.ts';
 import { cellName, module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
-import { end } from '../../core/cell/support/foreach-cells.ts';
+import { end, over, valueOf } from '../../core/cell/support/foreach-cells.ts';
+import { heldValues } from '../../../src/core/lib/values/output-values.ts';
 import { FakeContext } from '../fake-context.ts';
 
 test('a claim that was granted ahead is marked as such, also if it is sent in parts', () => {
@@ -37,4 +38,28 @@ test('a claim that was granted ahead is marked as such, also if it is sent in pa
     });
     assert.deepEqual(marks, [[claimed.fence]], `${length} bytes`);
   }
+});
+
+test('large items are sent in separate turns, unless their claims have ended meanwhile', () => {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  const session = cell.open('a');
+  const run = cell.submit([module('make'), module('each', [0], over(valueOf(0)))]);
+  const list = ['a', 'b', 'c'].map((letter) => [letter.repeat(300_000)]);
+  end(cell, run, 0, session, { ...succeeded(), values: heldValues({ list }) });
+  const fences = [2, 3, 4].map((index) => cell.claim(run, index, session));
+
+  const leader = new FakeContext();
+  const { context } = leader;
+  const node = nodeId('a');
+  leader.connected.add(node);
+  const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
+  const assigner = new Assigner({ context, cell: cellName, refused: () => assert.fail() });
+  for (const [at, fence] of fences.entries())
+    assigner.assign(cell.state, soft, cell.module(run, 2 + at), fence);
+  assert.deepEqual([...soft.assigned.keys()], [fences[0]]);
+
+  cell.result(run, 3, fences[1]!, succeeded());
+  leader.pass(1000);
+  assert.deepEqual([...soft.assigned.keys()], [fences[0], fences[2]]);
 });
