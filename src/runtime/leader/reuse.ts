@@ -78,7 +78,10 @@ export class Reuse {
     this.#check(modules.slice(0, CHECKS_PER_TURN));
     for (let from = CHECKS_PER_TURN; from < modules.length; from += CHECKS_PER_TURN)
       this.#unchecked.push(modules.slice(from, from + CHECKS_PER_TURN));
-    if (wasIdle) this.#lookUpSome(state);
+    if (!wasIdle) return;
+    // The turn that has made a long list ready has been long enough.
+    if (this.#unchecked.length > 0) this.#context.after(0, () => this.#lookUpSome(state));
+    else this.#lookUpSome(state);
   }
 
   #check(modules: readonly ModuleRecord[]): void {

@@ -17,6 +17,9 @@ import { invalid } from '../../protocol/reader.ts';
 /** The size of one node's waiting messages. Further ones are dropped, and their sender resends them. */
 const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;
 
+/** Larger claims are started in a turn of their own, because their items have to be parsed. */
+const CLAIM_BYTES_AT_ONCE_MAX = 256 * 1024;
+
 export interface CheckedWorkHooks {
   handle(from: NodeId, message: WorkMessage): void;
   /** Renews the sender's lease with a keepalive that `handle` will get later. */
@@ -59,7 +62,11 @@ export class CheckedWork {
 
   #add(from: NodeId, message: WorkMessage, bytes: number): void {
     const known = this.#queues.get(from);
-    if (known === undefined && opaqueValuesIn(message).length === 0)
+    if (
+      known === undefined &&
+      opaqueValuesIn(message).length === 0 &&
+      !isLargeClaim(message, bytes)
+    )
       return this.#hooks.handle(from, message);
     if (known !== undefined && !this.#renewAhead(from, message)) return;
     const queue = known ?? { messages: [], bytes: 0 };
@@ -98,6 +105,7 @@ export class CheckedWork {
     for (let first = queue.messages[0]; first !== undefined; first = queue.messages[0]) {
       try {
         yield* checkValues(first.message, slice);
+        if (isLargeClaim(first.message, first.bytes)) yield undefined;
         if (this.#queues.get(from) !== queue) return;
         this.#hooks.handle(from, first.message);
       } catch (error) {
@@ -109,4 +117,8 @@ export class CheckedWork {
     }
     if (this.#queues.get(from) === queue) this.#queues.delete(from);
   }
+}
+
+function isLargeClaim({ type }: WorkMessage, bytes: number): boolean {
+  return type === 'assign' && bytes > CLAIM_BYTES_AT_ONCE_MAX;
 }

@@ -4,15 +4,24 @@
  * state is the same whether or not this has run.
  */
 import type { RunNumber } from '../../../lib/ids.ts';
-import type { Slice } from '../../../lib/slice.ts';
+import { own } from '../../../lib/own.ts';
+import { Slice, STEPS_PER_SLICE } from '../../../lib/slice.ts';
+import { isOpaque, opaqueFormOf } from '../../../lib/values/opaque-json.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../accessors.ts';
+import { itemSource, producersOf } from '../foreach.ts';
 import { prepareInputsHash, prepareItemDigests, valuesDigestOf } from '../inputs.ts';
 import { prepareItemNames } from '../item-names.ts';
 import { moduleAt, type CellState, type ModuleRecord, type RunRecord } from '../state.ts';
 
 /** The memos of a shorter list take only a few milliseconds. */
 const LONG_LIST_ITEMS = 2000;
+/** The same holds for a list whose JSON text has fewer characters than this. */
+const LARGE_LIST_LENGTH = 256 * 1024;
+/** The steps that `prepareItemNames` counts for an item, whatever its size. */
+const NAME_STEPS = 20;
+/** The number of characters of a value that take one step to name. */
+const NAME_LENGTH_PER_STEP = 4;
 
 export interface ModulePlace {
   readonly run: RunNumber;
@@ -51,12 +60,56 @@ function placesIn(run: RunRecord | undefined): ModulePlace[] {
 
 function usesLongList(module: ModuleRecord): boolean {
   const { run, item, index } = module;
-  if (item !== -1 || run.modules.length < LONG_LIST_ITEMS) return false;
+  if (item !== -1) return false;
+  if (hasLargeItems(module)) return true;
+  if (run.modules.length < LONG_LIST_ITEMS) return false;
   return isLong(module, index) || specOf(module).needs.some((need) => isLong(module, need));
 }
 
 function isLong({ run }: ModuleRecord, position: number): boolean {
   return (run.expansions.get(position)?.count ?? 0) >= LONG_LIST_ITEMS;
+}
+
+/** Whether a `foreach` module has few items, but with large values. */
+function hasLargeItems(module: ModuleRecord): boolean {
+  const isExpanded = module.run.expansions.has(module.index);
+  return isExpanded && !isLong(module, module.index) && listLength(module) >= LARGE_LIST_LENGTH;
+}
+
+/** Returns the number of characters in the large values that a module's list is made of. */
+function listLength(module: ModuleRecord): number {
+  const source = specOf(module).foreach?.source;
+  if (source?.type !== 'value') return 0;
+  let length = 0;
+  for (const { outcome } of producersOf(module.run, source.module)) {
+    const value = own(outcome?.values, source.output);
+    if (isOpaque(value)) length += value.text.length;
+  }
+  return length;
+}
+
+/** Parses and names large items, a few in each turn. */
+function* prepareLargeItems(
+  { level }: CellState,
+  module: ModuleRecord,
+  slice: Slice,
+): Generator<undefined, void> {
+  const items = producersOf(module.run, module.index);
+  const stepsPerItem = listLength(module) / items.length / NAME_LENGTH_PER_STEP;
+  for (const item of items) {
+    const source = itemSource(item);
+    const value = source.type === 'value' ? source.value : null;
+    // Reading the sorted text memoises it.
+    if (typeof value === 'object' && value !== null) void opaqueFormOf(value)?.sorted;
+    if (slice.spent(stepsPerItem)) yield undefined;
+  }
+  const steps = STEPS_PER_SLICE / (1 + stepsPerItem / NAME_STEPS);
+  const short = new Slice(steps);
+  for (const _ of prepareItemNames(module, level, short)) {
+    slice.refill(0);
+    yield undefined;
+    short.refill(steps);
+  }
 }
 
 /** Whether a module or an item has dependants. */
@@ -102,6 +155,7 @@ export function* prepareLongLists(
       for (const list of isGathered(module) ? [module, ...earlierLists(state, module)] : [])
         yield* prepareItemDigests(state, list, slice);
     }
+    if (hasLargeItems(module)) yield* prepareLargeItems(state, module, slice);
     if (module.phase !== 'waiting') yield* prepareInputsHash(state, module, slice);
   }
 }
