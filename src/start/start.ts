@@ -3,7 +3,7 @@
  * validation happens before the node accepts connections, and everything opened is closed again if
  * a later step fails.
  */
-import { setImmediate } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { supports } from '../core/cell/spec/level.ts';
 import { loadAverage } from '../executor/capabilities/capabilities.ts';
 import { measureHostUsage } from '../executor/capabilities/host-usage.ts';
@@ -61,10 +61,11 @@ async function assemble(
     exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
   );
   const { transport, blobStore } = ports;
+  await nextTurn();
   const started = Promise.withResolvers<void>();
   const services = await startServices(basis, ports, started.promise, exit.resolve);
   const { runtime, api, blobs, auditOutbox, triggers, repositories } = services;
-  await setImmediate();
+  await nextTurn();
   const http = access && (await serveHttp(basis, access, transport, services));
   if (http !== undefined) {
     opened.push(() => http.close());
@@ -73,10 +74,11 @@ async function assemble(
   const tracer =
     basis.traces &&
     new (await import('../io/tracing/tracer.ts')).Tracer(basis.traces, runtime, observer);
+  await nextTurn();
   extras.beforeJoin?.();
-  await setImmediate();
+  await nextTurn();
   const preloaded = await inSlices((slice) => preload(runtime.context, slice));
-  await setImmediate();
+  await nextTurn();
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start(preloaded);
@@ -112,6 +114,11 @@ async function assemble(
     stop: stopper(parts, exit.resolve, closed),
     exited: exit.promise,
   };
+}
+
+/** Lets timers and sockets be served. `setImmediate` could continue before either. */
+function nextTurn(): Promise<void> {
+  return sleep(0);
 }
 
 /** Creates the runtime, and starts the features and the other services that build on it. */
