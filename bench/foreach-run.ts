@@ -1,10 +1,13 @@
 /** The run of the `items` benchmark: a list, a `foreach` over it, and a module that gathers it. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import type { ModuleContext } from '../src/ports/module-function.ts';
 import type { NodeApi } from '../src/runtime/api.ts';
 import { spec } from './specs.ts';
 
 export type ListSource = 'literal' | 'output';
+
+const CHECKS_PER_TURN = 10_000;
 
 const numbersBelow = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 /** The value of an item. Those of 100,000 items exceed one message together. */
@@ -13,10 +16,14 @@ const textOf = (item: unknown): string => JSON.stringify(item).padStart(50, '.')
 export const foreachFunctions = {
   list: ({ env }: ModuleContext) => ({ items: numbersBelow(Number(env['COUNT'])) }),
   each: ({ item }: ModuleContext) => ({ text: textOf(item) }),
-  gather: ({ needs, env }: ModuleContext) => {
+  gather: async ({ needs, env }: ModuleContext) => {
     const texts = needs['each']!.outputs['text'] as readonly string[];
-    if (texts.length !== Number(env['COUNT']) || texts.some((text, at) => text !== textOf(at)))
-      throw new Error('the gathered values are not those of the items');
+    if (texts.length !== Number(env['COUNT'])) throw new Error(`gathered ${texts.length} values`);
+    for (const [at, text] of texts.entries()) {
+      if (text !== textOf(at)) throw new Error(`the gathered value ${at} is not that of its item`);
+      // This runs on the node's main thread, and must not count as one of its long turns.
+      if (at % CHECKS_PER_TURN === CHECKS_PER_TURN - 1) await sleep(0);
+    }
     return undefined;
   },
 };

@@ -1,7 +1,8 @@
 /**
  * Measures the longest turn of the event loop during operations on large runs, in CPU time of the
  * main thread. A turn delays the node's heartbeats, so it should stay below 100 ms on a 2 GHz core,
- * and must stay below 250 ms. The nodes run the build in `dist/`.
+ * and must stay below 250 ms. The nodes run the build in `dist/`. Nodes that share a core through
+ * hyper-threading slow each other down, so the cases with one node show what a whole core takes.
  *
  *     node bench/turns.bench.ts [SCALE [CASE…]]
  */
@@ -26,6 +27,13 @@ interface TurnCase {
 
 const cases: readonly TurnCase[] = [
   { name: 'items', unit: 'items', size: 100_000, slots: [1000, 1000, 0], perform: manyItems },
+  {
+    name: 'items-alone',
+    unit: 'items, on one node',
+    size: 100_000,
+    slots: [1000],
+    perform: manyItems,
+  },
   { name: 'runs', unit: 'small runs', size: 11_000, slots: [100, 100, 0], perform: manyRuns },
   { name: 'values', unit: 'rows in a value', size: 25_000, slots: [2, 2, 0], perform: largeValues },
   {

@@ -24,10 +24,10 @@ import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
 
 /**
- * The maximum number of claims in one log entry. At about 12 bytes each, this is far below the
- * entry size limit.
+ * The maximum number of claims in one log entry. An entry is applied, and its claims are sent and
+ * started, in one turn, which takes about 0.1 ms for each claim.
  */
-const CLAIMS_PER_ENTRY = 2048;
+const CLAIMS_PER_ENTRY = 512;
 
 export interface PlanningInit {
   readonly context: NodeContext;

@@ -1,16 +1,15 @@
 /** Delays the commands that would reuse packed values until those are back in the state. */
 import type { Command } from '../../core/cell/spec/types.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
-import { hasPackedValues } from '../../core/cell/state/packs/refs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
-import type { RunNumber } from '../../core/lib/ids.ts';
+import type { Cid, RunNumber } from '../../core/lib/ids.ts';
 import type { Unpacker } from './unpacker.ts';
 import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
 
 export class ReuseGate {
   readonly #unpacker: Unpacker;
-  /** The revision at which a run was found to have no packed values. */
-  readonly #wholeAt = new WeakMap<RunRecord, number>();
+  /** Memoises `oneForEachPack` for one revision of each run. */
+  readonly #packed = new WeakMap<RunRecord, { revision: number; modules: ModuleRecord[] }>();
 
   constructor(unpacker: Unpacker) {
     this.#unpacker = unpacker;
@@ -36,10 +35,22 @@ export class ReuseGate {
     const resumes = state.runs.get(run)?.spec.resumes;
     if (resumes === undefined || resumes.modules.length === 0) return [];
     const before = findRun(state, resumes.run);
-    if (before === undefined || this.#wholeAt.get(before) === before.revision) return [];
-    if (!hasPackedValues(before)) this.#wholeAt.set(before, before.revision);
-    return before.modules.filter((module) => this.#unpacker.canLoad(module));
+    if (before === undefined) return [];
+    const { revision } = before;
+    if (this.#packed.get(before)?.revision !== revision)
+      this.#packed.set(before, { revision, modules: oneForEachPack(before) });
+    return this.#packed.get(before)!.modules.filter((module) => this.#unpacker.canLoad(module));
   }
+}
+
+/** Returns the first module of each pack of values. Loading it loads the others too. */
+function oneForEachPack({ modules }: RunRecord): ModuleRecord[] {
+  const byPack = new Map<Cid, ModuleRecord>();
+  for (const module of modules) {
+    const cid = module.outcome?.packedValues?.cid;
+    if (cid !== undefined && !byPack.has(cid)) byPack.set(cid, module);
+  }
+  return [...byPack.values()];
 }
 
 /** Returns the runs whose modules a command may start. */

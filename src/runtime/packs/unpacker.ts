@@ -80,6 +80,8 @@ export class Unpacker {
       this.#hold(runs);
       this.#queue.shift();
       this.#context.defer(() => done([...errors.values()][0]));
+      // Hundreds of commands may have waited for the same values, so each continues in its own turn.
+      if (this.#queue.length > 0) yield* wait<void>((next) => void this.#context.after(0, next));
     }
   }
 

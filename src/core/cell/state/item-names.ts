@@ -181,6 +181,16 @@ export function* prepareItemNames(
   if (supports(level, 'shortItemNames')) yield* memoisedNames(run, index, level, slice);
 }
 
+/** Does the same for the names that `itemName` gives to all items of a run. */
+export function* prepareShownNames(run: RunRecord, slice: Slice): Generator<undefined, void> {
+  for (const expansion of run.expansions.values()) {
+    const { foreach, itemNames } = run.spec.modules[expansion.template]!;
+    const isNamed = itemNames !== undefined || namesOfItems.has(expansion);
+    if (foreach !== undefined && expansion.nodes === undefined && !isNamed)
+      yield* memoisedNames(run, expansion.template, featureLevels.shortItemNames, slice);
+  }
+}
+
 function* memoisedNames(
   run: RunRecord,
   template: number,

@@ -6,7 +6,12 @@ import { usageFields } from './usage.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, isFault, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
-import { itemName, moduleTitle, titleField } from '../../../core/cell/state/item-names.ts';
+import {
+  itemName,
+  moduleTitle,
+  titleField,
+  prepareShownNames,
+} from '../../../core/cell/state/item-names.ts';
 import { runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
@@ -243,6 +248,7 @@ export function* lazyRunView(
   const shown = new ShownRun(run, packs);
   const seen = shown.run;
   yield* shown.fillLists(seen.spec, slice);
+  yield* prepareShownNames(seen, slice);
   const lackingValues: ValuesOwner[] = [];
   let logsLength = 0;
   let valueSteps = 0;
