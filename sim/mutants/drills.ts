@@ -15,9 +15,12 @@ import { conditionDrills } from './drills-conditions.ts';
 import { policyDrills } from './drills-policies.ts';
 import { workDrills } from './drills-work.ts';
 import { waitDrills } from './drills-waits.ts';
-import { fenceTimeout, fenceTimeoutApart } from '../scenarios/stalls/fence-timeout.ts';
-import { loneStalls, stallAfterGrowth } from '../scenarios/stalls/lone-stalls.ts';
-import { minorityPolls, slowElections } from '../scenarios/stalls/slow-elections.ts';
+import { fenceTimeoutApart } from '../scenarios/stalls/fence-timeout-apart.ts';
+import { fenceTimeout } from '../scenarios/stalls/fence-timeout.ts';
+import { loneStalls } from '../scenarios/stalls/lone-stalls.ts';
+import { minorityPolls } from '../scenarios/stalls/minority-polls.ts';
+import { slowElections } from '../scenarios/stalls/slow-elections.ts';
+import { stallAfterGrowth } from '../scenarios/stalls/stall-after-growth.ts';
 
 export const drills = {
   ...electionDrills,

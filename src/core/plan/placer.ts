@@ -11,7 +11,7 @@ import type { PlacementPolicy } from '../../records/placement.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import { sessionFits } from '../cell/state/node-capacity.ts';
-import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import { isFinal, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { trimOldest } from '../lib/collections/trim-oldest.ts';
@@ -184,6 +184,10 @@ export class Placer {
   /** Discards the placement record of a module that is no longer running. */
   ended(module: ModuleRecord): void {
     this.placements.delete(module);
+  }
+
+  forgetEnded(): void {
+    for (const module of this.placements.keys()) if (isFinal(module.phase)) this.ended(module);
   }
 
   /**

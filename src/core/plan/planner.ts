@@ -212,6 +212,12 @@ export class Planner {
     }
   }
 
+  /** Call this in place of `onEvents` for the ends of items that were never claimed. */
+  unclaimedItemsEnded(): void {
+    this.placer.forgetEnded();
+    this.ready.touchAll();
+  }
+
   /**
    * Registers results that were proposed to the log. The planner can then reuse their capacity and
    * claim their dependents without waiting for the results to commit.

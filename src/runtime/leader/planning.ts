@@ -75,8 +75,10 @@ export class Planning {
     this.#planner.rebuild(this.#state);
   }
 
-  onEvents(events: readonly CellEvent[]): void {
+  /** @param areThinned Whether `notableEvents` has left out some of the entry's events. */
+  onEvents(events: readonly CellEvent[], areThinned = false): void {
     this.#planner.onEvents(this.#state, events);
+    if (areThinned) this.#planner.unclaimedItemsEnded();
     this.planSoon();
   }
 

@@ -79,8 +79,9 @@ export class Reuse {
     for (let from = CHECKS_PER_TURN; from < modules.length; from += CHECKS_PER_TURN)
       this.#unchecked.push(modules.slice(from, from + CHECKS_PER_TURN));
     if (!wasIdle) return;
-    // The turn that has made a long list ready has been long enough.
-    if (this.#unchecked.length > 0) this.#context.after(0, () => this.#lookUpSome(state));
+    // A turn that expands or gathers a long list is long enough without the lookup.
+    if (this.#unchecked.length > 0 || modules.some(mayGatherLongList))
+      this.#context.after(0, () => this.#lookUpSome(state));
     else this.#lookUpSome(state);
   }
 
@@ -106,4 +107,8 @@ export class Reuse {
 function mayBeReused(module: ModuleRecord): boolean {
   if (module.phase !== 'ready') return false;
   return isCached(specOf(module)) || isResumed(module);
+}
+
+function mayGatherLongList({ item, run }: ModuleRecord): boolean {
+  return item === -1 && run.modules.length - run.spec.modules.length > CHECKS_PER_TURN;
 }

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
@@ -74,7 +75,7 @@ for (const how of ['deleted', 'expired'] as const)
     const [older, newer] = [...replica.state.finished.values()] as [RunRecord, RunRecord];
     const outcomeOf = ({ modules }: RunRecord): Outcome => modules[0]!.outcome!;
     assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(older).packedValues?.cid]);
-    assert.equal((outcomeOf(newer).values['text'] as string).length, 300_001);
+    assert.equal((plainValues(outcomeOf(newer).values)['text'] as string).length, 300_001);
     assert.match(
       lab.cluster.trace.last(1000).join('\n'),
       /stay in memory.*values and logs of retained runs.*--blob-quota.*skein runs rm/,

@@ -654,7 +654,7 @@ function endItems(
 function cancelModule(
   state: CellState,
   module: ModuleRecord,
-  note: string,
+  note: Note,
   events: CellEvent[],
 ): void {
   stopClaims(state, module, events);
@@ -906,8 +906,9 @@ function endOpen(state: CellState, run: RunRecord, note: string, events: CellEve
 
 function cancelModules(state: CellState, run: RunRecord, note: string, events: CellEvent[]): void {
   assert(!isRunFinal(run.phase), 'only a live run can be cancelled');
+  const shared = coded(note);
   for (const module of run.modules) {
-    if (!isFinal(module.phase)) cancelModule(state, module, note, events);
+    if (!isFinal(module.phase)) cancelModule(state, module, shared, events);
   }
 }
 
