@@ -91,6 +91,10 @@ export class Assigner {
     this.#pacer = new LargeItemPacer(init.context);
   }
 
+  stop(): void {
+    this.#pacer.stop();
+  }
+
   assign(state: CellState, session: SoftSession, module: ModuleRecord, fence: Fence): void {
     if (module.item === -1 || !this.#pacer.isFull) return this.#send(state, session, module, fence);
     this.#pacer.postpone(fence, () => {

@@ -35,6 +35,10 @@ export class LargeItemPacer {
     this.#postponed.set(fence, send);
   }
 
+  stop(): void {
+    this.#postponed.clear();
+  }
+
   #resume(): void {
     this.#sentLength = 0;
     for (const [fence, send] of this.#postponed) {
