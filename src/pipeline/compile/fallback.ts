@@ -1,4 +1,4 @@
-/** Keeps `--only` and `--resume` working in a cluster that has not reached level 6. */
+/** Keeps `--only` and `--resume` working in a cluster that has not reached level 6 or 7. */
 import { needsIndexes } from '../../core/cell/spec/foreach-spec.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
@@ -13,11 +13,27 @@ export async function sendWithFallback<T>(
   send: (spec: RunSpec) => Promise<T>,
   warn: (warning: string) => void,
 ): Promise<T> {
+  const sendToAny = (form: RunSpec): Promise<T> => sendToAnyNode(form, send);
+  try {
+    return await sendToAny(spec);
+  } catch (error) {
+    if (!allowsFallback(error)) throw error;
+    return sendOlderForm(spec, error, sendToAny, warn);
+  }
+}
+
+/** Sends a run, and again without `resumes.repeated`, which a node below level 7 finds invalid. */
+export async function sendToAnyNode<T>(
+  spec: RunSpec,
+  send: (spec: RunSpec) => Promise<T>,
+): Promise<T> {
   try {
     return await send(spec);
   } catch (error) {
-    if (!allowsFallback(error)) throw error;
-    return sendOlderForm(spec, error, send, warn);
+    if (!isSkeinError(error, 'REQUEST_INVALID') || spec.resumes?.repeated === undefined)
+      throw error;
+    const { repeated: _repeated, ...resumes } = spec.resumes;
+    return send({ ...spec, resumes });
   }
 }
 

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import test from 'node:test';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
+import { SkeinError } from '../../../src/errors.ts';
 import { sendWithFallback } from '../../../src/pipeline/compile/fallback.ts';
 import { compileRun } from '../../../src/pipeline/library.ts';
 import { load } from '../helpers.ts';
@@ -41,4 +42,16 @@ test('on an older cluster, `--rerun` is rejected for a new run and causes a warn
   const resumes = { run: 'earlier', modules: [], checkpoints: [{ module: 0, earlier: 0 }] };
   const { warnings } = await submit({ ...spec, resumes });
   assert.match(warnings, /`--rerun` does not execute.*\n.*checkpoints$/);
+});
+
+test('a resume is sent again without `repeated` to a node that does not know the field', async () => {
+  const spec = await compileRun(await load(text));
+  const resumes = { run: 'abcd', modules: [] };
+  const acceptAtLevel6 = (sent: RunSpec): Promise<RunSpec> =>
+    sent.resumes?.repeated === undefined
+      ? Promise.resolve(sent)
+      : Promise.reject(new SkeinError('REQUEST_INVALID', 'unknown field'));
+  const current = { ...spec, resumes: { ...resumes, repeated: [] } };
+  const sent = await sendWithFallback(current, acceptAtLevel6, assert.fail);
+  assert.deepEqual(sent.resumes, resumes);
 });

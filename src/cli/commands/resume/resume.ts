@@ -4,6 +4,7 @@ import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files.ts';
 import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
+import { sendToAnyNode } from '../../../pipeline/compile/fallback.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
@@ -190,7 +191,7 @@ export class Resumption {
   /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */
   async #predict(spec: RunSpec): Promise<DryRunJson['modules'] | undefined> {
     try {
-      return (await dryRunOf(this.#client, spec)).modules;
+      return (await sendToAnyNode(spec, (form) => dryRunOf(this.#client, form))).modules;
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       return undefined;
