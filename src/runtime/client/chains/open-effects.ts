@@ -42,15 +42,8 @@ export function* effectsOfResume(
   slice: Slice,
 ): Generator<undefined, Effect[]> {
   const entries = new Map(spec.resumes!.modules.map((entry) => [entry.module, entry]));
-  const { reused, kept, settled, executed } = yield* predictReuse(
-    base,
-    spec,
-    entries,
-    index,
-    slice,
-  );
+  const { reused, kept, settled, changed } = yield* predictReuse(base, spec, entries, index, slice);
   // An answer is reused only if nothing before it runs again.
-  const changed = yield* withDependents(spec, (_, at) => executed.has(at), slice);
   const approvedAgain = yield* withDependents(
     spec,
     (module, at) => isApproval(module) && changed.has(at),
@@ -76,12 +69,12 @@ export function* effectsOfResume(
 interface Reuse {
   /** The modules that take over all their results. */
   readonly reused: Set<number>;
-  /** The modules that repeat none of their successes, except to rebuild lost artifacts. */
+  /** The modules that repeat none of their successes, unless an image has changed or files are lost. */
   readonly kept: Set<number>;
   /** The modules that execute nothing. An effectful one fails if it cannot be reused. */
   readonly settled: Set<number>;
-  /** The modules that do not take over all their results, unless they are skipped. */
-  readonly executed: Set<number>;
+  /** The modules that do not take over all their results, and everything downstream of those. */
+  readonly changed: Set<number>;
 }
 
 function* predictReuse(
@@ -95,15 +88,17 @@ function* predictReuse(
     reused: new Set(),
     kept: new Set(),
     settled: new Set(),
-    executed: new Set(),
+    changed: new Set(),
   };
-  const { reused, kept, settled, executed } = reuse;
+  const { reused, kept, settled, changed } = reuse;
   const bypassed = new Set(spec.repeats?.map(({ module }) => module));
   for (const position of yield* orderInSlices(spec.modules, slice)) {
     const [module, entry] = [spec.modules[position]!, entries.get(position)];
     const earlier = yield* index.moduleIn(base, module);
     const producers = earlier === undefined ? [] : producersOf(base, earlier.index);
     if (slice.spent(1 + module.needs.length + producers.length)) yield undefined;
+    const followsChange = module.needs.some((need) => changed.has(need));
+    if (followsChange) changed.add(position);
     const asksAgain = module.wait?.approvers !== undefined;
     if (
       entry === undefined ||
@@ -112,15 +107,15 @@ function* predictReuse(
       asksAgain
     ) {
       const maySkip = module.condition !== undefined && earlier?.phase === 'skipped';
-      if (!maySkip) executed.add(position);
+      if (!maySkip) changed.add(position);
       continue;
     }
     const hasNewItems = module.condition === undefined && entry.items?.includes(0) === true;
-    if (hasNewItems || producers.some(({ phase }) => phase === 'failed')) executed.add(position);
+    if (hasNewItems || producers.some(({ phase }) => phase === 'failed')) changed.add(position);
     const isGuarded = module.effectful && spec.resumes!.isRerun !== true;
     const hasSameInputs = entry.forced || module.needs.every((need) => reused.has(need));
     const hasSameImages = entry.forced || module.effectful || !usesPins(module);
-    if (isGuarded || (hasSameInputs && hasSameImages)) kept.add(position);
+    if (isGuarded || hasSameInputs || !followsChange) kept.add(position);
     const results = resultsFor(module, entry, earlier, reused);
     if (results?.every(({ phase }) => phase === 'succeeded') !== true) continue;
     if (hasSameInputs && hasSameImages && results.every(isIntact)) reused.add(position);

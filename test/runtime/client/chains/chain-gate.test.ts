@@ -424,6 +424,24 @@ test('--failed is accepted if an effect can be compared, or its approval is need
   }
 });
 
+test('an unchanged approved pipeline can be resumed, although its images are not known yet', () => {
+  const container = { image: 'app', options: [], volumes: [] };
+  const inContainer = { container, action: { type: 'run', command: 'true' } } as const;
+  const chain = new Chain();
+  const modules = [
+    module('build', [], inContainer),
+    waitModule('gate', [0]),
+    module('stage', [1], inContainer),
+    module('check', [2]),
+    module('verify', [3]),
+  ];
+  const first = chain.submit(modules);
+  chain.finish(first);
+  chain.approve(first);
+  chain.finish(first, 'verify');
+  assert.doesNotThrow(() => chain.resume(first, modules, [0, 1, 2, 3]));
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
