@@ -30,7 +30,7 @@ export function startResending(bench: FaultContext): void {
     leader.incarnation?.process.run(() => leader.replica?.propose(command));
   };
   cluster.checkers.watch({
-    applied({ node, cell, command, first }) {
+    applied({ node, cell, command, reply, first }) {
       if (!first || command === undefined || !supports(node.replica?.state.level ?? 0, 'writeIds'))
         return;
       // A command that was proposed just before the cell's feature level rose has no write ID, so
@@ -38,7 +38,18 @@ export function startResending(bench: FaultContext): void {
       if (needsWriteId.has(command.type) && writeIdOf(command) === undefined) return;
       const isCommon = command.type === 'claimBatch' || command.type === 'results';
       if (!random.chance(mix.resendRate * (isCommon ? 1 : RARE_FACTOR))) return;
-      bench.after(random.exponential(random.pick(DELAY_MEANS_MS)), () => resend(cell, command));
+      const delayMs = random.exponential(random.pick(DELAY_MEANS_MS));
+      if (reply?.type !== 'error' || !continuesRun(command))
+        bench.after(delayMs, () => resend(cell, command));
     },
   });
+}
+
+/**
+ * Whether the leader checks a command against its chain first. A refused one is then a new request,
+ * which a client can only send through that check again.
+ */
+function continuesRun(command: Command): boolean {
+  if (command.type === 'rerun') return command.failedOnly;
+  return command.type === 'submit' && command.spec.resumes !== undefined;
 }
