@@ -24,6 +24,7 @@ import {
   type EarlierRun,
   type Overrides,
 } from '../../../pipeline/compile/resume-plan.ts';
+import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
 import { staleResultsOf } from './stale.ts';
 import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts';
@@ -185,6 +186,8 @@ export class Resumption {
     for (const text of reportLines(verdicts, shortId, stale?.params ?? [], predicted))
       this.#print(text);
     for (const text of checkpointLines(continued)) this.#print(text);
+    const warning = cancelledEffectsWarning(this.#view, this.#spec, spec);
+    if (warning !== undefined) this.#print(warning);
     return linked;
   }
 

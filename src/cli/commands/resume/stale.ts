@@ -3,9 +3,11 @@ import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { staleResults, type StaleResults } from '../../../pipeline/compile/resume-plan.ts';
+import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
+import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { ignoredWarning, staleWarnings } from './report.ts';
 
 export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleResults {
@@ -46,6 +48,14 @@ export async function warnOfStaleResults(
         io.stderr,
         'warning: until every node is upgraded, `--module` does not execute a module that has a cached result',
       );
+    if (view.rerunOf !== '' && spec.modules.some(({ effectful }) => effectful)) {
+      // The rerun may continue from a newer run than the one that the user named.
+      const earlier = await availableRun(client, view.rerunOf, {
+        query: { consistency: 'strong' },
+      });
+      const warning = cancelledEffectsWarning(earlier, spec, spec);
+      if (warning !== undefined) line(io.stderr, oneLine(warning));
+    }
   } catch (error) {
     // The rerun has been accepted, so the command must still report it.
     if (!isSkeinError(error)) throw error;
