@@ -110,6 +110,8 @@ export interface Overrides {
 export interface Verdict extends ModuleChanges {
   readonly name: string;
   readonly isEffectful: boolean;
+  /** Whether the successes in the earlier run are those of `foreach` items. */
+  readonly hadItems: boolean;
   /** Why the module runs again, or '' if it does not. */
   readonly change: string;
   /** Set unless the module runs again. */
@@ -159,6 +161,7 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const verdict = {
       name,
       isEffectful,
+      hadItems: old.foreach !== undefined,
       change,
       hasNewSource,
       hasMovedItems,

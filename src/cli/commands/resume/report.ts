@@ -1,5 +1,6 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
 import { commaList } from '../../../core/text/list.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { usageError } from '../../../errors.ts';
 import {
   isKept,
@@ -37,10 +38,13 @@ export function checkEffects(
       (change !== '' || (dependsOn !== undefined && items === undefined)),
   );
   if (repeated === undefined) return;
-  const { name, change, dependsOn } = repeated;
+  const { name, change, dependsOn, hadItems } = repeated;
+  const word = shellQuote(name);
   throw usageError(
-    `--resume: ${name} is effectful and succeeded in run ${run}, but ${change === '' ? `its dependency ${dependsOn} may run again` : change}`,
-    'Name the module in `--rerun` to repeat it, or in `--reuse` to keep its result.',
+    `--resume: ${name} is effectful and ${hadItems ? 'has items that succeeded' : 'succeeded'} in run ${run}, but ${change === '' ? `its dependency ${dependsOn} may run again` : change}`,
+    hadItems
+      ? `Add \`--reuse ${word}\` to keep their results; the items that did not succeed still run. To repeat every item, add \`--rerun ${word}\`.`
+      : `Add \`--reuse ${word}\` to keep its result, or \`--rerun ${word}\` to repeat it.`,
   );
 }
 

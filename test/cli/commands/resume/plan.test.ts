@@ -107,6 +107,22 @@ test('resuming requires a user decision if a successful effectful module depends
   await check({ ...none, reuse: new Set(['deploy']) });
 });
 
+test('the refusal of a changed effect offers --reuse first, and mentions items', async () => {
+  const text = TEXT.replace('3],', '3], effectful: true,');
+  const items = await plan('try', 'retry', none, text);
+  assert.throws(() => checkEffects(items, 'abcd', none), {
+    message: /sweep is effectful and has items that succeeded in run abcd/,
+    data: {
+      hint: 'Add `--reuse sweep` to keep their results; the items that did not succeed still run. To repeat every item, add `--rerun sweep`.',
+    },
+  });
+  const whole = await plan('run: deploy', 'run: ship');
+  assert.throws(() => checkEffects(whole, 'abcd', none), {
+    message: /deploy is effectful and succeeded in run abcd/,
+    data: { hint: 'Add `--reuse deploy` to keep its result, or `--rerun deploy` to repeat it.' },
+  });
+});
+
 test('resuming reports the pipeline changes that it ignores when reusing a result', async () => {
   const cases = [
     ['timeout: 1m', 'timeout: 2m', []],
