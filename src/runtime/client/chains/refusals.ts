@@ -1,6 +1,6 @@
 /** Words the refusal of a rerun or a resume, with the command that continues the chain. */
 import { refuse } from '../../../core/cell/spec/reply.ts';
-import type { Reply } from '../../../core/cell/spec/types.ts';
+import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { moduleTitle } from '../../../core/cell/state/item-names.ts';
 import { shellQuote, singleQuote } from '../../../core/text/shell-quote.ts';
 import type { Advice, Continuation, RefusedRequest } from './advice.ts';
@@ -12,14 +12,21 @@ const NAMES_SHOWN_MAX = 10;
 
 export function refusalOf(
   obstacle: Obstacle,
-  { how, base }: RefusedRequest,
+  { how, base, spec }: RefusedRequest,
   { next, repeats }: Advice,
 ): Reply {
   const id = base.shortId;
+  const reused = how === 'resume' ? reusedIn(spec) : [];
+  // An advised resume would be refused without the user's `--reuse`. No module may be in both options.
+  const overrides = (rerun: readonly string[] = [], reuse: readonly string[] = []): string => {
+    const repeated = new Set(rerun);
+    const kept = new Set([...reused.filter((name) => !repeated.has(name)), ...reuse]);
+    return options('--rerun', rerun) + options('--reuse', [...kept]);
+  };
   if (obstacle.type === 'live')
     return refuse(
       'RUN_LIVE',
-      `run ${obstacle.member.shortId} is still doing the work of run ${id}; if it fails, run ${command(how, obstacle.member)}`,
+      `run ${obstacle.member.shortId} is still doing the work of run ${id}; if it fails, run ${command(how, obstacle.member, overrides())}`,
     );
   if (next?.type === 'done')
     return refuse(
@@ -30,11 +37,11 @@ export function refusalOf(
   const repeat =
     how === 'rerun'
       ? `\`skein runs rerun ${id} --module ${module}\``
-      : command(how, base, options('--rerun', repeats));
+      : command(how, base, overrides(repeats));
   if (obstacle.type === 'partition')
     return refuse(
       'RUN_OUTDATED',
-      `run ${id} may have been rerun on the other side of a partition; run ${command(how, base)} there, or here once \`skein status\` shows no partition, or accept a repeat with ${repeat}`,
+      `run ${id} may have been rerun on the other side of a partition; run ${command(how, base, overrides())} there, or here once \`skein status\` shows no partition, or accept a repeat with ${repeat}`,
     );
   const cause = causeOf(obstacle, id);
   if (next === undefined)
@@ -42,10 +49,7 @@ export function refusalOf(
       'RUN_OUTDATED',
       `${cause}; no run has all the results, so to accept a repeat, run ${repeat}`,
     );
-  const more =
-    next.type === 'resume'
-      ? options('--rerun', next.rerun ?? []) + options('--reuse', next.reuse)
-      : '';
+  const more = next.type === 'resume' ? overrides(next.rerun, next.reuse) : '';
   const alternative =
     obstacle.type === 'dropped' || obstacle.type === 'unkept'
       ? `, or repeat it with ${repeat}`
@@ -53,6 +57,13 @@ export function refusalOf(
   return refuse(
     'RUN_OUTDATED',
     `${cause}; continue with ${command(next.type, next.member, more)}${alternative}`,
+  );
+}
+
+/** Returns the modules whose results a resume keeps because the user named them in `--reuse`. */
+function reusedIn({ resumes, modules }: RunSpec): string[] {
+  return (resumes?.modules ?? []).flatMap(({ module, forced }) =>
+    forced ? (modules[module]?.name ?? []) : [],
   );
 }
 

@@ -297,6 +297,17 @@ test('--failed does not repeat a success that follows a failure', () => {
   }
 });
 
+test('the advice after a refused resume keeps the modules in --reuse', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const resume = () => chain.resume(first, effects, [{ module: 0, earlier: 0, forced: true }]);
+  const second = resume();
+  const advice = `--resume ${chain.id(second)} --reuse a\``;
+  assert.throws(resume, RegExp(`RUN_LIVE.*${advice}`));
+  chain.finish(second, 'c');
+  assert.throws(resume, RegExp(`RUN_OUTDATED.*${advice}`));
+});
+
 test('when no run has all results, the refusals name commands that work', () => {
   const chain = new Chain();
   const modules = [effect('a'), effect('b'), module('c', [0, 1])];
