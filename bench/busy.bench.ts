@@ -176,7 +176,10 @@ async function highestTerm({ nodes }: BenchCluster): Promise<number> {
 
 async function logOf({ nodes }: BenchCluster): Promise<string[]> {
   const logs = await Promise.all(nodes.map((node) => node.request<LogLine[]>({ op: 'log' })));
-  const lines = logs.flat().toSorted((a, b) => a.at - b.at);
+  const lines = logs
+    .flat()
+    .filter(({ text }) => !/^\w+ (?:pre-)?vote-/.test(text))
+    .toSorted((a, b) => a.at - b.at);
   return lines.map(({ at, text }) => `  ${new Date(at).toISOString()} ${text}`);
 }
 

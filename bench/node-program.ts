@@ -114,7 +114,7 @@ export interface LogLine {
   readonly text: string;
 }
 
-const LOG_LINES_MAX = 200;
+const LOG_LINES_MAX = 2000;
 const log: LogLine[] = [];
 
 // Use the same garbage collector settings as `skein up`.
