@@ -6,7 +6,7 @@
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
 import { answerForKey } from '../../../core/cell/state/requests.ts';
-import type { CellState } from '../../../core/cell/state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
@@ -37,24 +37,26 @@ export class ChainGate {
   /** @param bytes The encoded specification, for a submit request. */
   pass(request: Request, bytes: Uint8Array, append: Append, done: Done): void {
     if (mutant(this.#context.init, 'chain-ignored')) return append(request, done);
-    const enqueue = (pipeline: string | undefined, spec?: RunSpec): void => {
+    const enqueue = (named: RunRecord | undefined, spec?: RunSpec): void => {
+      const pipeline = (named?.spec ?? spec)?.name;
       if (pipeline === undefined) return append(request, done);
-      this.#enqueue(pipeline, done, (finished) =>
-        inTurns(
-          this.#context,
-          (slice) => decide(this.#leader.appliedState, request, spec, slice),
-          (verdict) => ('requestKey' in verdict ? append(verdict, finished) : finished(verdict)),
-        ),
-      );
+      this.#enqueue(pipeline, done, (finished) => {
+        const check = (): void =>
+          inTurns(
+            this.#context,
+            (slice) => decide(this.#leader.appliedState, request, spec, slice),
+            (verdict) => ('requestKey' in verdict ? append(verdict, finished) : finished(verdict)),
+          );
+        if (named === undefined || isRunFinal(named.phase)) return check();
+        // The client may have seen the end of the run on a node that has applied more entries.
+        this.#leader.applyCommitted((isLeader) => (isLeader ? check() : finished(undefined)));
+      });
     };
-    if (request.type === 'rerun') return enqueue(this.#leader.run(request.run)?.spec.name);
+    if (request.type === 'rerun') return enqueue(this.#leader.run(request.run));
     inTurns(
       this.#context,
       (slice) => resumingSpec(bytes, slice),
-      (spec) => {
-        const named = spec && findRun(this.#leader.appliedState, spec.resumes!.run);
-        enqueue((named?.spec ?? spec)?.name, spec);
-      },
+      (spec) => enqueue(spec && findRun(this.#leader.appliedState, spec.resumes!.run), spec),
     );
   }
 

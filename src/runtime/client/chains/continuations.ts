@@ -26,6 +26,7 @@ export function* baseOfRerun(
   named: RunRecord,
   slice: Slice,
 ): Generator<undefined, RunRecord | Reply> {
+  if (!isRunFinal(named.phase)) return liveRefusal(state, named, 'rerun') ?? named;
   if (!canRerun(named)) return named;
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member) && !mayHaveEffects(state, named)) return named;
@@ -61,7 +62,8 @@ export function* resumeRefusal(
       '`resumes.run` must be a run ID, because `latest` would name the new run itself; `skein runs view latest` shows the ID',
     );
   const named = findRun(state, spec.resumes.run);
-  if (named === undefined || !isRunFinal(named.phase)) return undefined;
+  if (named === undefined) return undefined;
+  if (!isRunFinal(named.phase)) return liveRefusal(state, named, 'resumed');
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member) && !mayHaveEffects(state, named)) return undefined;
   const checked = yield* checkInSlices(spec, slice);
@@ -86,6 +88,13 @@ export function* mayHaveCreated(
   const member = yield* memberOf(state, named, slice);
   const same = reachable(member, ({ samePipeline }) => samePipeline);
   return [...same].some((one) => one.run === run && newestFirst(one, member) < 0);
+}
+
+/** A run may finish before the request is applied, and the reducer would then accept it unchecked. */
+function liveRefusal(state: CellState, run: RunRecord, verb: string): Reply | undefined {
+  if (!mayHaveEffects(state, run)) return undefined;
+  const message = `run ${run.shortId} has not finished yet; only finished runs can be ${verb}`;
+  return refuse('RUN_LIVE', message);
 }
 
 function canRerun(run: RunRecord): boolean {

@@ -453,6 +453,16 @@ test('an unchanged approved pipeline can be resumed, although its images are not
   assert.doesNotThrow(() => chain.resume(first, modules, [0, 1, 2, 3]));
 });
 
+test('a run in progress is refused by the check itself, because it may end before the request is applied', () => {
+  const chain = new Chain();
+  const modules = [effect('deploy', [])];
+  const run = chain.submit(modules);
+  const request = { type: 'rerun', requestKey: 'k', run, failedOnly: true, modules: [] } as const;
+  const verdict = runToCompletion((slice) => decide(chain.cell.state, request, undefined, slice));
+  assert.ok(verdict.type === 'error' && verdict.code === 'RUN_LIVE');
+  assert.throws(() => chain.resume(run, modules, []), /RUN_LIVE/);
+});
+
 /** Returns a copy of a cell that has taken over on another side of a partition. */
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
