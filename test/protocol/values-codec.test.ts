@@ -128,6 +128,25 @@ test("a node's messages wait while its large values are checked, and those of ot
   ]);
 });
 
+test('a claim with a large item starts in a later turn, and its stop does not overtake it', () => {
+  const fake = new FakeContext();
+  const seen: string[] = [];
+  const work = new CheckedWork(fake.context, {
+    handle: (_from, { type }) => seen.push(type),
+    renew: () => assert.fail('no keepalive was sent'),
+    malformed: () => assert.fail('every message is valid'),
+  });
+  const plain = assign({}) as Extract<WorkMessage, { type: 'assign' }>;
+  const source = { type: 'value', value: ['x'.repeat(300_000)] } as const;
+  const items = [withItemText({ ...plain.items[0]!, item: { template: 0, number: 0, source } })];
+  const stop: WorkMessage = { type: 'stop', cell, session: 1, fences: [1], reason: 'cancelled' };
+  for (const message of [{ ...plain, items }, stop])
+    work.receive(nodeId('leader'), encodeWork(message, LEVEL));
+  assert.equal(seen.length, 0);
+  fake.pass(100);
+  assert.deepEqual(seen, ['assign', 'stop']);
+});
+
 test('leases are renewed while large values are checked, but stop lists and keepalives wait', () => {
   const fake = new FakeContext();
   const seen: string[] = [];

@@ -17,6 +17,7 @@ import type {
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { moduleTitle } from '../../../../src/core/cell/state/item-names.ts';
 import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
+import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { SkeinError } from '../../../../src/errors.ts';
 import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrade.ts';
@@ -280,6 +281,24 @@ test('preparing long lists in slices changes neither the inputs hash nor the fin
     cell.result(run, 1, cell.claim(run, 1, session), succeeded());
   assert.equal(prepared.cell.phase(prepared.run), 'succeeded');
   assert.equal(stateHash(state), stateHash(plain.cell.state));
+});
+
+test('large items are prepared one at a time, which does not change the final state', () => {
+  const list = numbers(8).map((at) => ({ name: `table-${at}`, rows: numbers(10_000) }));
+  const hashes = [false, true].map((isPrepared) => {
+    const [cell, session] = cellAt(7);
+    const run = cell.submit([module('make'), module('each', [0], over(valueOf(0)))]);
+    end(cell, run, 0, session, { ...succeeded(), values: heldValues({ list }) });
+    if (isPrepared) {
+      const places = allWithLongLists(cell.state);
+      const { slices } = inSmallSlices((slice) => prepareLongLists(cell.state, places, slice));
+      assert.ok(slices > 2 * list.length, `${slices} slices`);
+    }
+    endItems(cell, run, session, 1, succeeded());
+    assert.equal(cell.phase(run), 'succeeded');
+    return stateHash(cell.state);
+  });
+  assert.equal(hashes[1], hashes[0]);
 });
 
 test('a snapshot with a long list is restored in slices, to the same state', () => {
