@@ -62,7 +62,10 @@ export function* resumeRefusal(
       '`resumes.run` must be a run ID, because `latest` would name the new run itself; `skein runs view latest` shows the ID',
     );
   const named = findRun(state, spec.resumes.run);
-  if (named === undefined) return undefined;
+  if (named === undefined)
+    return hasEffects(spec)
+      ? refuse('RUN_NOT_FOUND', `run ${spec.resumes.run} does not exist, so it cannot be resumed`)
+      : undefined;
   if (!isRunFinal(named.phase)) return liveRefusal(state, named, 'resumed');
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member) && !mayHaveEffects(state, named)) return undefined;
@@ -103,8 +106,11 @@ function canRerun(run: RunRecord): boolean {
 
 /** The summary of a finished run shows its effectful modules only from level 6. */
 function mayHaveEffects({ level }: CellState, { spec }: RunRecord): boolean {
-  if (!supports(level, 'mergeFacts')) return true;
-  return spec.modules.some((module) => module.effectful || isApproval(module));
+  return !supports(level, 'mergeFacts') || hasEffects(spec);
+}
+
+function hasEffects({ modules }: RunSpec): boolean {
+  return modules.some((module) => module.effectful || isApproval(module));
 }
 
 /** Whether no other run of the chain can exist, on this side of a partition or another. */

@@ -31,7 +31,7 @@ export type Obstacle =
   | { readonly type: 'dropped'; readonly member: Member; readonly success: ModuleRecord }
   /** The new run may execute a success of the continued run again, because of a dependency or a change. */
   | { readonly type: 'unkept'; readonly member: Member; readonly success: ModuleRecord }
-  /** A later member has been removed, so its successes are unknown. */
+  /** A member has been removed, so the successes that only it had are unknown. */
   | { readonly type: 'removed'; readonly member: Member }
   /** Another side of a partition may continue the same run. */
   | { readonly type: 'partition' };
@@ -70,6 +70,10 @@ export function* obstacleOf(
       }
     }
   }
+  const parent = parentOf(base);
+  if (parent !== undefined && parent.run === undefined)
+    for (const { module } of effects)
+      if (yield* index.missedResults(base.run!, module)) return { type: 'removed', member: parent };
   const dropped = yield* droppedSuccess(base, effects, index);
   if (dropped !== undefined) return dropped;
   if (isKnownElsewhere(state, base.run!)) return { type: 'partition' };

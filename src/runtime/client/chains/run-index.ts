@@ -89,6 +89,14 @@ export class RunIndex {
     return producers.filter(({ phase }) => phase === 'succeeded');
   }
 
+  /** Whether a resume ended before it had taken over all earlier results of a module. */
+  *missedResults(run: RunRecord, module: ModuleSpec): Generator<undefined, boolean> {
+    const template = yield* this.moduleIn(run, module);
+    const producers = template === undefined ? [] : producersOf(run, template.index);
+    if (this.#slice.spent(LOOKUP_STEPS + producers.length)) yield undefined;
+    return producers.some((producer) => statusOf(producer) === 'unreached');
+  }
+
   /** @param other The record of `module`, or of one of its items, in another run. */
   *statusIn(run: RunRecord, module: ModuleSpec, other: ModuleRecord): Generator<undefined, Status> {
     if (this.#slice.spent(4 * LOOKUP_STEPS)) yield undefined;

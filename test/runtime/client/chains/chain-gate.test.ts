@@ -125,6 +125,17 @@ test('the resume of a succeeded run is remembered after it has been removed', ()
   assert.throws(() => chain.resume(first, effects, [0]), /has been removed/);
 });
 
+test('a resume whose earlier run was removed before it reused an effect cannot be continued', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const { runId } = chain.cell.state.runs.get(first)!;
+  const second = chain.resume(first, effects, [0]);
+  chain.cell.apply({ type: 'cancel', run: second, reason: '' });
+  chain.cell.apply({ type: 'remove', run: first });
+  assert.throws(() => chain.failed(second), /has been removed/);
+  assert.throws(() => chain.resume(second, effects, [], { run: runId }), /RUN_NOT_FOUND/);
+});
+
 test('an explicit rerun is never refused, and its failures can be rerun', () => {
   const chain = new Chain();
   const first = chain.ended(chain.submit(effects), 'b', 'c');
