@@ -1,13 +1,13 @@
 /**
  * Spreads the claims of large `foreach` items over several turns. The leader and the worker each
- * parse and hash the value of an item, which together takes about 100 ms for 1 MiB.
+ * parse and hash the value of an item, which together takes up to 30 ms for 64 KiB.
  */
 import type { Fence } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import { inNextTurn } from '../turns.ts';
 
 /** A turn sends no further item once it has sent this many characters of large values. */
-const ITEM_LENGTH_PER_TURN = 256 * 1024;
+const ITEM_LENGTH_PER_TURN = 64 * 1024;
 
 export class LargeItemPacer {
   readonly #context: NodeContext;
