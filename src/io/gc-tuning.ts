@@ -35,7 +35,10 @@ const YOUNG_MIB = 8;
 
 /** How much the old generation may grow between full collections. V8 allows up to 300 %. */
 const OLD_GROWTH_PERCENT = 10;
-/** The young generation stops growing at this size. V8 allows up to 128 MiB. */
+/**
+ * The young generation stops growing once it is seen at this size. It may take twice as much, because
+ * V8 commits its second half on demand. V8 allows up to 128 MiB.
+ */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Whether this is the V8 of Node.js 24. Other versions reject the flags. */

@@ -77,7 +77,7 @@ test(
     );
     assert.equal(stderr, '');
     const [before, after] = JSON.parse(stdout) as [number, number];
-    assert.ok(before > 8, `${before} MiB without tuning`);
-    assert.equal(after, 8);
+    assert.ok(before > 16, `${before} MiB without tuning`);
+    assert.ok(after <= 16, `${after} MiB with tuning`);
   },
 );
