@@ -81,7 +81,7 @@ export class Unpacker {
       this.#queue.shift();
       this.#context.defer(() => done([...errors.values()][0]));
       // Hundreds of commands may have waited for the same values, so each continues in its own turn.
-      if (this.#queue.length > 0) yield* wait<void>((next) => void this.#context.after(0, next));
+      if (this.#queue.length > 0) yield* wait((next) => void this.#context.after(0, next));
     }
   }
 

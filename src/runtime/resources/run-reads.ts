@@ -15,7 +15,7 @@ import { withGossip, withoutLeader } from '../client/views/explanations.ts';
 import { nodeViews } from '../client/views/node-views.ts';
 import { listOfViews } from '../client/views/run-list.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import type { AnswerOf, ArgumentOf, RowAnswerOf } from '../client/queries.ts';
+import type { AnswerOf, RowAnswerOf } from '../client/queries.ts';
 import { LazyAnswer, type Lazy } from '../client/views/lazy-answer.ts';
 import type { LazyRunResults } from '../client/views/results.ts';
 import type { LazyRunView } from '../client/views/views.ts';
@@ -40,7 +40,7 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
     } catch (error) {
       if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
       // After a merge, the replica of the new cell may not have the run yet.
-      return client.read(name, runId as ArgumentOf<Name>, { ...STRONG, signal: options.signal });
+      return client.read(name, runId, { ...STRONG, signal: options.signal });
     }
   }
 
