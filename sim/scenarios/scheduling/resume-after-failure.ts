@@ -1,4 +1,6 @@
 /** A failed run is resumed while its leader is lost, and the request reaches two nodes. */
+import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { chain } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -28,17 +30,22 @@ export const resumeAfterFailure: Scenario = {
     scene.demand('S18', executions === 1, `the resumed run had ${executions} executions, not 1`);
 
     // Without the earlier run, a resume refuses to repeat its effects, and so must a rerun of that.
-    const refused = scene.submitRun(
-      {
+    // The leader's check would refuse this spec, unless the run was removed just after it.
+    const replica = scene.replica(scene.leader);
+    const requestKey = 'without-earlier-run';
+    const refused = (): RunRecord | undefined => runsOfKey(replica.state, requestKey)[0];
+    replica.propose({
+      type: 'submit',
+      now: replica.stamp(),
+      requestKey,
+      spec: {
         ...spec,
         modules: modules.slice(0, 1),
         resumes: { run: 'gone-cell', modules: resumes.modules.slice(0, 1) },
       },
-      { node: second },
-    );
-    scene.until('the refusal', () => scene.runOf(refused)?.phase === 'failed', 10_000);
-    const run = scene.runOf(refused)!.number;
-    const replica = scene.replica(scene.leader);
+    });
+    scene.until('the refusal', () => refused()?.phase === 'failed', 10_000);
+    const run = refused()!.number;
     replica.propose({
       type: 'rerun',
       now: replica.stamp(),

@@ -47,7 +47,7 @@ export class ChainGate {
             (slice) => decide(this.#leader.appliedState, request, spec, slice),
             (verdict) => ('requestKey' in verdict ? append(verdict, finished) : finished(verdict)),
           );
-        if (named === undefined || isRunFinal(named.phase)) return check();
+        if (named === undefined || isExplicit(request) || isRunFinal(named.phase)) return check();
         // The client may have seen the end of the run on a node that has applied more entries.
         this.#leader.applyCommitted((isLeader) => (isLeader ? check() : finished(undefined)));
       });
@@ -73,6 +73,10 @@ export class ChainGate {
   }
 }
 
+function isExplicit(request: Request): boolean {
+  return request.type === 'rerun' && (!request.failedOnly || request.modules.length > 0);
+}
+
 /** Returns the request to append, or the reason why it is refused. */
 export function* decide(
   state: CellState,
@@ -81,8 +85,7 @@ export function* decide(
   slice: Slice,
 ): Generator<undefined, Request | Reply> {
   // An explicit rerun is not checked, but the requests behind it must see its run.
-  if (request.type === 'rerun' && (!request.failedOnly || request.modules.length > 0))
-    return request;
+  if (isExplicit(request)) return request;
   const stored = answerForKey(state, request.requestKey);
   if (request.type === 'submit')
     return (
