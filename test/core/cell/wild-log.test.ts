@@ -14,6 +14,7 @@ import {
   type ModuleRecord,
 } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
+import { PatchedBytes, wholeBytes } from '../../../src/core/lib/patched-bytes.ts';
 import { cellName, hooks, start } from './support/cells.ts';
 import { Invariants } from './support/invariants.ts';
 import { RandomLog, steps, type Step } from './support/random-log.ts';
@@ -33,6 +34,8 @@ function restored(state: CellState): CellState {
 /** All that a cell knows, derived or not, as values: modules and sessions that others refer to are named. */
 function everything(state: CellState): unknown {
   const plain = (value: unknown): unknown => {
+    // Whether bytes are held as a patch depends on which runs a replica has seen before.
+    if (value instanceof PatchedBytes) return plain(wholeBytes(value));
     if (value instanceof Map)
       return [...value]
         .map(([key, item]) => [plain(key), plain(item)])
