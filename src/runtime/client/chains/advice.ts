@@ -68,7 +68,7 @@ function resumeKeeping({ how, base, spec, effects }: RefusedRequest): NextStep {
   return { type: 'resume', member: base, reuse, rerun: how === 'resume' ? repeatedIn(spec) : [] };
 }
 
-function repeatedIn({ resumes, modules }: RunSpec): string[] {
+export function repeatedIn({ resumes, modules }: RunSpec): string[] {
   return (resumes!.repeated ?? []).flatMap((at) => modules[at]?.name ?? []);
 }
 

@@ -3,7 +3,7 @@ import { refuse } from '../../../core/cell/spec/reply.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { moduleTitle } from '../../../core/cell/state/item-names.ts';
 import { shellQuote, singleQuote } from '../../../core/text/shell-quote.ts';
-import type { Advice, Continuation, RefusedRequest } from './advice.ts';
+import { repeatedIn, type Advice, type Continuation, type RefusedRequest } from './advice.ts';
 import type { Member } from './chain.ts';
 import type { Obstacle } from './obstacles.ts';
 
@@ -17,10 +17,11 @@ export function refusalOf(
 ): Reply {
   const id = base.shortId;
   const reused = how === 'resume' ? reusedIn(spec) : [];
-  // An advised resume would be refused without the user's `--reuse`. No module may be in both options.
-  const overrides = (rerun: readonly string[] = [], reuse: readonly string[] = []): string => {
+  const named: readonly string[] = how === 'resume' ? repeatedIn(spec) : [];
+  // An advised resume keeps the user's `--rerun` and `--reuse`. No module may be in both options.
+  const overrides = (rerun = named, reuse: readonly string[] = []): string => {
     const repeated = new Set(rerun);
-    const kept = new Set([...reused.filter((name) => !repeated.has(name)), ...reuse]);
+    const kept = new Set([...reused, ...reuse].filter((name) => !repeated.has(name)));
     return options('--rerun', rerun) + options('--reuse', [...kept]);
   };
   if (obstacle.type === 'live')

@@ -502,6 +502,18 @@ test('only one side of a partition continues a finished run, and the merged cell
   assert.deepEqual(other.finish(other.failed(first)), ['c']);
 });
 
+test("the command that a refusal advises keeps the user's --rerun", () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'b', 'c');
+  const resume = (one: Chain) => () => one.resume(first, effects, [], { repeated: [0] });
+  assert.throws(resume(apart(chain)), /--rerun a` there/);
+  const second = chain.failed(first);
+  const advice = RegExp(`--resume ${chain.id(second)} --rerun a\``);
+  assert.throws(resume(chain), advice);
+  chain.finish(second, 'c');
+  assert.throws(resume(chain), advice);
+});
+
 test('after a merge, neither branch of a chain repeats the successes of the other', () => {
   const chain = new Chain();
   const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
