@@ -15,8 +15,8 @@ import { decodeServices, encodeServices } from '../../records/stored-services.ts
 export function* isSameRun(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, boolean> {
   if (!hasSameNumberTypes(a, b)) return false;
   if (yield* isEqual(a, b, slice)) return true;
-  // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. Only the text
-  // of the pipeline tells another compiler from an edit of that key.
+  // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. The user could
+  // also have added that key, so the specs count as equal only if the pipeline's text is the same.
   if (a.origin === undefined || a.origin.bundle !== b.origin?.bundle) return false;
   return yield* isEqual(withScriptsAsWritten(a), withScriptsAsWritten(b), slice);
 }

@@ -28,7 +28,7 @@ export class LazyAnswer<Whole, Key extends keyof Whole> {
   readonly lackingValues: readonly ValuesOwner[];
   readonly #init: LazyAnswerInit<unknown>;
 
-  /** Whoever receives the answer must call `whole` or `close`. */
+  /** The caller must call `whole` or `close`. */
   constructor(init: LazyAnswerInit<Lazy<Whole, Key>>) {
     this.value = init.value;
     this.lackingValues = init.lackingValues;
