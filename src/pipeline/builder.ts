@@ -60,7 +60,7 @@ export interface FileParam extends ParamBase {
   readonly default?: string;
 }
 
-type ColumnType = 'string' | 'integer' | 'number' | 'file';
+type ColumnType = 'string' | 'integer' | 'number' | 'boolean' | 'file';
 
 /** How a table is read. */
 export interface TableDefinition {

@@ -6,7 +6,7 @@ import { Fields, isReserved } from '../text/map-reader.ts';
 import { quote, type Problems } from '../text/problems.ts';
 import { fileColumnsOf, type ColumnSpec, type TableSpec } from '../params/table-spec.ts';
 
-const columnTypes = ['string', 'integer', 'number', 'file'] as const;
+const columnTypes = ['string', 'integer', 'number', 'boolean', 'file'] as const;
 
 const columnType = types.map({
   type: {

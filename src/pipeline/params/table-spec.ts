@@ -2,7 +2,7 @@
 
 export interface TableColumn {
   /** The reader returns the path in a `file` column as text. */
-  readonly type: 'string' | 'integer' | 'number' | 'file';
+  readonly type: 'string' | 'integer' | 'number' | 'boolean' | 'file';
   /** If false, the column may be missing or have empty cells. Their value is null. */
   readonly required: boolean;
 }

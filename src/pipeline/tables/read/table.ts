@@ -16,7 +16,7 @@ export interface TableRequest extends TableFormat {
   readonly used: readonly string[];
 }
 
-export type Cell = string | number | null;
+export type Cell = string | number | boolean | null;
 
 export interface TableRow {
   /** The number of the row as a spreadsheet shows it, for messages. */
