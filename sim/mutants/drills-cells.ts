@@ -36,6 +36,7 @@ import { withdrawnApart } from '../scenarios/automation/withdrawn-apart.ts';
 import { expiredApart } from '../scenarios/merged-runs/expired-apart.ts';
 import { removedApart } from '../scenarios/merged-runs/removed-apart.ts';
 import { keptApart } from '../scenarios/merged-runs/kept-apart.ts';
+import { cacheAgeApart } from '../scenarios/merged-runs/cache-age-apart.ts';
 import { lastingFiles } from '../scenarios/storage/lasting-files.ts';
 import { shutMidMerge } from '../scenarios/merges/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/merges/twins-move-on.ts';
@@ -126,6 +127,7 @@ export const cellDrills = {
   removedApart,
   keptApart,
   lastingFiles,
+  cacheAgeApart,
   historySurvives,
   expiredApart,
   withdrawnApart,

@@ -333,6 +333,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'merge-removes-kept-run', invariants: ['S130'], drill: 'keptApart', seed: '1' },
   { mutant: 'kept-runs-not-sent', invariants: ['S130'], drill: 'keptApart', seed: '1' },
   { mutant: 'retained-logs-expire', invariants: ['S131'], drill: 'lastingFiles', seed: '1' },
+  { mutant: 'cached-files-expire', invariants: ['S131'], drill: 'cacheAgeApart', seed: '1' },
   { mutant: 'expiry-deletes-copies', invariants: ['S103'], drill: 'expiredApart', seed: '1' },
   { mutant: 'expired-runs-not-sent', invariants: ['S103'], drill: 'expiredApart', seed: '1' },
   { mutant: 'expired-effect-repeats', invariants: ['S103'], drill: 'expiredApart', seed: '1' },

@@ -30,6 +30,7 @@ import { withdrawnApart } from './automation/withdrawn-apart.ts';
 import { expiredApart } from './merged-runs/expired-apart.ts';
 import { removedApart } from './merged-runs/removed-apart.ts';
 import { keptApart } from './merged-runs/kept-apart.ts';
+import { cacheAgeApart } from './merged-runs/cache-age-apart.ts';
 import { lastingFiles } from './storage/lasting-files.ts';
 import { shutMidMerge } from './merges/shut-mid-merge.ts';
 import { twinComesLate } from './merges/twin-comes-late.ts';
@@ -197,6 +198,7 @@ export const scenarios: readonly Scenario[] = [
   removedApart,
   keptApart,
   lastingFiles,
+  cacheAgeApart,
   expiredApart,
   withdrawnApart,
   backfillFailover,

@@ -291,6 +291,7 @@ export interface WebhookDefinition {
    * @default 100
    */
   readonly 'max-runs'?: number;
+  readonly 'cache-age'?: string;
 }
 
 export interface FilesTriggerDefinition {

@@ -146,6 +146,8 @@ export const MAX_RUNS_MAX = 10_000;
 export const KEPT_RUNS_MAX = 1000;
 /** The number of triggers and pipelines for which an overridden retention is remembered. */
 export const RETENTION_OVERRIDES_MAX = 100;
+/** The number of modules for which the expiry of cached results is remembered. */
+export const EXPIRED_RESULTS_MAX = 2000;
 
 /** The number of shares of one node. */
 export const SHARES_MAX = 16;

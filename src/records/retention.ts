@@ -16,6 +16,8 @@ export const retentionSettings = struct({
   keepLast: added(6, whole(0, KEEP_LAST_MAX)),
   /** How many runs of one trigger or pipeline are retained at most, or 0 for no limit. */
   maxRuns: added(6, whole(0, MAX_RUNS_MAX)),
+  /** How long a cached result is retained after its last use, with its artifacts and its run. */
+  cacheAgeMs: added(7, whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS)),
 });
 export type RetentionSettings = Infer<typeof retentionSettings>;
 
@@ -28,5 +30,15 @@ export const retentionOverride = struct({
   limit: choice(...stateLimits),
   at: whole(0, Number.MAX_SAFE_INTEGER),
 });
+
+/** A row of the table `expiredResults`: the last time that cached results of a module expired. */
+export const resultExpiry = struct({
+  /** When the run that used the results last finished, in log time. */
+  usedAt: whole(0, Number.MAX_SAFE_INTEGER),
+  expiredAt: whole(0, Number.MAX_SAFE_INTEGER),
+  /** How long the results could stay unused. They expired sooner if their run was removed. */
+  cacheAgeMs: whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS),
+});
+export type ResultExpiry = Infer<typeof resultExpiry>;
 
 export const keptRunValue = struct({ reason: text(KEEP_REASON_LENGTH_MAX) });

@@ -18,6 +18,7 @@ import {
   NAME_LENGTH_MAX,
   OFFLINE_NODES_MAX,
   OWED_MAX,
+  EXPIRED_RESULTS_MAX,
   RECEIVERS_MAX,
   RERUN_EFFECTS_LENGTH_MAX,
   RETENTION_OVERRIDES_MAX,
@@ -41,7 +42,13 @@ import {
   triggerWithdrawals,
 } from './automation/trigger.ts';
 import { uploadValue } from './upload.ts';
-import { keptRunValue, RETENTION_KEY, retentionOverride, retentionSettings } from './retention.ts';
+import {
+  keptRunValue,
+  resultExpiry,
+  RETENTION_KEY,
+  retentionOverride,
+  retentionSettings,
+} from './retention.ts';
 import { FENCE_GRANTS_MAX, FENCE_TIMEOUT_KEY, fenceTime } from './fence-timeout.ts';
 
 export interface TableDefinition {
@@ -438,6 +445,15 @@ export const tables = {
     value: fenceTime,
     keysMax: FENCE_GRANTS_MAX,
     isSetting: true,
+    since: 7,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/retention/expired-results.ts`). */
+  expiredResults: {
+    kind: 'object',
+    key: 'digest of the names of a pipeline and a module',
+    value: resultExpiry,
+    keysMax: EXPIRED_RESULTS_MAX,
     since: 7,
     isPrivate: true,
   },

@@ -22,6 +22,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'backfill-failover',
   'backfill-repair-apart',
   'busy-machines',
+  'cache-age-apart',
   'claims-ahead',
   'users-share-slots',
   'clean-shutdown',

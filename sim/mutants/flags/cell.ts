@@ -410,6 +410,11 @@ export const cellMutants = [
     breaks: 'The logs of the last runs expire like other files, and are not repaired.',
   },
   {
+    name: 'cached-files-expire',
+    rule: 'retention',
+    breaks: 'The artifacts of cached results expire like other files, despite `cache-age`.',
+  },
+  {
     name: 'merge-removes-kept-run',
     rule: 'retention',
     breaks: 'A merge removes a kept run that the other side has removed.',

@@ -26,6 +26,10 @@ const settingsSchema = z.strictObject({
   maxRuns: z.int().min(0).max(MAX_RUNS_MAX).meta({
     description: 'How many runs of each trigger or pipeline are retained at most; 0 for no limit',
   }),
+  cacheAgeMs: z.int().min(RUN_AGE_MIN_MS).max(RUN_AGE_MAX_MS).exactOptional().meta({
+    description:
+      'How long a cached result is retained after its last use, with its artifacts and its run. If absent, a result lasts at most 7 days',
+  }),
 });
 
 const bodySchema = z
@@ -33,6 +37,7 @@ const bodySchema = z
     ageMs: settingsSchema.shape.ageMs.exactOptional(),
     keepLast: settingsSchema.shape.keepLast.exactOptional(),
     maxRuns: settingsSchema.shape.maxRuns.exactOptional(),
+    cacheAgeMs: settingsSchema.shape.cacheAgeMs,
   })
   .meta({ examples: [{ ageMs: 2_592_000_000, keepLast: 50 }] });
 

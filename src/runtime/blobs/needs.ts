@@ -3,7 +3,7 @@
  * query.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
-import { blobRefs, logRefs } from '../../core/cell/state/blob-refs.ts';
+import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
@@ -17,6 +17,7 @@ import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 import { isSegment, wasSegment } from '../../features/history/core/segments.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
 import { retainsLogs } from '../../core/cell/retention/series.ts';
+import { retainsCachedFiles } from '../../core/cell/retention/cached-results.ts';
 
 export interface Need {
   /** Whether an unfinished or kept run or a trigger refers to the blob, or it is a result pack. */
@@ -88,13 +89,14 @@ export function answerNeeds(
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
     const { live, finishedAt, tree, removed, lasting } = need;
+    const isRetained =
+      lasting || index.isRetainedByCache(cid as Cid) || index.hasRunFrom(cid as Cid, divergedAt);
     // An older node does not know `lasting`, but it keeps the files of a run that has yet to end.
-    const endedAt =
-      lasting || index.hasRunFrom(cid as Cid, divergedAt)
-        ? clock.now + DIVERGED_AHEAD_MS
-        : finishedAt === 0
-          ? 0
-          : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
+    const endedAt = isRetained
+      ? clock.now + DIVERGED_AHEAD_MS
+      : finishedAt === 0
+        ? 0
+        : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
     const flags = lasting ? [false, true] : removed ? [true] : [];
     needs.push([position, live, endedAt, tree, ...flags]);
   }
@@ -145,6 +147,8 @@ interface IndexedRun {
   /** The result packs among them, which are part of the run's record and never expire before it. */
   readonly packs: readonly Cid[];
   readonly logs: ReadonlySet<Cid>;
+  /** The artifacts of the run's cached results. */
+  readonly cached: ReadonlySet<Cid>;
 }
 
 /**
@@ -187,6 +191,15 @@ class NeedsIndex {
     return false;
   }
 
+  /** Whether `cache-age` keeps the blob from expiring. It can still be evicted for space. */
+  isRetainedByCache(cid: Cid): boolean {
+    for (const number of this.#byCid.get(cid) ?? []) {
+      const isCached = this.#runs.get(number)!.cached.has(cid);
+      if (isCached && retainsCachedFiles(this.#state, this.#state.runs.get(number)!)) return true;
+    }
+    return false;
+  }
+
   needOf(cid: Cid): Need | undefined {
     const tree = wasSegment(this.#state, cid) ? false : this.#removed.get(cid);
     let need: Need | undefined =
@@ -218,6 +231,7 @@ class NeedsIndex {
       revision: run.revision,
       refs,
       packs: [...packsOfRun(run).keys()],
+      cached: new Set(Array.from(cachedBlobRefs(run), ({ cid }) => cid)),
       logs: new Set(run.modules.flatMap((module) => Array.from(logRefs(module), ({ cid }) => cid))),
     });
   }

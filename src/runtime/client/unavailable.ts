@@ -18,6 +18,7 @@ const subjects = {
   placement: 'placement policies',
   fenceTimeout: 'fence timeouts',
   retention: 'retention settings and kept runs',
+  cacheAge: 'retention settings for cached results',
 } satisfies Partial<Record<Feature, string>>;
 
 export type NamedFeature = keyof typeof subjects;

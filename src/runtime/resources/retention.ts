@@ -70,7 +70,8 @@ export function retentionApi(client: ClusterClient, runtime: NodeRuntime) {
         const row = { table: 'retention', key: RETENTION_KEY, row: '' };
         const value = encodeValue('retention', settings);
         const write = writeId(key, ['retention', value]);
-        await client.write({ type: 'put', ...row, value, write }, options, 'retention');
+        const feature = settings.cacheAgeMs === undefined ? 'retention' : 'cacheAge';
+        await client.write({ type: 'put', ...row, value, write }, options, feature);
         return client.warned(await retention());
       });
     },

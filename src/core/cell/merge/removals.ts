@@ -26,7 +26,8 @@ import {
 import type { MergeHeader } from './chunks.ts';
 import { isKept } from '../retention/kept.ts';
 import { keepLastOf } from '../retention/series.ts';
-import { hasLongRetention } from '../retention/settings.ts';
+import { hasCacheAge, hasLongRetention } from '../retention/settings.ts';
+import { hasCachedResults } from '../retention/cached-results.ts';
 
 /**
  * Whether retention would have removed a run by now, had it finished at its last activity. Whether
@@ -37,6 +38,7 @@ function isPastRetention(state: CellState, run: RunRecord): boolean {
   // The leader decides about these once it has all runs of their series.
   if (isRunFinal(run.phase) && (keepLastOf(state, run) > 0 || hasLongRetention(state, run)))
     return false;
+  if (isRunFinal(run.phase) && hasCacheAge(state, run) && hasCachedResults(run)) return false;
   const activeAt = run.modules.reduce(
     (latest, { startedAt, finishedAt }) => Math.max(latest, startedAt, finishedAt),
     Math.max(run.submittedAt, run.finishedAt),

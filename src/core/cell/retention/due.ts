@@ -10,6 +10,7 @@ import type { CellState, RunRecord } from '../state/state.ts';
 import { finishedLoad, LOAD_MAX, loadOf, weightOf } from './load.ts';
 import { rankingOf, type RankedRun } from './series.ts';
 import { hasLongRetention, retentionAgeOf } from './settings.ts';
+import { isRetainedForCache } from './cached-results.ts';
 
 /**
  * Kept runs count against a bound up to this share of it. Only merges of three or more sides can
@@ -21,7 +22,7 @@ const LARGE_SHARE = 0.01;
 
 export interface DueRun {
   readonly run: RunRecord;
-  /** The bound that removes the run although `keep-last` or a long `age` would retain it. */
+  /** The bound that removes the run although `keep-last`, `cache-age` or a long `age` would retain it. */
   readonly overriddenBy?: StateLimit;
 }
 
@@ -44,7 +45,8 @@ export function retirable(state: CellState, ageOf: AgeOf, pendingBytes = 0): Due
     if (excess <= 0) continue;
     const left = runs.filter(({ run }) => !due.has(run));
     for (const { run, rank } of evicted(left, limit, excess, ageOf)) {
-      const isOverride = rank === 'last' || (rank === 'ordinary' && hasLongRetention(state, run));
+      const isWanted = hasLongRetention(state, run) || isRetainedForCache(state, run);
+      const isOverride = rank === 'last' || (rank === 'ordinary' && isWanted);
       due.set(run, isOverride ? { run, overriddenBy: limit } : { run });
     }
   }
@@ -56,6 +58,7 @@ function* expired(state: CellState, runs: readonly RankedRun[], ageOf: AgeOf): I
   let ageMs = Infinity;
   for (const { run, rank } of runs) {
     if (rank === 'last') continue;
+    if (rank === 'ordinary' && isRetainedForCache(state, run)) continue;
     // Even a surplus run stays for a while, because its client may still be reading its results.
     const retainedMs = rank === 'surplus' ? RUN_AGE_MIN_MS : retentionAgeOf(state, run);
     if (ageMs > retainedMs) ageMs = ageOf(run.finishedAt);

@@ -1,7 +1,7 @@
 /** Removes finished runs. `../retention` decides which ones. */
 import type { RunNumber } from '../../lib/ids.ts';
 import { supports } from '../spec/level.ts';
-import { forgetResultsOf } from './cache.ts';
+import { forgetResult, forgetResultsOf } from './cache.ts';
 import { isKept } from '../retention/kept.ts';
 import { producedBlobRefs } from '../state/blob-refs.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
@@ -17,12 +17,23 @@ import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 import { deleteSummaryOf } from '../../../features/history/core/deletions.ts';
 import { weightOf } from '../retention/load.ts';
+import { recordExpiry } from '../retention/expired-results.ts';
 
 /** Removes finished runs. Live and unknown runs are ignored, and so are those kept in the meantime. */
 export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
   for (const number of numbers) {
     const run = state.finished.get(number);
     if (run !== undefined && !isKept(state, run)) events.push(forgetRun(state, run, false));
+  }
+}
+
+/** Removes the results of finished runs from the cache. The runs themselves stay. */
+export function expireResults(state: CellState, numbers: readonly RunNumber[]): void {
+  for (const number of numbers) {
+    const run = state.finished.get(number);
+    if (run === undefined) continue;
+    recordExpiry(state, run);
+    for (const module of run.modules) forgetResult(state, module);
   }
 }
 
@@ -48,6 +59,7 @@ export function forgetRun(state: CellState, run: RunRecord, asked: boolean): Cel
       tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),
     ]);
   if (asked && !mutant(state.hooks, 'removal-forgotten')) deleteSummaryOf(state, run);
+  if (!asked) recordExpiry(state, run);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }

@@ -199,7 +199,7 @@ const views: Partial<Record<TableName, View>> = {
   },
 };
 
-const LEVEL_6_TABLES = [
+const REDUCER_TABLES = [
   'epochs',
   'runCancels',
   'runPauses',
@@ -222,11 +222,12 @@ const LEVEL_6_TABLES = [
   'keptRuns',
   'retentionOverrides',
   'burstSummaries',
+  'expiredResults',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */
 function isWritable({ level }: CellState, name: string): name is TableName {
-  return isTableName(name) && !LEVEL_6_TABLES.includes(name) && level >= tableLevel(name);
+  return isTableName(name) && !REDUCER_TABLES.includes(name) && level >= tableLevel(name);
 }
 
 function isValidKey(name: TableName, key: string): boolean {

@@ -114,6 +114,7 @@
  *    - An outcome with `keepsOrder` is logged and stored with its maps in their own order.
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
+ *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  */
 export const LEVEL = 7;
 
@@ -288,6 +289,8 @@ export const featureLevels = {
   chains: 7,
   /** The message `cellClosed`. */
   closeNotices: 7,
+  /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */
+  cacheAge: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

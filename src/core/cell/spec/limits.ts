@@ -90,7 +90,7 @@ export const FINISHED_MODULES_MAX = 300_000;
 export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
 /** Default retention time of a finished run. @limit cluster */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
-/** How long a cached result is kept after its last use. @limit cluster */
+/** Default retention time of a cached result after its last use. @limit cluster */
 export const CACHED_RESULT_AGE_MAX_MS = 7 * 24 * 3_600_000;
 /** Default number of runs that each trigger retains, however old they are. @limit cluster */
 export const KEEP_LAST_DEFAULT = 25;

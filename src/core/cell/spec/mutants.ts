@@ -83,6 +83,7 @@ export type CellMutant =
   | 'removed-success-forgotten'
   | 'last-runs-expire'
   | 'retained-logs-expire'
+  | 'cached-files-expire'
   | 'merge-removes-kept-run'
   | 'expiry-deletes-copies'
   | 'expired-runs-not-sent'

@@ -214,6 +214,7 @@ const features: readonly VersionedFeature[] = [
   { since: 6, name: '`publish`', usage: ofModules(({ publishes }) => publishes) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
+  { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

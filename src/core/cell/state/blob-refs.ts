@@ -25,6 +25,8 @@ export interface BlobRoot extends BlobRef {
   readonly holders: readonly NodeId[];
   /** Set for a result pack, which is kept as long as its run, whatever the retention of files. */
   readonly isPack?: true;
+  /** Set for an artifact of a result that is in the cache. */
+  readonly isCached?: true;
   /** Set for a log, its index, a summary or the log of a service. */
   readonly isLog?: true;
   /** Set for the checkpoint of an unfinished module, which the next checkpoint replaces. */
@@ -45,9 +47,10 @@ export function rootsOf(run: RunRecord, index: number): BlobRoot[] {
   const leftNothing = outcome?.files === undefined && outcome?.log === undefined;
   if (leftNothing && checkpoint === null && executions.length === 0) return [];
   const executor = nodeId === '' ? [] : isWorkerHolder(nodeId) ? holders : [nodeId];
-  const blobs = Object.values(outcome?.files ?? {}).flatMap((ref) =>
+  const artifacts = Object.values(outcome?.files ?? {}).flatMap((ref) =>
     ofFiles(ref, phase === 'succeeded' ? holders : executor),
   );
+  const blobs = module.cacheKey === '' ? artifacts : artifacts.map(asCached);
   if (outcome?.log !== undefined) blobs.push(...ofLog(outcome.log, executor));
   for (const { log, nodeId: node } of executions)
     if (log !== null) blobs.push(...ofLog(log, isWorkerHolder(node) ? [] : [node]));
@@ -55,6 +58,10 @@ export function rootsOf(run: RunRecord, index: number): BlobRoot[] {
     for (const blob of ofFiles(checkpoint.files, executor))
       blobs.push(isFinal(phase) ? blob : { ...blob, isTransient: true });
   return blobs;
+}
+
+function asCached(blob: BlobRoot): BlobRoot {
+  return { ...blob, isCached: true };
 }
 
 export function submittedWith(spec: RunSpec): BlobRoot[] {
@@ -107,6 +114,12 @@ export function* blobRefs(run: RunRecord): Generator<BlobRef> {
 export function* producedBlobRefs(run: RunRecord): Generator<BlobRef> {
   for (const index of run.modules.keys()) yield* rootsOf(run, index).map(refOf);
   yield* ofPacks(run).map(refOf);
+}
+
+/** Yields the artifacts of those results of a run that are in the cache. */
+export function* cachedBlobRefs({ modules }: RunRecord): Generator<BlobRef> {
+  for (const { cacheKey, outcome } of modules)
+    if (cacheKey !== '') for (const ref of Object.values(outcome?.files ?? {})) yield* blobsOf(ref);
 }
 
 function refOf({ cid, tree }: BlobRoot): BlobRef {

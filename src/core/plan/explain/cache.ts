@@ -1,6 +1,6 @@
 /**
- * Explains why a module did not reuse a cached result. Nothing is stored for this purpose: the parts
- * of both cache keys are computed again from the specs that the cell keeps for reruns.
+ * Explains why a module did not reuse a cached result. Only expiries are stored for this purpose. The
+ * parts of both cache keys are computed again from the specs that the cell keeps for reruns.
  */
 import { isCached, platformText } from '../../cell/rules/cache.ts';
 import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
@@ -24,6 +24,9 @@ import { mustExecute } from '../../cell/lookups/replacing.ts';
 import type { FillValues } from '../../cell/state/packs/contents.ts';
 import { splitKey } from '../../cell/state/cache/result-cache.ts';
 import { isPackagePin, lockChangeText } from '../../cell/images/package-pins.ts';
+import { expiryBefore } from '../../cell/retention/expired-results.ts';
+import { ageText } from '../../text/retention-age.ts';
+import type { ResultExpiry } from '../../../records/retention.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -117,7 +120,7 @@ function* explainOne(
     if (run === undefined) {
       if (newest !== undefined) break;
       const text = `not cached, but run ${candidate.shortId} is too old to compare with`;
-      return verdict('unknown', text, candidate);
+      return expiredIn(state, module, candidate) ?? verdict('unknown', text, candidate);
     }
     const template = positionIn(run, module);
     if (!isCached(run.spec.modules[template]!)) continue;
@@ -127,9 +130,37 @@ function* explainOne(
     const earlier = yield* counterpart(module, results, slice);
     if (earlier !== undefined) return compared(state, module, earlier);
   }
-  return newest === undefined
+  const expiry = expiryBefore(state, module);
+  if (newest !== undefined) {
+    const older = expiry === undefined ? '' : `, and older results ${expiredText(expiry)}`;
+    const text = `not cached: run ${newest.shortId} has no result for this item${older}`;
+    return verdict('new-item', text, newest);
+  }
+  return expiry === undefined
     ? verdict('first', 'not cached: no retained run of this pipeline has a result for the module')
-    : verdict('new-item', `not cached: run ${newest.shortId} has no result for this item`, newest);
+    : verdict('evicted', `not cached: the module's earlier results ${expiredText(expiry)}`);
+}
+
+/** Explains a miss by the expiry of the results that an earlier run has used, if they have expired. */
+function expiredIn(
+  state: CellState,
+  module: ModuleRecord,
+  run: RunRecord,
+): CacheExplanation | undefined {
+  const expiry = expiryBefore(state, module);
+  if (expiry === undefined || run.finishedAt === 0 || expiry.usedAt < run.finishedAt)
+    return undefined;
+  return verdict(
+    'evicted',
+    `not cached: the result of run ${run.shortId} ${expiredText(expiry)}`,
+    run,
+  );
+}
+
+function expiredText({ usedAt, expiredAt, cacheAgeMs }: ResultExpiry): string {
+  return expiredAt - usedAt < cacheAgeMs
+    ? 'expired early, because the run was removed (see `skein retention view`)'
+    : `expired after ${ageText(cacheAgeMs)} without use (see \`skein retention set --cache-age\`)`;
 }
 
 /**
@@ -231,6 +262,8 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     const text = `not cached: ${count} since run ${run.shortId}`;
     return { ...verdict('changed', text, run), changes: changes.slice(0, CACHE_CHANGES_MAX) };
   }
+  const expired = earlier.cacheKey === '' ? expiredIn(state, module, run) : undefined;
+  if (expired !== undefined) return expired;
   if (earlier.cacheKey !== '' && splitKey(earlier.cacheKey).key === '') {
     const text = `not cached: the old result was replaced, and that of run ${run.shortId} could not be stored`;
     return verdict('evicted', text, run);

@@ -31,6 +31,12 @@ const retentionType = types.map({
     description: 'How many runs are retained at most, or `0` for no limit.',
     default: "the cluster's, `0`",
   },
+  'cache-age': {
+    type: types.duration,
+    description:
+      'How long a cached result is retained after its last use, with its artifacts and its run, from `10m` to `1000d`.',
+    default: "the cluster's, at most `7d`",
+  },
 });
 
 export const retentionField = definePipelineField({
@@ -49,6 +55,7 @@ export const retentionField = definePipelineField({
     }
     const map = new Fields(node, '`retention`', { known: types.keyNames(retentionType) }, problems);
     const ageMs = readAge(map, 'age');
+    const cacheAgeMs = readAge(map, 'cache-age');
     const keepLast = map.integer('keep-last', { min: 0, max: KEEP_LAST_MAX });
     const maxRuns = map.integer('max-runs', { min: 0, max: MAX_RUNS_MAX });
     if (maxRuns !== undefined && maxRuns > 0 && (keepLast ?? 0) > maxRuns)
@@ -59,18 +66,20 @@ export const retentionField = definePipelineField({
       ...(ageMs !== undefined && { ageMs }),
       ...(keepLast !== undefined && { keepLast }),
       ...(maxRuns !== undefined && { maxRuns }),
+      ...(cacheAgeMs !== undefined && { cacheAgeMs }),
     };
     return Object.keys(retention).length === 0 ? {} : { retention };
   },
   compile: ({ retention }) => (retention === undefined ? {} : { retention }),
   toJson({ retention }) {
     if (retention === undefined) return {};
-    const { ageMs, keepLast, maxRuns } = retention;
+    const { ageMs, keepLast, maxRuns, cacheAgeMs } = retention;
     return {
       retention: {
         ...(ageMs !== undefined && { age: `${ageMs}ms` }),
         ...(keepLast !== undefined && { 'keep-last': keepLast }),
         ...(maxRuns !== undefined && { 'max-runs': maxRuns }),
+        ...(cacheAgeMs !== undefined && { 'cache-age': `${cacheAgeMs}ms` }),
       },
     };
   },

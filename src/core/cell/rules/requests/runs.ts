@@ -5,9 +5,8 @@ import { type Applied, ok, rejected, rejectedAsFinal } from '../../spec/reply.ts
 import type { CellEvent } from '../../spec/types.ts';
 import { recordCancel } from '../../state/requests/facts.ts';
 import { type CellState, isRunFinal } from '../../state/state.ts';
-import { forgetResult } from '../cache.ts';
 import { cancelRun } from '../finish.ts';
-import { removeRun, retire } from '../retention.ts';
+import { expireResults, removeRun, retire } from '../retention.ts';
 import { isDeletedElsewhere, keep } from '../../retention/kept.ts';
 import { recordOverride } from '../../retention/overrides.ts';
 
@@ -39,8 +38,7 @@ function retireRuns(state: CellState, command: CommandOf<'retire'>): Applied {
     return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
   const events: CellEvent[] = [];
   retire(state, command.runs, events);
-  for (const number of command.uncached ?? [])
-    for (const module of state.finished.get(number)?.modules ?? []) forgetResult(state, module);
+  expireResults(state, command.uncached ?? []);
   for (const { name, limit } of command.overrides ?? []) recordOverride(state, name, limit);
   return { reply: ok, events };
 }
