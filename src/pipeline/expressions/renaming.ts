@@ -20,6 +20,17 @@ export interface Renamed {
    * becomes `TEXT.b`.
    */
   readonly parts: number;
+  /** The number of characters after those segments that `text` also replaces. */
+  readonly restLength?: number;
+}
+
+/** Where a reference stands. */
+export interface ReferenceSite {
+  readonly expression: string;
+  /** The offset of the reference in the expression. */
+  readonly start: number;
+  /** Whether the expression is part of a template, unlike a condition. */
+  readonly isInTemplate: boolean;
 }
 
 /**
@@ -32,20 +43,22 @@ export type Rename = (
   context: string,
   path: readonly string[],
   rest?: string,
+  site?: ReferenceSite,
 ) => Renamed | undefined;
 
 /** Renames the references in an expression that is given without `${{ }}`. */
-export function renamed(text: string, rename: Rename): string {
+export function renamed(text: string, rename: Rename, isInTemplate = false): string {
   let result = '';
   let copied = 0;
   for (const { context, path, start, ends } of namesIn(text)) {
-    const found = rename(context, path, text.slice(ends.at(-1)));
+    const site = { expression: text, start, isInTemplate };
+    const found = rename(context, path, text.slice(ends.at(-1)), site);
     if (found === undefined) continue;
     // Charge for the inserted text. Nested reusable pipelines that each use a parameter twice would
     // otherwise grow exponentially.
     chargePipeline(found.text.length, 'substituting values into its expressions');
     result += text.slice(copied, start) + found.text;
-    copied = ends[found.parts]!;
+    copied = ends[found.parts]! + (found.restLength ?? 0);
   }
   return result + text.slice(copied);
 }
@@ -54,7 +67,9 @@ export function renamed(text: string, rename: Rename): string {
 export function renamedTemplate(template: string, rename: Rename): string {
   if (!hasExpression(template)) return template;
   return parseTemplate(template)
-    .map((part) => (part.kind === 'literal' ? part.text : `\${{${renamed(part.text, rename)}}}`))
+    .map((part) =>
+      part.kind === 'literal' ? part.text : `\${{${renamed(part.text, rename, true)}}}`,
+    )
     .join('');
 }
 
