@@ -36,7 +36,8 @@ export type FromThread =
 export type StoreMethod =
   | Exclude<keyof SubmissionStore, 'putKnown' | 'shares'>
   | 'listShares'
-  | 'readShare';
+  | 'readShare'
+  | 'shareMounts';
 
 export type Result<T> =
   | { readonly ok: true; readonly value: T }

@@ -37,6 +37,7 @@ const place: SubmissionStore = {
   shares: {
     list: (queries) => ask('listShares', queries),
     read: (file, bytesMax) => ask('readShare', { file, bytesMax }),
+    mounts: () => ask('shareMounts', undefined),
   },
   putFiles: (files) => ask('putFiles', files),
   putTree: (files) => ask('putTree', files),

@@ -257,6 +257,7 @@ function callStore(
   method: StoreMethod,
   argument: never,
 ): Promise<unknown> | undefined {
+  if (method === 'shareMounts') return place.shares?.mounts?.() ?? Promise.resolve([]);
   if (method !== 'listShares' && method !== 'readShare') return place[method]?.(argument);
   if (place.shares === undefined)
     throw new SkeinError('REQUEST_INVALID', 'This node cannot list shares');

@@ -14,6 +14,7 @@ import {
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
   LONG_LISTS_TOOL,
+  NEWER_TABLES_TOOL,
   PACKAGES_TOOL,
   PYTHON_TOOL,
   SANDBOX_TOOL,
@@ -31,6 +32,7 @@ import { containersOf } from '../../records/container.ts';
 import { usesTables } from '../../core/cell/spec/lists/rows.ts';
 import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
+import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -56,6 +58,7 @@ export function withBuiltinTools(
     ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
     ...(runsOnEveryNode(module) && { [EVERY_NODE_TOOL]: '*' }),
     ...(usesTables(module) && { [TABLES_TOOL]: '*' }),
+    ...(hasNewerTable(module) && { [NEWER_TABLES_TOOL]: '*' }),
     ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true

@@ -60,6 +60,8 @@ import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { checkDestinations, withPublishers } from './publishers.ts';
 import { sidecarWarnings, withShareParams } from './share-params.ts';
+import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
+import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -294,6 +296,8 @@ async function compileWith(
     isArtifact: (position, output) =>
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
+  for (const warning of await untrackedPathWarnings(expanded.modules, context, files.place?.shares))
+    warn?.(warning);
   const hints = await cacheHintsOf(expanded, {
     params: { ...params, ...sources },
     wanted,
@@ -306,6 +310,7 @@ async function compileWith(
   const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;
   const legacyNames = new Map(beside?.legacyNames);
   const items = selectedItems(expanded, only);
+  const conversion = { warn, isRegistration: trigger === 'deferred' };
   const spec: RunSpec = {
     name: expanded.name,
     params: { ...params, ...sources, ...rowFiles },
@@ -318,7 +323,7 @@ async function compileWith(
             const legacyName = legacyNames.get(module.name);
             const compiled = {
               ...(legacyName !== undefined && { legacyName }),
-              ...compileModule(module, context),
+              ...compileModule(withConvertedCells(module, context, conversion), context),
               ...(cacheHints && { cacheHints }),
             };
             return withOnlyItems(

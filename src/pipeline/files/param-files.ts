@@ -35,6 +35,12 @@ export type ShareListing = FilesRef & {
   readonly sidecar?: string;
 };
 
+/** A directory at which at least one node has a share. */
+export interface ShareMount {
+  readonly name: string;
+  readonly directory: string;
+}
+
 /** Looks at shares through any node that has them. It throws if no such node answers. */
 export interface ShareAccess {
   /**
@@ -44,6 +50,8 @@ export interface ShareAccess {
   list(queries: readonly ShareQuery[]): Promise<readonly (ShareListing | ShareProblem)[]>;
   /** Returns the content of a small file, such as a table. */
   read(file: SharePath, bytesMax: number): Promise<Uint8Array>;
+  /** Returns where the nodes have their shares. Without it, no absolute path is on a share. */
+  mounts?(): Promise<readonly ShareMount[]>;
 }
 
 /** The node to which a run's files are uploaded before it is submitted. */

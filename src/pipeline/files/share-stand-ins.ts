@@ -44,7 +44,11 @@ function standInsAt(place: BlobPlace): (query: ShareQuery) => Promise<FilesRef> 
 function withList(place: BlobPlace, list: ShareAccess['list']): BlobPlace {
   const { shares } = place;
   if (shares === undefined) return place;
-  const replaced: ShareAccess = { list, read: (file, bytesMax) => shares.read(file, bytesMax) };
+  const replaced: ShareAccess = {
+    list,
+    read: (file, bytesMax) => shares.read(file, bytesMax),
+    mounts: async () => (await shares.mounts?.()) ?? [],
+  };
   return new Proxy(place, {
     get(target, key): unknown {
       const value: unknown = key === 'shares' ? replaced : Reflect.get(target, key);

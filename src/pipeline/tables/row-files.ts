@@ -1,6 +1,6 @@
 /** Finds the files that the cells of a table name, and uploads the local ones. */
 import { hash } from 'node:crypto';
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import path from 'node:path';
 import { ROW_FILES, storedFile } from '../../core/cell/spec/lists/rows.ts';
 import {
@@ -10,14 +10,22 @@ import {
 } from '../../core/cell/spec/shares/share-path.ts';
 import type { BlobFile, FilesRef, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../errors.ts';
-import { checkUnchanged, FilesProblem, findFiles, type FoundFile } from '../files/find-files.ts';
-import type { BlobPlace, ShareQuery } from '../files/param-files.ts';
+import {
+  checkUnchanged,
+  FilesProblem,
+  findFiles,
+  hasPattern,
+  type FoundFile,
+} from '../files/find-files.ts';
+import type { BlobPlace, ShareProblem, ShareQuery } from '../files/param-files.ts';
 import { putTree } from '../files/submit-files.ts';
 import { readGivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { fileColumnsOf, type TableSpec } from '../params/table-spec.ts';
 import { TableProblem, type Table } from './read/table.ts';
 import { accessSync, statSync } from '../disk.ts';
+import { resolveOnShare } from './absolute-paths.ts';
+import { NOT_AVAILABLE } from './read/cells.ts';
 
 /** What the paths in a table are resolved against. */
 export interface TableSite {
@@ -43,7 +51,13 @@ interface FileCell {
   readonly column: string;
   /** The `ROW_FILES` entry of the cell's row. */
   readonly files: Record<string, Json>;
+  /** Makes the cell null. It is set for `NA` in an optional column, in case no file has that name. */
+  readonly clear: (() => void) | undefined;
 }
+
+const DIRECTORY_REMEDY =
+  'declare the column as `string`, list the parent directory in `inputs`, and read "$DIR/${{ item.COLUMN }}"';
+const URL_START = /^[a-z][a-z\d+.-]+:\/\//i;
 
 /** @throws TableProblem */
 export async function withRowFiles(
@@ -54,10 +68,19 @@ export async function withRowFiles(
   const columns = fileColumnsOf(spec);
   const all: FileCell[] = [];
   const values = rows.map(({ number: row, cells }) => {
+    if (columns.length === 0) return cells;
     const files = {};
-    for (const column of columns)
-      if (cells[column] !== null) all.push({ text: String(cells[column]), row, column, files });
-    return columns.length === 0 ? cells : { ...cells, [ROW_FILES]: files };
+    const value: Record<string, Json> = { ...cells, [ROW_FILES]: files };
+    for (const column of columns) {
+      if (cells[column] === null) continue;
+      const text = String(cells[column]);
+      const mayBeMissing = text === NOT_AVAILABLE && !spec.columns[column]!.required;
+      const clear = (): void => {
+        value[column] = null;
+      };
+      all.push({ text, row, column, files, clear: mayBeMissing ? clear : undefined });
+    }
+    return value;
   });
   const { shared = [], others = [] } = Object.groupBy(all, ({ text }) =>
     isSharePath(text) || (site.share && !text.startsWith('blob:')) ? 'shared' : 'others',
@@ -67,8 +90,23 @@ export async function withRowFiles(
 }
 
 function refuse({ row, column, text }: FileCell, problem: string): never {
-  const hint = text.includes('\\') ? '; separate directories with `/`' : '';
-  throw new TableProblem(`in row ${row}, column ${quote(column)}, ${problem}${hint}`);
+  const where = `in row ${row}, column ${quote(column)}`;
+  if (URL_START.test(text) && !isSharePath(text))
+    throw new TableProblem(`${where}, has the URL ${quote(text)}; ${urlRemedy(text)}`);
+  throw new TableProblem(`${where}, ${problem}${pathHint(text)}`);
+}
+
+function urlRemedy(url: string): string {
+  return /^file:/i.test(url)
+    ? 'write the path without `file://`'
+    : 'declare the column as `string`, and download the file in the command';
+}
+
+function pathHint(text: string): string {
+  if (hasPattern(text))
+    return '; a cell cannot be a pattern, so give each file its own column, or its own row and take the rows together with `group-by`';
+  const hasBackslash = text.includes('\\') && !path.win32.isAbsolute(text);
+  return hasBackslash ? '; separate directories with `/`' : '';
 }
 
 async function listOnShares(
@@ -79,18 +117,17 @@ async function listOnShares(
   const groups = [...Map.groupBy(cells, ({ column, text }) => `${column}\0${text}`).values()];
   const refuseGroup = (at: number, problem: string): never =>
     refuse(groups[at]![0]!, `refers to ${quote(groups[at]![0]!.text)}, which ${problem}`);
+  const hasAbsolutePaths = cells.some(({ text }) => path.win32.isAbsolute(text));
+  const mounts = hasAbsolutePaths ? await place.shares?.mounts?.() : undefined;
+  const resolve = (text: string): string | ShareProblem => {
+    if (isSharePath(text)) return text;
+    if (path.win32.isAbsolute(text)) return resolveOnShare(text, share!.name, mounts ?? []);
+    return sharePathText({ name: share!.name, path: path.posix.join(share!.path, '..', text) });
+  };
   const queries = groups.map(([cell], at): ShareQuery => {
     const { text, column } = cell!;
-    if (path.win32.isAbsolute(text))
-      refuseGroup(
-        at,
-        'differs between nodes; write it relative to the table, or as share:NAME/PATH',
-      );
-    const where = readSharePath(
-      isSharePath(text)
-        ? text
-        : sharePathText({ name: share!.name, path: path.posix.join(share!.path, '..', text) }),
-    );
+    const resolved = resolve(text);
+    const where = typeof resolved === 'string' ? readSharePath(resolved) : resolved;
     if ('problem' in where) return refuseGroup(at, where.problem);
     return { ...where, type: 'file', checksum: columns[column]!.checksum === true };
   });
@@ -100,8 +137,17 @@ async function listOnShares(
     const looked = isSharePath(groups[at]![0]!.text)
       ? ''
       : ` (${quote(sharePathText(queries[at]!))})`;
-    const stored = 'problem' in ref ? refuseGroup(at, ref.problem + looked) : storedFile(ref);
-    for (const { files, column } of groups[at]!) files[column] = stored;
+    const group = groups[at]!;
+    if (!('problem' in ref)) {
+      const stored = storedFile(ref);
+      for (const { files, column } of group) files[column] = stored;
+    } else if (ref.isMissing === true && group[0]!.clear !== undefined) {
+      for (const { clear } of group) clear!();
+    } else {
+      // A listing has no code for a directory.
+      const hint = ref.isMissing === true ? '' : `; to use a directory, ${DIRECTORY_REMEDY}`;
+      refuseGroup(at, ref.problem + looked + hint);
+    }
   }
 }
 
@@ -114,9 +160,15 @@ async function upload(
   const kept = earlier === undefined ? [] : await place.files(earlier.cid);
   const blobs = new Map(kept.map((file) => [path.posix.dirname(file.path), file]));
   const local: FoundFile[] = [];
-  for (const [key, [cell]] of groups) {
+  for (const [key, group] of groups) {
     if (blobs.has(key)) continue;
-    const found = await locate(cell!, site);
+    const cell = group.find(({ clear }) => clear === undefined) ?? group[0]!;
+    if (cell.clear !== undefined && localEntry(cell.text, site)?.isFile() !== true) {
+      for (const { clear } of group) clear!();
+      groups.delete(key);
+      continue;
+    }
+    const found = await locate(cell, site);
     const file = { ...found, path: `${key}/${found.path}` };
     if ('cid' in file) blobs.set(key, file);
     else local.push(file);
@@ -143,6 +195,11 @@ async function upload(
   return { uploaded: blobs.size === 0 ? undefined : await putTree(tree, place), localFiles };
 }
 
+function localEntry(text: string, { directory }: TableSite): Stats | undefined {
+  if (directory === undefined) return undefined;
+  return statSync(path.resolve(directory, text), { throwIfNoEntry: false });
+}
+
 async function locate(cell: FileCell, site: TableSite): Promise<FoundFile | BlobFile> {
   const { text } = cell;
   const given = readGivenFiles(text, 'file');
@@ -155,8 +212,10 @@ async function locate(cell: FileCell, site: TableSite): Promise<FoundFile | Blob
       throw new FilesProblem(
         `refers to ${quote(text)}, but the table was uploaded without its files; write share:NAME/PATH or blob:CID/NAME, or pass the table's path to \`skein run\``,
       );
-    if (statSync(path.resolve(site.directory, text), { throwIfNoEntry: false })?.isDirectory())
-      throw new FilesProblem(`must be a file, but ${quote(text)} is a directory`);
+    if (localEntry(text, site)?.isDirectory())
+      throw new FilesProblem(
+        `must be a file, but ${quote(text)} is a directory; ${DIRECTORY_REMEDY}`,
+      );
     const [found] = (await findFiles([text], site.directory, 'file')).files;
     accessSync(found!.file, constants.R_OK);
     return found!;

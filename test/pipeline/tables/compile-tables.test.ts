@@ -107,7 +107,7 @@ test('resolves the paths of a table on a share within that share', async () => {
   assert.deepEqual(filesOfRow(row!)[0]!.ref!.share, { name: 'lab', path: 'raw/a.fq' });
   await assert.rejects(onShare('raw\\gone'), /share:lab\/sheets\/raw.*directories with `\/`/);
   await assert.rejects(onShare('../../a.fq'), /could leave the share/);
-  await assert.rejects(onShare(join(directory, 't.csv')), /differs between nodes/);
+  await assert.rejects(onShare(join(directory, 't.csv')), /is not on the share `lab`/);
 });
 
 test("reports the reader's warnings, and a table among the source files", async () => {

@@ -36,6 +36,7 @@ import { typedNumbersText, typedJson } from '../../lib/value-types.ts';
 import { isRowNeed, rowEnd, rowValues, sameRow } from '../state/lists/same-row.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
 import { own } from '../../lib/own.ts';
+import { appliedConversions } from '../spec/lists/cell-conversions.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -71,6 +72,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   return [
     part('item', '', itemTextOf(module)),
     ...itemTypeParts(module),
+    ...conversionParts(module),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
     ...selectedNameParts(module),
     ...resources,
@@ -93,6 +95,15 @@ function itemTypeParts(module: ModuleRecord): CachePart[] {
       typedJson(value, types),
     ),
   ];
+}
+
+/** A row whose TRUE or FALSE is tested as a boolean does other work than with the same text. */
+function conversionParts(module: ModuleRecord): CachePart[] {
+  const { conversions } = cacheScope(module.run.spec, module.template);
+  if (conversions.length === 0) return [];
+  const item = itemSource(module);
+  const applied = item.type === 'value' ? appliedConversions(conversions, item.value) : '';
+  return applied === '' ? [] : [newPart('item', 'truth value', applied)];
 }
 
 /** Identifies the value or file of an item. It is '' for a module that is not an item. */

@@ -16,6 +16,11 @@ import {
   textsIn,
 } from './released/scope.ts';
 import { tableParams } from '../spec/lists/rows.ts';
+import {
+  conversionsIn,
+  withoutConversions,
+  type CellConversion,
+} from '../spec/lists/cell-conversions.ts';
 
 /**
  * The fields that are not hashed as they are, because they cannot change the result of a successful
@@ -84,6 +89,8 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
 export interface CacheScope {
   /** The fields of the module that are part of the key. */
   readonly fields: Partial<ModuleTemplate>;
+  /** The conversions of cells that `fields` leaves out. Each counts only for some rows. */
+  readonly conversions: readonly CellConversion[];
   /** The run-level fields that are part of the key, besides parameters and variables. */
   readonly runFields: RunRest;
   /** The parameters that the module receives. */
@@ -170,7 +177,7 @@ export function mayUseIndex(spec: RunSpec, template: number, isUnread: boolean):
 
 function newScope(spec: RunSpec, template: number): CacheScope {
   const module = spec.modules[template]!;
-  const { name: _name, needs: _needs, ...own } = module;
+  const { name: _name, needs: _needs, ...own } = withoutConversions(module);
   const fields = without(own, unhashedModuleFields);
   // A node of level 5 may run any module that is not strict, so such a module is given the same.
   const given = level5Scope(spec, template);
@@ -200,6 +207,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
       : tableParams(spec).filter((name) => !namesParam(name));
   return {
     fields,
+    conversions: hashedConversions(module),
     runFields: { ...without(restOf(spec), unhashedRunFields), ...given.runFields },
     visibleParams: isStrict
       ? Object.fromEntries(declared.filter(([name]) => namesParam(name)))
@@ -217,6 +225,12 @@ function newScope(spec: RunSpec, template: number): CacheScope {
     hidesIndex: isStrict && !namesIndex,
     itemDigests: given.itemDigests,
   };
+}
+
+/** Returns the conversions of cells that can change a module's result. */
+export function hashedConversions(module: ModuleSpec): CellConversion[] {
+  if (module.rows === undefined) return [];
+  return textsIn(without(module, unhashedModuleFields)).flatMap(conversionsIn);
 }
 
 /**

@@ -32,6 +32,9 @@ export const EVERY_NODE_TOOL = 'skein:every-node';
 /** The tool that a node advertises if it can read a table that a module wrote, and run its rows. */
 export const TABLES_TOOL = 'skein:tables';
 
+/** The tool that a node advertises if it can read the tables of `lists/table-outputs.ts`. */
+export const NEWER_TABLES_TOOL = 'skein:tables-2';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -110,6 +113,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
   [TABLES_TOOL]: '',
+  [NEWER_TABLES_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',

@@ -21,6 +21,7 @@ import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
 import { withoutNumberTypesTool } from './python/number-types.ts';
 import { usesTables } from './lists/rows.ts';
+import { hasNewerTable } from './lists/table-outputs.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -214,6 +215,11 @@ const features: readonly VersionedFeature[] = [
   { since: 6, name: '`publish`', usage: ofModules(({ publishes }) => publishes) },
   { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
+  {
+    since: 7,
+    name: 'a `boolean` column in an output',
+    usage: ofModules((module) => hasNewerTable(module) || undefined),
+  },
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
 ];
 

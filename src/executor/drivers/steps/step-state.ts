@@ -79,7 +79,7 @@ export class StepState {
   mayFail(step: StepSpec): Promise<boolean> {
     return this.#evaluate(step, 'continue-on-error', (each) => {
       const text = each.text(step.continueOnError);
-      if (text === '' || text === 'false' || text === 'true') return text === 'true';
+      if (/^(?:true|false)?$/i.test(text)) return text.toLowerCase() === 'true';
       throw new Error(`it must be true or false, but is "${text}"`);
     });
   }

@@ -17,10 +17,11 @@ export function remoteShares(client: Client): ShareAccess {
       if (results !== undefined) return results as ShareResults;
     }
   };
-  return shareAccess(ask, async (cid) => {
+  const bytesOf = async (cid: string): Promise<Uint8Array> => {
     const content = await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`);
     return Buffer.concat((await content.toArray()) as Uint8Array[]);
-  });
+  };
+  return shareAccess(ask, bytesOf, async () => (await client.call('GET /api/v1/nodes', {})).nodes);
 }
 
 function explainOlderNode(error: unknown): never {

@@ -36,6 +36,7 @@ export class ClusterShares {
   readonly access: ShareAccess = shareAccess(
     (question) => this.#ask(question),
     (cid) => this.#bytesOf(cid),
+    () => Promise.resolve(this.#init.api.nodes()),
   );
   readonly #init: ClusterSharesInit;
   readonly #requests: PendingRequests<ShareMessage>;

@@ -4,6 +4,7 @@ import { SkeinError } from '../../../errors.ts';
 import type {
   ShareAccess,
   ShareListing,
+  ShareMount,
   ShareProblem,
 } from '../../../pipeline/files/param-files.ts';
 import { byShare } from './by-share.ts';
@@ -11,10 +12,15 @@ import type { Question } from './questions.ts';
 
 export type ShareResults = readonly (ShareListing | ShareProblem)[];
 
+interface ShareHolder {
+  readonly capabilities: { readonly shares?: Readonly<Record<string, string>> | undefined };
+}
+
 /** @param bytesOf Reads a blob. */
 export function shareAccess(
   ask: (question: Question) => Promise<ShareResults>,
   bytesOf: (cid: string) => Promise<Uint8Array>,
+  listNodes: () => Promise<readonly ShareHolder[]>,
 ): ShareAccess {
   return {
     list: (queries) =>
@@ -34,5 +40,14 @@ export function shareAccess(
         throw new SkeinError('REQUEST_INVALID', `${sharePathText(file)} ${result.problem}`);
       return bytesOf(result.cid);
     },
+    mounts: async () => distinctMounts(await listNodes()),
   };
+}
+
+function distinctMounts(nodes: readonly ShareHolder[]): ShareMount[] {
+  const mounts = new Map<string, ShareMount>();
+  for (const { capabilities } of nodes)
+    for (const [name, directory] of Object.entries(capabilities.shares ?? {}))
+      if (directory !== '') mounts.set(`${name}=${directory}`, { name, directory });
+  return [...mounts.values()];
 }

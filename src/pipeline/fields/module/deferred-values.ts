@@ -21,6 +21,7 @@ import { withField } from './action/with.ts';
 import { defineField, type DeferredDraft, type DeferredKey } from './field.ts';
 import type { PipelineForeach } from './items/foreach.ts';
 import { itemsField } from './items/items.ts';
+import { booleanWordOf } from '../../../core/cell/spec/lists/cell-conversions.ts';
 
 /**
  * For each key that accepts an expression, a valid literal that stands in for the expression during
@@ -222,7 +223,8 @@ class Values {
   flag(word: DeferredKey, item?: Item): boolean | undefined {
     const value = this.#of(word, item);
     if (value === undefined || typeof value === 'boolean') return value;
-    if (value === 'true' || value === 'false') return value === 'true';
+    const spelled = booleanWordOf(value);
+    if (spelled !== undefined) return spelled === 'TRUE';
     throw this.wrong(word, value, 'true or false');
   }
 

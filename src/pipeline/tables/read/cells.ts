@@ -6,6 +6,12 @@ import { TableProblem, type Cell, type Grid, type TableRequest } from './table.t
 
 const SPREADSHEET_ERROR = /^#(?:N\/A|NV|NAME\?|(?:DIV\/0|NULL|NUM|REF|SPILL|VALUE|WERT|BEZUG)!)$/;
 
+/** The text that R writes for a missing value. */
+export const NOT_AVAILABLE = 'NA';
+
+const TRUE_TEXT = /^(?:true|t|yes|y|1)$/i;
+const FALSE_TEXT = /^(?:false|f|no|n|0)$/i;
+
 /** The decimal mark of the locales in which spreadsheets use each delimiter. */
 const USUAL_MARKS: Readonly<Record<string, DecimalMark>> = { ',': '.', ';': ',' };
 
@@ -25,7 +31,13 @@ export function readColumn(
   warn: (warning: string) => void,
 ): Cell[] {
   const declared = declaredColumn(request, name);
-  const texts = grid.rows.map(({ cells }) => cells[at] ?? '');
+  const written = grid.rows.map(({ cells }) => cells[at] ?? '');
+  // NA can be a text or the name of a file, but never a number or a boolean.
+  const holdsText = declared === undefined || ['string', 'file'].includes(declared.type);
+  const texts =
+    holdsText || declared.required
+      ? written
+      : written.map((text) => (text === NOT_AVAILABLE ? '' : text));
   const found = (row: number): string =>
     `has ${texts[row] === '' ? 'no value' : quote(texts[row]!)} in row ${grid.rows[row]!.number}, column ${quote(name)}`;
   const report = (
@@ -60,7 +72,20 @@ export function readColumn(
     report((text) => text === '', '; fill it in, or declare the column with `required: false`');
   // A path must keep its exact characters.
   if (declared.type === 'file') return texts.map((text) => text || null);
-  if (declared.type === 'string') return texts.map((text) => text.normalize() || null);
+  const isNotAvailable = (text: string): boolean => text === NOT_AVAILABLE;
+  if (declared.type === 'string') {
+    if (!declared.required)
+      report(isNotAvailable, ', which stays text; if the value is missing, empty the cell', warn);
+    return texts.map((text) => text.normalize() || null);
+  }
+  report(isNotAvailable, '; fill it in, or declare the column with `required: false`');
+  if (declared.type === 'boolean') {
+    report(
+      (text) => text !== '' && !TRUE_TEXT.test(text) && !FALSE_TEXT.test(text),
+      ', which is not a boolean; write TRUE or FALSE, yes or no, or 1 or 0',
+    );
+    return texts.map((text) => (text === '' ? null : TRUE_TEXT.test(text)));
+  }
   const given = grid.delimiter === undefined ? '.' : request.decimal;
   const usual = USUAL_MARKS[grid.delimiter ?? ''];
   const mark =

@@ -43,7 +43,7 @@ function compileStep(step: PipelineStep): StepSpec {
   const { command, env: expressions } = compileCommand({ type: 'run', ...step });
   return {
     id: step.id ?? '',
-    name: step.name ?? step.id ?? defaultName(step.command),
+    name: stepName(step),
     command,
     expressions,
     env: step.env,
@@ -51,6 +51,15 @@ function compileStep(step: PipelineStep): StepSpec {
     continueOnError: String(step.continueOnError ?? ''),
     timeoutMinutes: String(step.timeoutMinutes ?? ''),
   };
+}
+
+/** Gives each step its default name, so that rewriting its command does not rename it. */
+export function withStepNames(action: StepsAction): StepsAction {
+  return { ...action, steps: action.steps.map((step) => ({ ...step, name: stepName(step) })) };
+}
+
+function stepName({ name, id, command }: PipelineStep): string {
+  return name ?? id ?? defaultName(command);
 }
 
 /** Returns a template for the first line of a command that is not a comment, as it is written. */

@@ -1,0 +1,79 @@
+/**
+ * Where an expression tests a text cell of TRUE or FALSE, the compiler wraps the reference in a
+ * conversion that nodes of every version can evaluate:
+ *
+ *     item.keep  →  Case(item['keep'] == 'FALSE', false, item.keep)
+ *
+ * A conversion changes nothing for a row with any other text. Modules are therefore compared as
+ * they were written, and a conversion counts only for the rows that it applies to. This form is
+ * stored in specs, so it must not change. Its capital C sets it apart from a user's `case`.
+ */
+import { mapStrings } from '../../../../records/http-workers.ts';
+import { isRecord } from '../../../../records/json.ts';
+import type { Json, ModuleSpec } from '../types.ts';
+
+export const booleanWords = ['TRUE', 'FALSE'] as const;
+export type BooleanWord = (typeof booleanWords)[number];
+
+export interface CellConversion {
+  /** The name of the column in lower case. */
+  readonly column: string;
+  readonly word: BooleanWord;
+}
+
+const QUOTED = `(?:[^']|'')*`;
+const BRANCH = String.raw`item\['(${QUOTED})'\] == '(TRUE|FALSE)', (?:true|false), `;
+const REFERENCE = String.raw`item\s*(?:\.[^()]+|\[\s*(?:'${QUOTED}'|params\.[\w-]+)\s*\])`;
+const BRANCHES = new RegExp(BRANCH, 'g');
+const CONVERSIONS = new RegExp(String.raw`Case\((?:${BRANCH})+(?<reference>${REFERENCE})\)`, 'g');
+
+/** Returns the word that a cell's text spells, in any case. */
+export function booleanWordOf(cell: unknown): BooleanWord | undefined {
+  const text = typeof cell === 'string' ? cell.toUpperCase() : '';
+  return booleanWords.find((word) => word === text);
+}
+
+/** Returns an expression that gives a boolean for the `words`, and any other cell as it is. */
+export function conversionText(
+  reference: string,
+  column: string,
+  words: readonly BooleanWord[],
+): string {
+  const cell = `item['${column.replaceAll("'", "''")}']`;
+  const branches = words.map((word) => `${cell} == '${word}', ${word.toLowerCase()}, `);
+  return `Case(${branches.join('')}${reference})`;
+}
+
+export function conversionsIn(text: string): CellConversion[] {
+  return [...text.matchAll(CONVERSIONS)]
+    .flatMap(([conversion]) => [...conversion.matchAll(BRANCHES)])
+    .map(([, column, word]) => ({
+      column: column!.replaceAll("''", "'").toLowerCase(),
+      word: word as BooleanWord,
+    }));
+}
+
+/** Describes the conversions that apply to a row. It is '' if none does. */
+export function appliedConversions(conversions: readonly CellConversion[], row: Json): string {
+  if (conversions.length === 0 || !isRecord(row)) return '';
+  const cells = new Map(Object.entries(row).map(([name, cell]) => [name.toLowerCase(), cell]));
+  return conversions
+    .filter(({ column, word }) => booleanWordOf(cells.get(column)) === word)
+    .map(({ column }) => JSON.stringify(column))
+    .sort()
+    .join();
+}
+
+/** Returns the module with its expressions as they were written. */
+export function withoutConversions(module: ModuleSpec): ModuleSpec {
+  if (module.rows === undefined) return module;
+  // These fields grow with the table, and contain no expressions.
+  const { foreach: _foreach, itemNames: _itemNames, ...definition } = module;
+  const restored = mapStrings(definition as unknown as Json, (text) =>
+    text.replaceAll(CONVERSIONS, '$<reference>'),
+  );
+  const result: ModuleSpec = { ...module, ...(restored as object) };
+  if (result.condition === undefined) return result;
+  const { written, ...condition } = result.condition;
+  return written === condition.text ? { ...result, condition } : result;
+}

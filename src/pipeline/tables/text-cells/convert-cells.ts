@@ -1,0 +1,88 @@
+/** Makes a module's expressions test TRUE and FALSE as booleans, and warns of other tested text. */
+import { conversionText } from '../../../core/cell/spec/lists/cell-conversions.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { Rename, ReferenceSite } from '../../expressions/renaming.ts';
+import { WHOLE_ITEM } from '../../expressions/syntax.ts';
+import { withStepNames } from '../../fields/module/action/steps-action.ts';
+import type { CompileContext } from '../../fields/module/field.ts';
+import { renamedNode } from '../../fields/module/items/item-requires.ts';
+import type { PipelineModule } from '../../model.ts';
+import { rewrittenModule } from '../../reusable/rewrite-module.ts';
+import { quote } from '../../text/problems.ts';
+import { cellUses, type CellUse } from './cell-uses.ts';
+import { judgeUse } from './judge-use.ts';
+import { moduleTable, type ModuleTable } from './module-table.ts';
+
+export interface ConversionOptions {
+  readonly warn: ((warning: string) => void) | undefined;
+  /** Whether the run is compiled for a trigger, which supplies the missing parameters later. */
+  readonly isRegistration: boolean;
+}
+
+/** @throws SkeinError PIPELINE_INVALID */
+export function withConvertedCells(
+  module: PipelineModule,
+  context: CompileContext,
+  { warn, isRegistration }: ConversionOptions,
+): PipelineModule {
+  const table = moduleTable(module, context, isRegistration ? Object.keys(context.standIns) : []);
+  if (table === undefined) return module;
+  const warnings = new Set<string>();
+  const converted = rewritten(module, converter(module.name, table, context, warnings));
+  for (const warning of warnings) warn?.(warning);
+  return converted;
+}
+
+/** @param warnings Receives the warnings. */
+function converter(
+  module: string,
+  { typeOfColumn, textsOf }: ModuleTable,
+  { params }: CompileContext,
+  warnings: Set<string>,
+): Rename {
+  const usesByExpression = new Map<string, readonly CellUse[]>();
+  const useAt = ({ expression, isInTemplate, start }: ReferenceSite): CellUse | undefined =>
+    getOrCreate(usesByExpression, `${isInTemplate} ${expression}`, () =>
+      cellUses(expression, !isInTemplate, { params, typeOfColumn }),
+    ).find((use) => use.start === start);
+  return (context, path, rest = '', site) => {
+    if (context !== 'item' || site === undefined) return undefined;
+    const use = useAt(site);
+    if (use === undefined) return undefined;
+    const { column, role } = use;
+    const subject = `module ${quote(module)}: column ${quote(column)}`;
+    const type = typeOfColumn(column);
+    if (type === 'boolean' && role.type === 'text')
+      throw new SkeinError(
+        'PIPELINE_INVALID',
+        `${subject} is a \`boolean\`, but is compared with text; compare it with true or false, without quotes, or test for an empty cell with \`equals(item.NAME, null)\``,
+      );
+    const isText = type === undefined || type === 'string';
+    const isWholeRow = column === WHOLE_ITEM;
+    if (!isText || isWholeRow || role.type === 'value') return undefined;
+    const isDeclared = type !== undefined;
+    const { words, warning } = judgeUse(use, { isDeclared, texts: textsOf(column) });
+    if (warning !== undefined) warnings.add(`${subject} ${warning}`);
+    if (words.length === 0) return undefined;
+    // The path ends before the index of `item[params.NAME]`.
+    const restLength = path.length === 0 ? rest.indexOf(']') + 1 : 0;
+    const end = site.expression.length - rest.length + restLength;
+    const reference = site.expression.slice(site.start, end);
+    return { text: conversionText(reference, column, words), parts: path.length, restLength };
+  };
+}
+
+/** The names of steps and the reason for a skip keep quoting what the user wrote. */
+function rewritten(module: PipelineModule, rename: Rename): PipelineModule {
+  const { action, condition, writtenCondition, foreach } = module;
+  const named = action.type === 'steps' ? { ...module, action: withStepNames(action) } : module;
+  return {
+    ...rewrittenModule(named, rename),
+    ...(condition !== null && { writtenCondition: writtenCondition ?? condition }),
+    foreach: foreach && {
+      ...foreach,
+      requires: foreach.requires && renamedNode(foreach.requires, rename),
+    },
+  };
+}
