@@ -5,6 +5,7 @@
 import { createServer, type Server } from 'node:http';
 import { isIP, type Server as NetServer, type Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { FastifyInstance } from 'fastify';
 import type { PortOption } from '../../options.ts';
 import { SkeinError, optionError } from '../../errors.ts';
@@ -83,6 +84,8 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     httpUrl: () => url,
     pageUrls: () => pageUrls(init.host, portOf(tcp), init.certificate?.current()),
   });
+  // Adding the routes and compiling them take a long turn each.
+  await sleep(0);
   await app.ready();
   const tcp = newServer(app, init.started);
   const closeHandshakes =

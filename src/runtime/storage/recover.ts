@@ -24,8 +24,8 @@ import {
   type SnapshotFile,
 } from './names.ts';
 import { LogReplay } from './replay.ts';
-import { scanSegment, type Expected, type SegmentScan } from './scan.ts';
-import { CRC_BYTES_PER_STEP, decodeSnapshotInSlices, type Snapshot } from './snapshot-file.ts';
+import { scanSegmentInSlices, type Expected, type SegmentScan } from './scan.ts';
+import { decodeSnapshotInSlices, type Snapshot } from './snapshot-file.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 
 export interface Damage {
@@ -170,9 +170,8 @@ function* readLog(
     damage: undefined,
   };
   for (const segment of run) {
-    const scan = scanSegment(disk.read(segment.file), log.next);
+    const scan = yield* scanSegmentInSlices(disk.read(segment.file), log.next, slice);
     replaySegment(log, segment, scan);
-    if (slice.spent(scan.end / CRC_BYTES_PER_STEP)) yield undefined;
     if (log.damage !== undefined) break;
     const isLast = segment === run.at(-1);
     if (scan.fault === undefined && scan.frames.length > 0) continue;

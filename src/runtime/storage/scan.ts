@@ -1,4 +1,5 @@
 /** Reads the frames of one segment, and distinguishes a torn tail from corruption. */
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import {
   decodePayload,
@@ -8,6 +9,10 @@ import {
   readHeader,
   type FramePayload,
 } from './frame.ts';
+import { CRC_BYTES_PER_STEP } from './snapshot-file.ts';
+
+/** The `Slice` steps that decoding a frame takes, apart from its checksum. */
+const FRAME_STEPS = 50;
 
 export interface ScannedFrame {
   readonly offset: number;
@@ -54,6 +59,14 @@ export interface Expected {
  * @param expected What the first frame must match; undefined if the previous segment was removed.
  */
 export function scanSegment(bytes: Uint8Array, expected: Expected | undefined): SegmentScan {
+  return runToCompletion((slice) => scanSegmentInSlices(bytes, expected, slice));
+}
+
+export function* scanSegmentInSlices(
+  bytes: Uint8Array,
+  expected: Expected | undefined,
+  slice: Slice,
+): Generator<undefined, SegmentScan> {
   const frames: ScannedFrame[] = [];
   let next = expected;
   let at = 0;
@@ -63,6 +76,7 @@ export function scanSegment(bytes: Uint8Array, expected: Expected | undefined): 
     frames.push(frame);
     at = frameEnd(bytes, at);
     next = { sequence: frame.sequence + 1, link: frame.crc };
+    if (slice.spent(FRAME_STEPS + (at - frame.offset) / CRC_BYTES_PER_STEP)) yield undefined;
   }
   return { frames, end: at };
 }

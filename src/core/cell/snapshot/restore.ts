@@ -110,8 +110,8 @@ export function* fromSectionsInSlices(
 ): Generator<undefined, CellState> {
   const state = createCell(hooks);
   try {
-    const expected = readHeader(state, new EncodedReader(header, 'header'));
-    if (slice.spent(state.requests.size * MODULE_STEPS)) yield undefined;
+    const { runs: expected, requests } = readHeader(state, new EncodedReader(header, 'header'));
+    yield* readRequests(state, requests, slice);
     const records: RunRecord[] = [];
     for (const plain of runs) {
       if (plain === undefined) yield undefined;
@@ -138,7 +138,7 @@ export function* fromSectionsInSlices(
 }
 
 /**
- * Restores a cell from a snapshot's header alone, without runs.
+ * Restores a cell from a snapshot's header alone, without runs and their request keys.
  * @throws SkeinError LOG_DAMAGED or LOG_NEWER.
  */
 export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
@@ -159,7 +159,8 @@ export function fromPieces(
 ): CellState {
   const attempt = (some: readonly EncodedValue[]): CellState => {
     const state = createCell(hooks);
-    readHeader(state, new EncodedReader(header, 'header'), 'pieces');
+    const { requests } = readHeader(state, new EncodedReader(header, 'header'), 'pieces');
+    runToCompletion((slice) => readRequests(state, requests, slice));
     for (const plain of some) {
       const run = runToCompletion((slice) =>
         readRun(state, new EncodedReader(plain, 'run'), slice),
@@ -217,13 +218,13 @@ function* each(list: readonly EncodedValue[], what: string): Generator<EncodedRe
  * Reads a snapshot's header into `state`.
  * @param of With `pieces`, the claims in the header are skipped, because the runs that they refer
  * to may be lost.
- * @returns The number of runs in the snapshot.
+ * @returns The number of runs in the snapshot, and the request keys for `readRequests`.
  */
 function readHeader(
   state: CellState,
   reader: EncodedReader,
   of: 'whole' | 'pieces' = 'whole',
-): number {
+): { readonly runs: number; readonly requests: readonly EncodedValue[] } {
   const format = readFormat(reader);
   state.cellId = reader.text() as CellId;
   state.clusterName = reader.text();
@@ -266,11 +267,14 @@ function readHeader(
     for (const entry of readAuditEntries(reader)) addAuditEntry(state.audit, entry);
   }
   reader.end();
-  readRequests(state, requests);
-  return runs;
+  return { runs, requests };
 }
 
-function readRequests(state: CellState, list: readonly EncodedValue[]): void {
+function* readRequests(
+  state: CellState,
+  list: readonly EncodedValue[],
+  slice: Slice,
+): Generator<undefined, void> {
   for (const item of each(list, 'request')) {
     const key = item.text();
     const run = item.count();
@@ -281,6 +285,7 @@ function readRequests(state: CellState, list: readonly EncodedValue[]): void {
         : { cell: item.text() as CellId, number: item.count() as RunNumber };
     if (mutant(state.hooks, 'dedupe-not-restored')) continue;
     state.requests.set(key, requestEntry(state, { key, run, at, home }));
+    if (slice.spent(MODULE_STEPS)) yield undefined;
   }
 }
 
