@@ -105,7 +105,11 @@ export class CheckedWork {
     for (let first = queue.messages[0]; first !== undefined; first = queue.messages[0]) {
       try {
         yield* checkValues(first.message, slice);
-        if (isLargeClaim(first.message, first.bytes)) yield undefined;
+        if (isLargeClaim(first.message, first.bytes)) {
+          // The slice after a message arrives can still run before the timers do.
+          yield undefined;
+          yield undefined;
+        }
         if (this.#queues.get(from) !== queue) return;
         this.#hooks.handle(from, first.message);
       } catch (error) {

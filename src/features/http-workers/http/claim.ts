@@ -2,6 +2,7 @@
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import type { BlobFile, Json } from '../../../core/cell/spec/types.ts';
 import { assert } from '../../../core/lib/assert.ts';
+import { heldValues } from '../../../core/lib/values/output-values.ts';
 import { SkeinError } from '../../../errors.ts';
 import { describeUnsetOutputs } from '../../../pipeline/check/unset-values.ts';
 import { evaluateEnv, type ExpressionContext } from '../../../pipeline/expressions/expressions.ts';
@@ -28,7 +29,7 @@ export function describeClaim(execution: Execution): ClaimDescription {
   const { spec, env, params, runId, runName, item, trigger } = execution;
   assert(spec.action.type === 'worker', 'an HTTP worker gets only modules with `worker`');
   const written = JSON.parse(spec.action.with) as Json;
-  const needs = needsOf(execution);
+  const needs = needsOf(withHeldValues(execution));
   const portable = item && portableItem(item, spec);
   const path = item?.file ? `${ITEM_PATH_VARIABLE}/${item.file.path}` : undefined;
   const context: ExpressionContext = {
@@ -54,6 +55,14 @@ export function describeClaim(execution: Execution): ClaimDescription {
       execution,
     ),
   };
+}
+
+/** A claim from another node has parsed values, which expressions would copy element by element. */
+function withHeldValues(execution: Execution): Execution {
+  const needs = Object.entries(execution.needs).map(
+    ([name, values]) => [name, heldValues(values)] as const,
+  );
+  return { ...execution, needs: Object.fromEntries(needs) };
 }
 
 function inputsOf(execution: Execution): Map<string, BlobFile> {

@@ -23,6 +23,7 @@ import { ENCODED_VALUES_BYTES_MAX, FINISHING_EVERY_MS } from './limits.ts';
 import { resultDigest } from './recorded.ts';
 import { encodeResult } from './result-bytes.ts';
 import { encodeWire } from '../../../protocol/message-bytes.ts';
+import { isOpaque } from '../../../core/lib/values/opaque-json.ts';
 import { heldValues } from '../../../core/lib/values/output-values.ts';
 
 /** The claim that a result is for, and who reports it. */
@@ -92,6 +93,9 @@ export function* reportResult(
   log: string,
 ): Flow<ResultReply | SkeinError> {
   init.reporting.add(reported);
+  // Checking large values has taken a while, so timers get to run before the values are sent.
+  if (Object.values(reported.values).some(isOpaque))
+    yield* wait((done) => void init.context.after(1, done));
   const reply = yield* report(init, target, reported, log);
   init.reporting.delete(reported);
   return reply;
