@@ -145,10 +145,12 @@ export class Planning {
 
   #plan(): void {
     if (this.#stopped || !this.#init.replica.mayPlan() || !this.#lookAround.isOver) return;
+    // No claim could be granted before the memos are filled anyway.
+    if (this.#init.replica.isPreparing) return this.#planInNextTurn();
     const now = this.#init.replica.stamp();
     const sessions = this.plannable();
     const claims = this.#planner.plan(this.#state, now, sessions, CLAIMS_PER_ENTRY);
-    this.#maybeSlice();
+    if (this.#planner.busy) this.#planInNextTurn();
     this.#proposeClaims('claimBatch', claims, now);
     if (claims.length === CLAIMS_PER_ENTRY) this.planSoon();
     else {
@@ -192,12 +194,9 @@ export class Planning {
     );
   }
 
-  /**
-   * Continues in the next turn if the planner has not finished a large graph, so that heartbeats
-   * and results are handled between slices.
-   */
-  #maybeSlice(): void {
-    if (!this.#planner.busy || this.#slicing) return;
+  /** Lets heartbeats and results be handled between the slices of a large graph. */
+  #planInNextTurn(): void {
+    if (this.#slicing) return;
     this.#slicing = true;
     this.#init.context.after(0, () => {
       this.#slicing = false;

@@ -25,15 +25,19 @@ const CHECKS_PER_TURN = 5000;
 export class Reuse {
   readonly #context: Pick<NodeContext, 'after'>;
   readonly #propose: (claims: readonly ClaimItem[]) => void;
+  readonly #isPreparing: () => boolean;
   /** The modules that wait for a later turn. */
   readonly #waiting = new Set<ModuleRecord>();
   /** Parts of long lists that have not been checked yet. */
   #unchecked: (readonly ModuleRecord[])[] = [];
 
+  /** @param isPreparing Whether the memos that lookups use are still being filled. */
   constructor(
     context: Pick<NodeContext, 'after'>,
     propose: (claims: readonly ClaimItem[]) => void,
+    isPreparing: () => boolean = () => false,
   ) {
+    this.#isPreparing = isPreparing;
     this.#context = context;
     this.#propose = propose;
   }
@@ -90,6 +94,10 @@ export class Reuse {
   }
 
   #lookUpSome(state: CellState): void {
+    if (this.#isPreparing() && !this.#isIdle) {
+      this.#context.after(0, () => this.#lookUpSome(state));
+      return;
+    }
     if (this.#waiting.size === 0) this.#check(this.#unchecked.shift() ?? []);
     const modules: ModuleRecord[] = [];
     for (const module of this.#waiting) {

@@ -19,6 +19,7 @@ import {
 import type { CellEvent, Command } from '../../core/cell/spec/types.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import { completedBy } from '../../core/cell/packs/parts.ts';
+import { prepareClaims } from '../../core/cell/lookups/prepare-claims.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 import {
@@ -40,6 +41,8 @@ const FEW_EVENTS = 100;
 const EVENT_STEPS = 20;
 /** An entry that changes more items than this leaves their memos to later turns. */
 const MANY_EVENTS = 2000;
+/** Starting or ending a run takes up to a millisecond, however short its entry is. */
+const RUN_EVENTS_PER_SLICE_MAX = 64;
 
 export interface ApplierHooks {
   /** Returns a committed entry. */
@@ -55,6 +58,8 @@ export interface ApplierHooks {
    * Called after a batch of entries that was deferred to a later event loop turn has been applied.
    */
   continued(): void;
+  /** Whether this node is the leader. */
+  leads(): boolean;
 }
 
 /**
@@ -80,6 +85,10 @@ export class Applier {
   readonly #waiting: BetweenEntriesTask[] = [];
   /** The `BetweenEntriesTask` that `#work` is running, if any. */
   #current: BetweenEntriesTask | undefined;
+  /** The number of unfinished tasks that fill memos. */
+  #preparations = 0;
+  /** The number of runs that have started or ended in this slice. */
+  #runEvents = 0;
   #running = false;
   #planned = false;
   #stopped = false;
@@ -102,6 +111,11 @@ export class Applier {
   /** The index of the last fully applied entry. */
   get index(): LogIndex {
     return this.#index;
+  }
+
+  /** Whether memos of long lists are being filled. A reader would now compute them in one turn. */
+  get isPreparing(): boolean {
+    return this.#preparations > 0;
   }
 
   /**
@@ -150,6 +164,7 @@ export class Applier {
     if (this.#running || this.#stopped) return;
     this.#running = true;
     this.#slice.refill(this.#stepsPerSlice);
+    this.#runEvents = 0;
     while (this.#busy && !this.#stopped) {
       if (this.#slice.over) {
         this.#goOnLater();
@@ -215,7 +230,10 @@ export class Applier {
     const events = applied?.events ?? [];
     // A short entry can change many modules.
     if (events.length > FEW_EVENTS) this.#slice.spent(events.length * EVENT_STEPS);
-    if (events.some(isLongExpansion)) this.#slice.refill(0);
+    for (const { type } of events)
+      if (type === 'runSubmitted' || type === 'runFinal') this.#runEvents++;
+    if (this.#runEvents >= RUN_EVENTS_PER_SLICE_MAX || events.some(isLongExpansion))
+      this.#slice.refill(0);
     if (events.length <= MANY_EVENTS) digestSucceededItems(this.#state, events);
     this.#prepare(startedWithLongLists(this.#state, events));
     this.#hooks.applied(entry, command, applied);
@@ -223,8 +241,15 @@ export class Applier {
 
   /** Fills the memos of these modules before the next entry is applied. */
   #prepare(places: readonly ModulePlace[]): void {
-    if (places.length > 0)
-      this.#waiting.push((state, _index, slice) => prepareLongLists(state, places, slice));
+    if (places.length === 0) return;
+    this.#preparations++;
+    this.#waiting.push(() => this.#fillMemos(places));
+  }
+
+  *#fillMemos(places: readonly ModulePlace[]): Generator<undefined, void> {
+    yield* prepareLongLists(this.#state, places, this.#slice);
+    if (this.#hooks.leads()) yield* prepareClaims(this.#state, places, this.#slice);
+    this.#preparations--;
   }
 }
 

@@ -159,6 +159,7 @@ export class Replica {
         command: (entry) => this.#commandOf(entry),
         applied: (entry, command, applied) => this.#applied(entry, command, applied),
         continued: () => this.#afterwards(),
+        leads: () => this.leads,
       },
     );
     this.#image = new SnapshotImage();
@@ -359,6 +360,11 @@ export class Replica {
 
   get leads(): boolean {
     return this.raft.role === 'leader';
+  }
+
+  /** See `Applier.isPreparing`. */
+  get isPreparing(): boolean {
+    return this.#applier.isPreparing;
   }
 
   mayPlan(): boolean {

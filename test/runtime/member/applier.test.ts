@@ -56,6 +56,7 @@ class Fixture {
         this.onApplied(entry.index);
       },
       continued: () => void this.log.push('…'),
+      leads: () => true,
     });
   }
 }
@@ -206,4 +207,28 @@ test('the expansion of a long list ends its turn, and its memos are filled befor
     hashes.map((hash) => hash !== ''),
     [false, true],
   );
+});
+
+test('is preparing from the entry that expands a long list until its memos are filled', () => {
+  const values = Array.from({ length: 2500 }, (_, at) => at);
+  const long = spec([module('each', [], over({ type: 'list', values }))]);
+  const commands: Command[] = [
+    genesis,
+    { type: 'submit', now: start, requestKey: 'long', spec: long },
+  ];
+  const fixture = new Fixture([...commands, drain]);
+  const seen: boolean[] = [];
+  fixture.onApplied = () => void seen.push(fixture.applier.isPreparing);
+  fixture.applier.commit(3);
+  fixture.fake.pass();
+  assert.deepEqual(seen, [false, true, false]);
+});
+
+test('a backlog of small runs is applied over several turns', () => {
+  const submits = Array.from({ length: 100 }, (_, at) => submit(`key-${at}`, 1));
+  const { applier, fake } = new Fixture([genesis, ...submits]);
+  applier.commit(101);
+  assert.equal(applier.state.runs.size, 64);
+  fake.pass();
+  assert.equal(applier.state.runs.size, 100);
 });

@@ -8,6 +8,7 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
+import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
 import { own } from '../../lib/own.ts';
 import { specOf } from './accessors.ts';
 import { namesIn, pathsIn } from '../spec/file-names.ts';
@@ -39,6 +40,7 @@ import {
   type ValueSource,
 } from './lists/value-lists.ts';
 import { nodeOfItem } from './lists/node-lists.ts';
+import type { OutputValue } from '../../lib/values/opaque-json.ts';
 import { heldList } from '../../lib/values/output-values.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
@@ -157,22 +159,36 @@ export function valuesOfNeed(
   const { outcome, phase } = module;
   if (!isFinal(phase) || !run.expansions.has(position))
     return omitsFailed && !mayContribute(module) ? {} : (outcome?.values ?? {});
+  const known = (omitsFailed ? gatheredSuccesses : gathered).get(outcome ?? module);
+  return known ?? runToCompletion((slice) => gatherValues(module, omitsFailed, slice));
+}
+
+/** Computes and memoises `valuesOfNeed` for a `foreach` module that has ended. */
+export function* gatherValues(
+  module: ModuleRecord,
+  omitsFailed: boolean,
+  slice: Slice,
+): Generator<undefined, Outcome['values']> {
+  const { run, index, outcome } = module;
   const memo = omitsFailed ? gatheredSuccesses : gathered;
   const known = memo.get(outcome ?? module);
   if (known !== undefined) return known;
-  const items = producersOf(run, position).filter(
-    (item) => run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item)),
-  );
+  const items: ModuleRecord[] = [];
   const names = new Set<string>();
-  for (const item of items) for (const name in item.outcome?.values) names.add(name);
-  const values = Object.fromEntries(
-    Array.from(names)
-      .sort()
-      .map((name) => [
-        name,
-        heldList(items.map((item) => own(item.outcome?.values, name) ?? null)),
-      ]),
-  );
+  for (const item of producersOf(run, index)) {
+    if (run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item))) {
+      items.push(item);
+      for (const name in item.outcome?.values) names.add(name);
+    }
+    if (slice.spent(1)) yield undefined;
+  }
+  const lists: [string, OutputValue][] = [];
+  for (const name of Array.from(names).sort()) {
+    const valueOf = (item: ModuleRecord): OutputValue => own(item.outcome?.values, name) ?? null;
+    lists.push([name, heldList(yield* mapInSlices(items, valueOf, 1, slice))]);
+    if (slice.spent(items.length)) yield undefined;
+  }
+  const values = Object.fromEntries(lists);
   memo.set(outcome ?? module, values);
   return values;
 }

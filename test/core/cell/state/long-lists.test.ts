@@ -37,6 +37,7 @@ import {
   restoreImageInSlices,
   SnapshotImage,
 } from '../../../../src/runtime/member/snapshot-image.ts';
+import { prepareClaims } from '../../../../src/core/cell/lookups/prepare-claims.ts';
 import { inSmallSlices } from '../../../support/slices.ts';
 
 const LONG = 10_001;
@@ -280,6 +281,20 @@ test('preparing long lists in slices changes neither the inputs hash nor the fin
   for (const { cell, run, session } of [plain, prepared])
     cell.result(run, 1, cell.claim(run, 1, session), succeeded());
   assert.equal(prepared.cell.phase(prepared.run), 'succeeded');
+  assert.equal(stateHash(state), stateHash(plain.cell.state));
+});
+
+test('the leader gathers the values of a long list in slices, and only once', () => {
+  const [plain, prepared] = [gathering(), gathering()];
+  const { state } = prepared.cell;
+  const prepare = () =>
+    inSmallSlices((slice) => prepareClaims(state, allWithLongLists(state), slice)).slices;
+  const [first, second] = [prepare(), prepare()];
+  assert.ok(first > 2 && second <= 1, `${first} and ${second} slices`);
+  const [expected, actual] = [plain, prepared].map(({ cell, run, session }) =>
+    assignItemOf(cell.state, cell.module(run, 1), cell.claim(run, 1, session)),
+  );
+  assert.deepEqual(actual, expected);
   assert.equal(stateHash(state), stateHash(plain.cell.state));
 });
 

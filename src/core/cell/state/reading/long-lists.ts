@@ -66,7 +66,8 @@ function usesLongList(module: ModuleRecord): boolean {
   return isLong(module, index) || specOf(module).needs.some((need) => isLong(module, need));
 }
 
-function isLong({ run }: ModuleRecord, position: number): boolean {
+/** Whether the module at `position` in the same run has a long list. */
+export function isLong({ run }: ModuleRecord, position: number): boolean {
   return (run.expansions.get(position)?.count ?? 0) >= LONG_LIST_ITEMS;
 }
 
