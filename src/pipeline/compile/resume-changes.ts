@@ -5,7 +5,7 @@ import {
   specParts,
   type CachePart,
 } from '../../core/cell/cache/parts.ts';
-import { cacheScope, usesPackages } from '../../core/cell/cache/scope.ts';
+import { cacheScope, hashedConversions, usesPackages } from '../../core/cell/cache/scope.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { isSourceParam } from '../../core/cell/spec/source.ts';
@@ -136,6 +136,12 @@ function wiringOf(spec: RunSpec, module: ModuleSpec): string {
       .sort(),
     filesOf(module).inputs.map(named),
     list ?? null,
+    // The rows of a written table are not known yet, so a conversion may apply to any of them.
+    source?.type === 'value'
+      ? hashedConversions(module)
+          .map((one) => jsonText(one))
+          .sort()
+      : [],
     module.failedValues ?? null,
     module.wait ?? null,
   ]);

@@ -1,6 +1,6 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
 import { paramDigest } from '../../core/cell/cache/released/parts.ts';
-import { cacheScope, mayUseIndex } from '../../core/cell/cache/scope.ts';
+import { cacheScope, hashedConversions, mayUseIndex } from '../../core/cell/cache/scope.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
@@ -11,6 +11,7 @@ import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.t
 import { pinnedKinds } from '../../core/cell/images/pins.ts';
 import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
 import { typedNumbersText } from '../../core/lib/value-types.ts';
+import { appliedConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {
@@ -282,14 +283,16 @@ function shapeOf(module: ModuleSpec): string {
 }
 
 /** Identifies each item of a list that is known at submission. */
-function itemKeys({ files }: ComparedRun, { foreach }: ModuleSpec): readonly string[] | undefined {
-  const source = foreach?.source;
+function itemKeys({ files }: ComparedRun, module: ModuleSpec): readonly string[] | undefined {
+  const source = module.foreach?.source;
   if (source?.type === 'param') return files.get(source.param);
   if (source?.type !== 'list') return undefined;
+  const conversions = hashedConversions(module);
   return source.values.map(
     (value, at) =>
       jsonText([value, source.written?.[at] ?? value]) +
-      typedNumbersText(value, source.types?.[at]),
+      typedNumbersText(value, source.types?.[at]) +
+      appliedConversions(conversions, value),
   );
 }
 

@@ -11,6 +11,7 @@ import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { changed } from '../../records/level.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { decodeServices, encodeServices } from '../../records/stored-services.ts';
+import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 
 export function* isSameRun(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, boolean> {
   if (!hasSameNumberTypes(a, b)) return false;
@@ -45,8 +46,9 @@ function* isEqual(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, bo
 /** Removes what only some versions derive from the rest of a specification. */
 function withoutDerived(given: RunSpec): RunSpec {
   const spec = withoutLongTexts(given);
+  const written = spec.modules.map(withoutConversions);
   // Up to level 5, a long list of files had no digests, and thus needed no newer node.
-  const modules = changed(spec.modules, (module) =>
+  const modules = changed(written, (module) =>
     Object.hasOwn(module.requires.tools, LONG_LISTS_TOOL)
       ? withTools(module, ({ [LONG_LISTS_TOOL]: _range, ...tools }) => tools)
       : module,

@@ -8,11 +8,13 @@ import { withoutConversions } from '../../../src/core/cell/spec/lists/cell-conve
 import { filesOfRow, submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
+import { Slice } from '../../../src/core/lib/slice.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { isSameRun } from '../../../src/runtime/client/same-run.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'skein-cells-'));
@@ -160,6 +162,7 @@ test('a conversion changes neither the request nor what all rows share in their 
   const { spec: asText } = await compile(sheet, module, { x: 'string' });
   assert.notDeepEqual(spec.modules, asText.modules);
   assert.deepEqual(specParts(spec, 0), specParts(asText, 0));
+  assert.equal(isSameRun(spec, asText, new Slice(Infinity)).next().value, true);
   assert.doesNotMatch(JSON.stringify(specParts(spec, 0)), /Case/);
 });
 
