@@ -654,6 +654,11 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly foreach?: string | readonly Json[] | SharePathDefinition;
   /**
+   * With `foreach` over a table parameter, runs the module once for each group of rows that are equal
+   * in these columns. Every other column of the item is then a list.
+   */
+  readonly 'group-by'?: string | readonly string[];
+  /**
    * With `foreach: 'nodes'`, what happens to the item of a node that is offline, asleep, drained or
    * without slots.
    * @default 'fail'

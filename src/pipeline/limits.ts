@@ -100,3 +100,7 @@ export const SOURCE_BYTES_MAX = 2 * 1024 ** 3;
 export const SOURCE_DIRECTORIES_MAX = 100;
 /** The length of the pattern of `matches`, in characters. */
 export const MATCH_PATTERN_LENGTH_MAX = 2000;
+/** Columns in `group-by`. @limit pipeline */
+export const GROUP_COLUMNS_MAX = 32;
+/** Files that the rows of one group name. @limit pipeline Each takes an environment variable. */
+export const GROUP_FILES_MAX = 1_000;

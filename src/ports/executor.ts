@@ -183,7 +183,12 @@ export interface ExecutionItem {
   /** The file that this item refers to, or null if the item is a value. */
   readonly file: InputFile | null;
   /** If the item is a row of a table, the input that has the file of each of its file columns. */
-  readonly rowFiles?: readonly { readonly column: string; readonly variable: string }[];
+  readonly rowFiles?: readonly {
+    readonly column: string;
+    /** The position of the file's cell, if the column is a list in a group of rows. */
+    readonly position?: number;
+    readonly variable: string;
+  }[];
 }
 
 export interface InputFile extends BlobFile {

@@ -376,6 +376,20 @@ const cacheHints = struct({
   listParams: names,
 });
 
+/**
+ * Set if each item is a group of a table's rows (`core/cell/spec/lists/groups.ts`). A finished run
+ * keeps it, so that a resume can tell which results a group was given.
+ */
+const groups = added(
+  7,
+  struct({
+    /** The columns in which the rows of a group are equal. */
+    by: names,
+    /** For each row of the table, the index of its group. */
+    ofRows: values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX),
+  }),
+);
+
 const publishes = struct({
   /** The name of the share. */
   name,
@@ -517,6 +531,7 @@ export const moduleTemplate = struct({
   packages: added(6, packages),
   /** Makes the module a publisher, which writes its inputs to a share instead of running `action`. */
   publishes: added(6, publishes),
+  groups,
 });
 
 export type ModuleAction = Infer<typeof action>;
@@ -561,6 +576,7 @@ export type ModuleSummary = PassthroughFields &
     | 'wait'
     | 'legacyName'
     | 'legacyItemNames'
+    | 'groups'
   > & { readonly wasEffectful?: boolean };
 
 /**
@@ -580,6 +596,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
     legacyItemNames,
     // A field named `effectful` would be written at every level, because each module has one.
     wasEffectful: added(6, flag),
+    groups,
   },
 };
 

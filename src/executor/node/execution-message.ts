@@ -6,7 +6,7 @@ import { hasContext, newerNamesOf } from '../../records/expression-names.ts';
 import { kindOf } from '../../records/actions.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
-import type { ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { LOST_FILES_TEXT, succeededNeed } from '../../core/cell/state/dependency-results.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
@@ -123,11 +123,15 @@ function withRowPaths(
   folder: () => string,
 ): ExecutionItem {
   if (rowFiles === undefined) return item;
-  const paths = rowFiles.map(({ column, variable }) => {
-    const { files, realPath } = inputs.find((input) => input.variable === variable)!;
-    return [column, realPath ?? inputPath(folder(), variable, files[0]!.path)] as const;
-  });
-  return { ...item, value: { ...(item.value as object), ...Object.fromEntries(paths) } };
+  const byVariable = new Map(inputs.map((input) => [input.variable, input]));
+  const value = structuredClone(item.value) as Record<string, Json>;
+  for (const { column, position, variable } of rowFiles) {
+    const { files, realPath } = byVariable.get(variable)!;
+    const path = realPath ?? inputPath(folder(), variable, files[0]!.path);
+    if (position === undefined) value[column] = path;
+    else (value[column] as Json[])[position] = path;
+  }
+  return { ...item, value };
 }
 
 /** Returns the properties of `item` that are the same on every node. */

@@ -10,6 +10,7 @@ import {
   CONTEXTS_TOOL,
   ENGINE_TOOL,
   EVERY_NODE_TOOL,
+  GROUPS_TOOL,
   ITEM_INDEXES_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
@@ -59,6 +60,7 @@ export function withBuiltinTools(
     ...(runsOnEveryNode(module) && { [EVERY_NODE_TOOL]: '*' }),
     ...(usesTables(module) && { [TABLES_TOOL]: '*' }),
     ...(hasNewerTable(module) && { [NEWER_TABLES_TOOL]: '*' }),
+    ...(module.groups && { [GROUPS_TOOL]: '*' }),
     ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true

@@ -62,6 +62,7 @@ import { checkDestinations, withPublishers } from './publishers.ts';
 import { sidecarWarnings, withShareParams } from './share-params.ts';
 import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
+import { withListColumns } from '../tables/groups/list-columns.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -321,9 +322,14 @@ async function compileWith(
           expanded.modules.map((module) => {
             const cacheHints = hints.get(module.name);
             const legacyName = legacyNames.get(module.name);
+            const converted = withConvertedCells(
+              withListColumns(module, context),
+              context,
+              conversion,
+            );
             const compiled = {
               ...(legacyName !== undefined && { legacyName }),
-              ...compileModule(withConvertedCells(module, context, conversion), context),
+              ...compileModule(converted, context),
               ...(cacheHints && { cacheHints }),
             };
             return withOnlyItems(

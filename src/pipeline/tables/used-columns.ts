@@ -33,6 +33,7 @@ export function usedColumns(
     };
     rewrittenModule(module, visit);
     if (module.foreach?.requires) renamedNode(module.foreach.requires, visit);
+    for (const column of module.foreach?.groupBy ?? []) visit('item', [column]);
   }
   return [...used].sort();
 }

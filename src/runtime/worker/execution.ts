@@ -41,6 +41,7 @@ import {
   rowNeeds,
 } from '../../core/cell/spec/lists/rows.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
+import { gathersRows } from '../../core/cell/spec/lists/groups.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
   const { item: own } = item;
@@ -176,7 +177,9 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
   const { modules } = run;
   const { inputs, inputHolders, item, checkpoint } = claim;
   const template = templateOf(claim);
-  const ofRow = rowNeeds(run, template);
+  const ofRow = rowNeeds(run, template).filter(
+    (need) => !gathersRows(modules[template]!, modules[need]!),
+  );
   const gathered = modules[template]!.needs.filter(
     (need) => modules[need]!.foreach !== undefined && !ofRow.includes(need),
   );

@@ -10,7 +10,7 @@ import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { producingItem } from '../state/foreach.ts';
 import type { ModuleRecord } from '../state/state.ts';
-import { sameRow } from '../state/lists/same-row.ts';
+import { sameRows } from '../state/lists/same-row.ts';
 
 const listTexts = new WeakMap<ModuleSpec, string>();
 
@@ -47,15 +47,13 @@ export function isPaired({ modules }: RunSpec, template: number, need: number): 
   return false;
 }
 
-/** Returns the item of a paired dependency that belongs to `item`, if the dependency has items. */
-export function pairedItem(item: ModuleRecord, need: number): ModuleRecord | undefined {
+/** Returns the items of a paired dependency that belong to `item`. Only a group has several. */
+export function itemsPairedWith(item: ModuleRecord, need: number): ModuleRecord[] {
   const { spec, expansions, modules } = item.run;
   let at: ModuleRecord | undefined = item;
   while (at !== undefined && !hasSameList(specOf(at), spec.modules[need]!))
     at = openNeeds(at) === 0 ? producingItem(at) : undefined;
-  if (at !== undefined && specOf(at).rows?.param) return sameRow(at, need);
+  if (at !== undefined && specOf(at).rows?.param) return sameRows(at, need);
   const expansion = expansions.get(need);
-  return at && expansion && at.item < expansion.count
-    ? modules[expansion.first + at.item]
-    : undefined;
+  return at && expansion && at.item < expansion.count ? [modules[expansion.first + at.item]!] : [];
 }

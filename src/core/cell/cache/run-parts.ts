@@ -26,17 +26,25 @@ import {
 import { valuesDigestOf } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { CONTEXT_BITS } from './context-bits.ts';
-import { hasSameList, isPaired, pairedItem } from './pairs.ts';
+import { hasSameList, isPaired, itemsPairedWith } from './pairs.ts';
 import { newPart, part, resourceParts, specParts, type CachePart } from './parts.ts';
 import { filesText, itemText, listModules, sorted } from './released/parts.ts';
 import { cacheScope, visibleTrigger } from './scope.ts';
 import { imagesUsedBy } from '../images/pins.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { typedNumbersText, typedJson } from '../../lib/value-types.ts';
-import { isRowNeed, rowEnd, rowValues, sameRow } from '../state/lists/same-row.ts';
+import {
+  gathersNeed,
+  isRowNeed,
+  rowEnd,
+  rowValues,
+  sameRow,
+  sameRows,
+} from '../state/lists/same-row.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
 import { own } from '../../lib/own.ts';
 import { appliedConversions } from '../spec/lists/cell-conversions.ts';
+import { hasSameGroups } from '../spec/lists/groups.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -179,13 +187,19 @@ function orderingParts(record: ModuleRecord): CachePart[] {
   );
 }
 
-/** Describes what a row is given by the same row of its dependencies. */
+/** Describes what a row or group is given by the same rows of its dependencies. */
 function rowParts(row: ModuleRecord): CachePart[] {
   const { spec } = row.run;
   const needs = rowNeeds(spec, row.template);
   if (needs.length === 0) return [];
   const inputs = filesOf(specOf(row)).inputs.flatMap((input, at) => {
     if ('param' in input || !needs.includes(input.module)) return [];
+    if (gathersNeed(row, input.module)) {
+      const refs = sameRows(row, input.module)
+        .filter(({ phase }) => phase === 'succeeded')
+        .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
+      return newPart('input', input.variable, jsonText([at, input.output, refs.map(filesText)]));
+    }
     const files = own(sameRow(row, input.module)?.outcome?.files, input.output);
     const text = jsonText([at, input.output, files ? filesText(files) : null]);
     return { ...newPart('input', input.variable, text), ...(files && { files }) };
@@ -208,7 +222,7 @@ function pairedItems(item: ModuleRecord): ModuleRecord[] {
   let needs = pairedNeeds.get(record);
   needs ??= countingNeeds(specOf(item)).filter((need) => isPaired(run.spec, template, need));
   pairedNeeds.set(record, needs);
-  return needs.flatMap((need) => pairedItem(item, need) ?? []);
+  return needs.flatMap((need) => itemsPairedWith(item, need));
 }
 
 /** Describes what the dependencies' items for the same thing reported, such as a checksum. */
@@ -248,10 +262,21 @@ function workParts(state: CellState, record: ModuleRecord): CachePart[] {
   if (needs.length === 0) return [];
   const { digests } = addWork(state, record.run, [...needs], new Slice(Infinity));
   return needs.map((need) => {
-    const isSameItem = record.item !== -1 && hasSameList(specOf(record), specOf(need));
-    const item = isSameItem || openNeeds(need) !== 0 ? '' : itemTextOf(need);
+    const isSameItem =
+      record.item !== -1 &&
+      hasSameList(specOf(record), specOf(need)) &&
+      hasSameGroups(specOf(record), specOf(need));
+    const item = isSameItem || openNeeds(need) !== 0 ? '' : workItemText(need);
     return newWorkPart(specOf(need).name, digests.get(need)! + item);
   });
+}
+
+const groupDigests = new WeakMap<ModuleRecord, string>();
+
+/** Identifies the item of a dependency. A group is hashed once, because all its rows may need it. */
+function workItemText(need: ModuleRecord): string {
+  if (specOf(need).groups === undefined) return itemTextOf(need);
+  return getOrCreate(groupDigests, need, () => new Hasher().text(itemTextOf(need)).hex());
 }
 
 function newWorkPart(name: string, text: string): CachePart {

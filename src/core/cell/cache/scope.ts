@@ -31,6 +31,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'requires',
   // The key has the module's own item and its base directory instead.
   'foreach',
+  'groups',
   // The key has the values that the module gets instead.
   'failedValues',
   // These describe what else the key must cover.

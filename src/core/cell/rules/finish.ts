@@ -77,7 +77,7 @@ import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
-import { blockingNeed, sameRow } from '../state/lists/same-row.ts';
+import { blockingNeed, lackingItems } from '../state/lists/same-row.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
@@ -454,7 +454,7 @@ function blockedRows({ run, index }: ModuleRecord): (readonly [ModuleRecord, str
   return itemsOf(run, run.expansions.get(index)!).flatMap((row) => {
     const need = isFinal(row.phase) ? undefined : blockingNeed(row);
     if (need === undefined) return [];
-    const other = sameRow(row, need);
+    const [other] = lackingItems(row, need);
     const module = run.spec.modules[need]!.name;
     const note = other
       ? dependencyNote(other)

@@ -17,13 +17,20 @@ import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
 import { isOnlyList, itemKey, itemKeysOf, producersOf, expansionOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type Expansion,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
 import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isUnreusable } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
-import { isRowNeed, sameRow } from '../state/lists/same-row.ts';
+import { gathersNeed, isRowNeed, matchingItems } from '../state/lists/same-row.ts';
+import { gathersRows, matchingIndexes, rowsOfGroups } from '../spec/lists/groups.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -100,7 +107,7 @@ export function earlierResult(
     comparison.changedNeeds.every(
       (need) =>
         (isRowNeed(module, need) || ignoresOtherRows?.(source, need) === true) &&
-        hasSameRow(state, module, source, need),
+        hasSameRows(state, module, source, need),
     ) &&
     !isUnreusable(source) &&
     !(hasMoved && readsIndex(specOf(module)));
@@ -130,42 +137,63 @@ function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {
     .every(({ phase, reusedFrom }) => phase === 'skipped' || origins.has(reusedFrom));
 }
 
-/** Whether the same row of a dependency gives `row` what it gave the earlier result `source`. */
-function hasSameRow(
+/** Whether the same rows of a dependency give `row` what they gave the earlier result `source`. */
+function hasSameRows(
   state: CellState,
   row: ModuleRecord,
   source: ModuleRecord,
   need: number,
 ): boolean {
-  const now = sameRow(row, need);
-  const old = now && earlierRow(state, now, source);
-  if (!now || old?.phase !== now.phase) return false;
+  const before = source.run;
+  const names = namesOfModule(row.run.spec.modules[need]!);
+  const earlier = specOf(source).needs.find((at) => names.includes(before.spec.modules[at]!.name));
+  const expansion = before.expansions.get(earlier ?? -1);
+  if (expansion === undefined) return false;
+  const needed = before.spec.modules[expansion.template]!;
+  if (gathersNeed(row, need) !== gathersRows(specOf(source), needed)) return false;
+  const now = matchingItems(row, need);
+  if (!now.every((item) => item !== undefined)) return false;
+  // If either module had only selected items, a finished run does not record which.
+  const positions = hadAllItems(source, expansion)
+    ? matchingIndexes(specOf(source), source.item, needed)
+    : now.map((item) => earlierPosition(state, item, before));
+  const isSame = (position: number, at: number): boolean =>
+    position >= 0 &&
+    position < expansion.count &&
+    hasSameResult(now[at]!, before.modules[expansion.first + position]!);
+  return positions.length === now.length && positions.every(isSame);
+}
+
+/** Whether the module of an earlier item and its dependency both covered the whole table. */
+function hadAllItems(source: ModuleRecord, need: Expansion): boolean {
+  const { modules, unplaceable } = source.run.spec;
+  const rowCount = ({ template, count }: Expansion): number | undefined => {
+    const { groups } = modules[template]!;
+    if (groups === undefined) return count;
+    return count === rowsOfGroups(groups).size ? groups.ofRows.length : undefined;
+  };
+  const count = rowCount(need);
+  return (
+    unplaceable === undefined && count !== undefined && count === rowCount(expansionOf(source))
+  );
+}
+
+/** Returns the position that a dependency's item had in the earlier run, or -1. */
+function earlierPosition(state: CellState, item: ModuleRecord, before: RunRecord): number {
+  const entry = entryOf(item);
+  if (entry === undefined) return -1;
+  return earlierItem(item, entry, compare(state, item.run.modules[item.template]!, before, entry));
+}
+
+function hasSameResult(now: ModuleRecord, old: ModuleRecord): boolean {
+  if (old.phase !== now.phase) return false;
   if (now.phase === 'skipped') return true;
   const outputs = outputsText(now, () => true);
   // A row that ran again and has no outputs can only matter through its side effects.
   return (
     outputs === outputsText(old, () => true) &&
-    (outputs !== '' || now.reusedFrom === (old.reusedFrom || source.run.number))
+    (outputs !== '' || now.reusedFrom === (old.reusedFrom || old.run.number))
   );
-}
-
-/** Returns the earlier version of a dependency's row, from which `source` was made. */
-function earlierRow(
-  state: CellState,
-  row: ModuleRecord,
-  source: ModuleRecord,
-): ModuleRecord | undefined {
-  const before = source.run;
-  const names = namesOfModule(specOf(row));
-  const earlier = specOf(source).needs.find((at) => names.includes(before.spec.modules[at]!.name));
-  const { first = 0, count = 0 } = before.expansions.get(earlier ?? -1) ?? {};
-  if (count === expansionOf(source).count && before.spec.unplaceable === undefined)
-    return before.modules[first + source.item];
-  // One of the two modules had only selected rows, and a finished run does not record which.
-  const entry = entryOf(row);
-  if (entry === undefined) return undefined;
-  const at = earlierItem(row, entry, compare(state, row.run.modules[row.template]!, before, entry));
-  return at >= 0 && at < count ? before.modules[first + at] : undefined;
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */

@@ -35,6 +35,9 @@ export const TABLES_TOOL = 'skein:tables';
 /** The tool that a node advertises if it can read the tables of `lists/table-outputs.ts`. */
 export const NEWER_TABLES_TOOL = 'skein:tables-2';
 
+/** The tool that a node advertises if it can run a module with `group-by`. */
+export const GROUPS_TOOL = 'skein:groups';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -114,6 +117,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [STEPS_TOOL]: '',
   [TABLES_TOOL]: '',
   [NEWER_TABLES_TOOL]: '',
+  [GROUPS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',

@@ -8,6 +8,7 @@ export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
 export { offlinePolicies } from '../../../records/module.ts';
 import { kindOf } from '../../../records/actions.ts';
 import { rowsProblem } from './lists/rows.ts';
+import { groupsProblem } from './lists/groups.ts';
 
 /**
  * Checks that a `foreach` refers to a file parameter, or to an output of one of the dependencies.
@@ -18,6 +19,7 @@ export function foreachProblem(
   spec: ModuleSpec,
 ): string {
   const { name, needs, foreach, action } = spec;
+  if (spec.groups !== undefined) return groupsProblem(spec) || rowsProblem(spec);
   if (foreach === undefined || foreach.source.type === 'list') return rowsProblem(spec);
   const { source } = foreach;
   if (source.type === 'nodes') return '';

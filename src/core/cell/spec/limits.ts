@@ -214,3 +214,5 @@ export const CLOCKS_DIFFER_MS = 60_000;
  * fails or is skipped.
  */
 export const NODE_GRACE_MS = 10_000;
+/** Rows in one group of `group-by`. @limit pipeline */
+export const GROUP_ROWS_MAX = 10_000;

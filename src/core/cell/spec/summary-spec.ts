@@ -91,6 +91,7 @@ export function summarySpec(
     summaryModule(module.name, module.needs, {
       ...words(module),
       ...(module.legacyName !== undefined && { legacyName: module.legacyName }),
+      ...(module.groups && { groups: module.groups }),
       ...itemNames(position),
       ...conditions(position),
       ...(keepsEffectful && module.effectful && { wasEffectful: true }),

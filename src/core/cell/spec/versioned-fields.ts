@@ -221,6 +221,7 @@ const features: readonly VersionedFeature[] = [
     usage: ofModules((module) => hasNewerTable(module) || undefined),
   },
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
+  { since: 7, name: '`group-by`', usage: ofModules(({ groups }) => groups) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -47,6 +47,19 @@ export function needEnd(run: RunRecord, position: number): NeedEnd {
   };
 }
 
+/** Returns the result that some items of a dependency have together. */
+export function endOfItems(items: readonly ModuleRecord[]): NeedEnd {
+  const failed = items.filter(({ phase }) => phase === 'failed');
+  if (failed.length > 0)
+    return {
+      outcome: 'failure',
+      result: failed.some(isFault) ? 'failure' : 'success',
+      failures: failed.slice(0, NEED_FAILURES_MAX).map(failureText),
+    };
+  const isCancelled = items.some(({ phase }) => phase === 'cancelled');
+  return isCancelled ? { result: 'cancelled', outcome: 'cancelled', failures: [] } : succeededNeed;
+}
+
 /**
  * Returns the error message of a failed module. Workers prefix an item's errors with its name; for
  * errors that the cluster raised, the name is added here.

@@ -173,10 +173,20 @@ export function* gatherValues(
   const memo = omitsFailed ? gatheredSuccesses : gathered;
   const known = memo.get(outcome ?? module);
   if (known !== undefined) return known;
+  const values = yield* listsOfValues(producersOf(run, index), omitsFailed, slice);
+  memo.set(outcome ?? module, values);
+  return values;
+}
+
+function* listsOfValues(
+  all: readonly ModuleRecord[],
+  omitsFailed: boolean,
+  slice: Slice,
+): Generator<undefined, Outcome['values']> {
   const items: ModuleRecord[] = [];
   const names = new Set<string>();
-  for (const item of producersOf(run, index)) {
-    if (run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item))) {
+  for (const item of all) {
+    if (item.run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item))) {
       items.push(item);
       for (const name in item.outcome?.values) names.add(name);
     }
@@ -188,9 +198,19 @@ export function* gatherValues(
     lists.push([name, heldList(yield* mapInSlices(items, valueOf, 1, slice))]);
     if (slice.spent(items.length)) yield undefined;
   }
-  const values = Object.fromEntries(lists);
-  memo.set(outcome ?? module, values);
-  return values;
+  return Object.fromEntries(lists);
+}
+
+/** Like `valuesFor`, with lists that cover only some items of the dependency. */
+export function valuesOfItems(
+  { spec }: RunRecord,
+  reader: ModuleSpec,
+  position: number,
+  items: readonly ModuleRecord[],
+): Outcome['values'] {
+  const omitsFailed = omitsFailedValues(spec, reader, position);
+  const values = runToCompletion((slice) => listsOfValues(items, omitsFailed, slice));
+  return getsTypes(spec, reader) ? values : withoutTypes(values);
 }
 
 /** Memoises `withoutTypes`, because later steps recognise values by identity. */

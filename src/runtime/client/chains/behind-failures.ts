@@ -5,6 +5,7 @@ import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
+import { sameRows } from '../../../core/cell/state/lists/same-row.ts';
 
 /**
  * The successes to look for. In the run that the user names, only `approved` ones are protected: its
@@ -61,6 +62,7 @@ function* hasIncomparableNeed(
 ): Generator<undefined, boolean> {
   const { run, template } = successes[0]!;
   const { needs, foreach } = spec.modules[template]!;
+  const withSpec = { ...run, spec };
   const byRow = rowNeeds(spec, template);
   for (const need of needs) {
     // An item depends only on its own entry of its list.
@@ -68,8 +70,9 @@ function* hasIncomparableNeed(
       continue;
     const module = spec.modules[need]!;
     const successRunsAgain = downstream.has(need) && (!module.effectful || isCleanup(module));
-    const all = producersOf(run, need);
-    const read = byRow.includes(need) ? successes.flatMap(({ item }) => all[item] ?? []) : all;
+    const matching = ({ item }: ModuleRecord): ModuleRecord[] =>
+      sameRows({ run: withSpec, template, item }, need);
+    const read = byRow.includes(need) ? successes.flatMap(matching) : producersOf(run, need);
     for (const producer of read) {
       const { phase } = producer;
       if (phase === 'succeeded' ? successRunsAgain && !hasOutputs(producer) : phase !== 'skipped')

@@ -7,11 +7,16 @@ import { filesOfParam } from '../files.ts';
 import type { FilesRef, Json, ModuleSpec, RunSpec } from '../types.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
-/** The entry of a row that maps its file columns to `storedFile`. No column can have this name. */
+/**
+ * The entry of a row that maps its file columns to `storedFile`. No column can have this name. In a
+ * group, a column that is a list has a map from positions in that list to `storedFile`.
+ */
 export const ROW_FILES = '(files)';
 
 export interface RowFile {
   readonly column: string;
+  /** The position of the file's cell, if the column is a list. */
+  readonly position?: number;
   /** The input through which the item receives the file. */
   readonly variable: string;
   /** Undefined if the reference is invalid. */
@@ -26,13 +31,19 @@ export function storedFile({ kind, cid, name, size, share }: FilesRef): Json {
 export function filesOfRow(row: Json): RowFile[] {
   const files = isRecord(row) ? row[ROW_FILES] : undefined;
   if (!isRecord(files)) return [];
-  return Object.keys(files)
-    .sort()
-    .map((column, at) => {
-      const [kind, cid, name, size, share] = [files[column]].flat();
-      const ref = filesOfParam({ file: { kind, cid, name, size, count: 1, share } }, 'file');
-      return { column, variable: `SKEIN_COLUMN_${at}`, ref };
-    });
+  const found: RowFile[] = [];
+  const add = (stored: unknown, cell: Pick<RowFile, 'column' | 'position'>): void => {
+    const [kind, cid, name, size, share] = [stored].flat();
+    const ref = filesOfParam({ file: { kind, cid, name, size, count: 1, share } }, 'file');
+    found.push({ ...cell, variable: `SKEIN_COLUMN_${found.length}`, ref });
+  };
+  for (const column of Object.keys(files).sort()) {
+    const stored = files[column];
+    if (isRecord(stored))
+      for (const [at, file] of Object.entries(stored)) add(file, { column, position: Number(at) });
+    else add(stored, { column });
+  }
+  return found;
 }
 
 export function cellsOf(row: Json): Json {
@@ -84,8 +95,8 @@ export function hasSameTable(one: ModuleSpec, other: ModuleSpec): boolean {
 const NO_NEEDS: readonly number[] = [];
 
 /**
- * Returns the dependencies over a module's own table parameter, of which each row gets only the same
- * row. A table that a module wrote has none, because a rebuild may put other rows at its positions.
+ * Returns the dependencies over a module's own table parameter, of which each item gets only its own
+ * rows. A table that a module wrote has none, because a rebuild may put other rows at its positions.
  */
 export function rowNeeds(
   { modules }: Pick<RunSpec, 'modules'>,
@@ -109,8 +120,14 @@ export function usesTables({ rows, files }: ModuleSpec): boolean {
 
 /** Checks the file references in a module's rows. Returns the error message, or ''. */
 export function rowsProblem(module: ModuleSpec): string {
+  const isValid = (row: Json, { column, position, ref }: RowFile): boolean => {
+    if (ref === undefined || ref.kind === 'tree') return false;
+    if (position === undefined) return true;
+    const cells = isRecord(row) ? row[column] : undefined;
+    return module.groups !== undefined && Array.isArray(cells) && position in cells;
+  };
   const at = submittedRows(module).findIndex((row) =>
-    filesOfRow(row).some(({ ref }) => ref === undefined || ref.kind === 'tree'),
+    filesOfRow(row).some((file) => !isValid(row, file)),
   );
   return at === -1 ? '' : `module ${module.name}: item ${at} has an invalid file reference`;
 }

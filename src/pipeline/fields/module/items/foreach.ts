@@ -42,6 +42,11 @@ import { readShareLiteral, type ShareLiteral } from '../../share-literal.ts';
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, share:NAME/PATH, a list, or nodes';
 
+const GROUPED_OUTPUT_HINT =
+  'iterate over the same table parameter as that module, and list its output in `inputs`; a module that writes a table can write one row for each group instead';
+const GROUPED_LIST_HINT =
+  'list the items or files in a CSV file, and pass it as a parameter of `type: table`';
+
 /** The `foreach` or matrix settings of a module that runs once per item. */
 export interface PipelineForeach {
   readonly source:
@@ -71,6 +76,8 @@ export interface PipelineForeach {
    * The matrix's combinations are then the items.
    */
   readonly isMatrix?: boolean;
+  /** The columns by which the rows of a table are grouped. */
+  readonly groupBy?: readonly string[];
   /**
    * The module's unparsed `requires` if it contains expressions and so must be evaluated per item.
    * Otherwise null.
@@ -350,6 +357,7 @@ interface Listed {
   readonly needs: readonly string[];
   readonly files: PipelineFiles;
   readonly action: PipelineAction;
+  readonly foreach: PipelineForeach | null;
 }
 
 export interface ForeachOfModule {
@@ -371,6 +379,14 @@ export function checkForeachSources(
     if (foreach === undefined) continue;
     const { source } = foreach.foreach;
     const label = `module ${quote(module.name)}: \`foreach\``;
+    if (module.foreach?.groupBy !== undefined && tableParam(module.foreach, params) === undefined)
+      problems.add(
+        foreach.span,
+        `${label} must be a table parameter to be used with \`group-by\``,
+        {
+          hint: source.type === 'need' ? GROUPED_OUTPUT_HINT : GROUPED_LIST_HINT,
+        },
+      );
     if (source.type === 'need')
       checkNeed(module, source, byName, (message, hint) =>
         problems.add(foreach.span, `${label} ${message}`, { hint }),

@@ -35,6 +35,8 @@ import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
 import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { checkShareLiteral, literalToJson, shareLiteralType } from '../../share-literal.ts';
+import { groupRows, type GroupedTable } from '../../../tables/groups/group-rows.ts';
+import { groupByKey, readGroupBy } from './group-by.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -63,6 +65,7 @@ export const itemsField = defineField({
         'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), from `share:NAME/PATH`, or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
       expressions: true,
     },
+    ...groupByKey,
     strategy: {
       type: strategyType,
       description:
@@ -81,7 +84,9 @@ export const itemsField = defineField({
   }),
   read(fields, problems, { foreach }): Items {
     checkEveryNode(fields, problems);
-    return { foreach: foreach?.foreach ?? null };
+    const groupBy = readGroupBy(fields, problems);
+    if (foreach === undefined) return { foreach: null };
+    return { foreach: { ...foreach.foreach, ...(groupBy && { groupBy }) } };
   },
   check({ foreach: draft }, context) {
     if (draft?.foreach.source.type === 'share')
@@ -97,9 +102,9 @@ function compileForeach(
   foreach: PipelineForeach,
   context: CompileContext,
   isPython: boolean,
-): Partial<Pick<ModuleSpec, 'foreach' | 'requires' | 'rows'>> {
+): Partial<Pick<ModuleSpec, 'foreach' | 'requires' | 'rows' | 'groups'>> {
   const { failFast, parallelMax, requires: written } = foreach;
-  const { source: ofTable, ...rows } = rowSource(foreach, context);
+  const { source: ofTable, ...rows } = rowSource(name, foreach, context);
   const source =
     ofTable ?? withItemTypes(withFields(foreachSource(name, foreach, context, isPython)), isPython);
   // In a preview with missing parameters, the list holds only a placeholder item, so per-item
@@ -122,10 +127,11 @@ function compileForeach(
 
 /** Returns the list of a `foreach` over a table, and nothing for any other. */
 function rowSource(
+  module: string,
   foreach: PipelineForeach,
   { paramSpecs, tables, tableOutputs, positions }: CompileContext,
-): Pick<ModuleSpec, 'rows'> & { readonly source?: ForeachSource } {
-  const { source } = foreach;
+): Pick<ModuleSpec, 'rows' | 'groups'> & { readonly source?: ForeachSource } {
+  const { source, groupBy } = foreach;
   if (source.type === 'need' && tableOutputs.has(`${source.module} ${source.output}`)) {
     const module = positions.get(source.module)!;
     return {
@@ -135,11 +141,16 @@ function rowSource(
   }
   const param = tableParam(foreach, paramSpecs);
   if (param === undefined) return {};
-  const { values, columns } = tables.get(param)!;
+  const table = tables.get(param)!;
+  // A preview that does not have the table has null in place of its rows.
+  const { values, columns, groups }: GroupedTable =
+    groupBy === undefined || table.values[0] === null
+      ? table
+      : groupRows(table, { module, param, groupBy, spec: paramSpecs[param]!.table! });
   const fields = columns.filter(
     (name) => name !== '' && name.length <= NAME_LENGTH_MAX && name.isWellFormed(),
   );
-  return { rows: { param }, source: { type: 'list', values, fields } };
+  return { rows: { param }, ...(groups && { groups }), source: { type: 'list', values, fields } };
 }
 
 function foreachSource(
@@ -189,6 +200,7 @@ function withNames(source: ForeachSource, named: ReadonlyMap<string, string>): F
 function foreachToJson({
   source,
   isMatrix = false,
+  groupBy,
   requires,
   failFast,
   parallelMax,
@@ -198,7 +210,7 @@ function foreachToJson({
     ...(parallelMax === 0 ? {} : { 'max-parallel': parallelMax }),
   };
   const ofItems = requires === null ? {} : { requires: inputToJson(requires) };
-  const rest = { ...limits, ...ofItems };
+  const rest = { ...(groupBy && { 'group-by': groupBy }), ...limits, ...ofItems };
   const over = (text: string): Readonly<Record<string, Json>> =>
     isMatrix
       ? { strategy: { matrix: `\${{ ${text} }}`, ...limits }, ...ofItems }
