@@ -51,6 +51,11 @@ export interface Execution {
    */
   readonly memory?: number;
   /**
+   * The CPU slots reserved for the execution, which may differ between the items of a module.
+   * @default those of `spec`
+   */
+  readonly cpu?: number;
+  /**
    * The devices that only this execution may use. An empty list hides all devices.
    * @default the execution sees the same devices as the node
    */

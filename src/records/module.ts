@@ -374,6 +374,8 @@ const cacheHints = struct({
   itemDigests: text(32 * limits.FOREACH_ITEMS_MAX),
   /** The parameters that decide which items the run has. They count only if a function reads them. */
   listParams: names,
+  /** Whether a source file mentions `SKEIN_CPUS`. */
+  readsCpus: added(7, flag),
 });
 
 /**

@@ -8,6 +8,7 @@ import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { newerNamesOf } from '../../records/expression-names.ts';
 import {
   CONTEXTS_TOOL,
+  CPUS_TOOL,
   ENGINE_TOOL,
   EVERY_NODE_TOOL,
   GROUPS_TOOL,
@@ -34,6 +35,9 @@ import { usesTables } from '../../core/cell/spec/lists/rows.ts';
 import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
+import { textsIn } from '../../core/cell/cache/released/scope.ts';
+import { CPUS_VARIABLE } from '../../core/cell/spec/cpu-count.ts';
+import { scriptOf } from '../../records/actions.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -61,6 +65,7 @@ export function withBuiltinTools(
     ...(usesTables(module) && { [TABLES_TOOL]: '*' }),
     ...(hasNewerTable(module) && { [NEWER_TABLES_TOOL]: '*' }),
     ...(module.groups && { [GROUPS_TOOL]: '*' }),
+    ...(readsCpuCount(module, env) && { [CPUS_TOOL]: '*' }),
     ...(hasLongDigests(module) && { [LONG_LISTS_TOOL]: '*' }),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
@@ -90,4 +95,13 @@ export function withBuiltinTools(
       ? {}
       : { foreach: { ...foreach, source: { ...foreach.source, requires: ofItems } } }),
   };
+}
+
+function readsCpuCount(
+  { action, env, cacheHints }: ModuleSpec,
+  pipelineEnv: ModuleSpec['env'],
+): boolean {
+  if (scriptOf(action) === undefined) return false;
+  if (cacheHints?.readsCpus === true) return true;
+  return textsIn([action, env, pipelineEnv]).some((text) => text.includes(CPUS_VARIABLE));
 }

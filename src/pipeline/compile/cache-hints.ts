@@ -22,6 +22,7 @@ import { listParamsOf } from './list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
 import { filesIn } from '../files/selected-files.ts';
 import { createReadStream } from '../disk.ts';
+import { CPUS_VARIABLE } from '../../core/cell/spec/cpu-count.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -29,13 +30,15 @@ const SEARCHED_BYTES_MAX = 1024 * 1024;
 const SEARCHED_AT_ONCE = 32;
 
 type Reads = CacheHints['reads'];
+type Mention = Reads[number] | 'cpus';
 type CodeHints = Omit<CacheHints, 'itemDigests' | 'listParams'>;
 
 /** What a source file may read if it contains the name of a variable. */
-const variableReads: readonly (readonly [string, Reads])[] = [
+const variableReads: readonly (readonly [string, readonly Mention[]])[] = [
   ['SKEIN_PARAMS_FILE', ['params', 'list']],
   ['SKEIN_ITEM_INDEX', ['index']],
   ['SKEIN_MODULE', ['index', 'name']],
+  [CPUS_VARIABLE, ['cpus']],
 ];
 
 /** A name may begin this far before the chunk in which it ends. */
@@ -153,12 +156,16 @@ async function sourceHints(
     ({ file, size }) =>
       file !== pipelineFile && size <= SEARCHED_BYTES_MAX && !file.endsWith('.md'),
   );
-  const reads = await variablesMentioned(searched.map(({ file }) => file));
+  const mentions = await variablesMentioned(searched.map(({ file }) => file));
+  const read = {
+    reads: mentions.filter((what) => what !== 'cpus'),
+    ...(mentions.includes('cpus') && { readsCpus: true }),
+  };
   const found = files.find(({ file }) => file === pipelineFile);
   const where = found?.path.slice(folder === '' ? 0 : folder.length + 1) ?? '';
-  if (where === '' || where.length > PATTERN_LENGTH_MAX) return { ...noCode, reads };
+  if (where === '' || where.length > PATTERN_LENGTH_MAX) return { ...noCode, ...read };
   return {
-    reads,
+    ...read,
     pipelineFile: where,
     sourceDigest: digestWithout(where, tree, await place.files(tree.cid)),
   };
@@ -194,8 +201,8 @@ async function pipelineFileByContent(
   );
 }
 
-async function variablesMentioned(files: readonly string[]): Promise<Reads> {
-  const found = new Set<Reads[number]>();
+async function variablesMentioned(files: readonly string[]): Promise<Mention[]> {
+  const found = new Set<Mention>();
   const add = (isMentioned: (variable: string) => boolean): void => {
     for (const [variable, reads] of variableReads)
       if (isMentioned(variable)) for (const what of reads) found.add(what);

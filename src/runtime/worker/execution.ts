@@ -75,6 +75,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     generation: item.generation,
     attempt: item.attempt,
     memory: item.memory ?? requiresOfClaim(template, item).memory,
+    cpu: requiresOfClaim(template, item).cpu,
     params: visibleParams(spec, templateOf(item)),
     env: spec.env,
     ...(trigger && { trigger }),

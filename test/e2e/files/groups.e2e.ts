@@ -13,7 +13,7 @@ const columns = { reads: 'file', mates: { type: 'file', required: false } };
 
 scenario(
   'a foreach takes the rows of a table in groups',
-  { slots: 1, profile: 'default' },
+  { slots: 2, profile: 'default' },
   async (cluster, step) => {
     const lab = join(cluster.root, 'the lab');
     const ledger = join(cluster.root, 'groups-ledger');
@@ -140,6 +140,17 @@ scenario(
       sheet('b1', 'a1', 'a2');
       assert.deepEqual(await run({ align, merge }, ['--only', 'merge (a)']), ['merge a1a2 L1,L2']);
       assert.deepEqual(await run({ align, merge }, ['--resume', 'latest']), ['merge b1 L1']);
+    });
+
+    await step('each group reads its own CPU count, in a command and in steps', async () => {
+      const script = `echo \${{ item.sample }} $SKEIN_CPUS >> ${ledger}`;
+      const sized = { ...bySample, requires: { cpu: '${{ item.lane[1] && 2 || 0.5 }}' } };
+      const modules = {
+        command: { ...sized, run: script },
+        steps: { ...sized, steps: [{ run: script }] },
+      };
+      sheet('b1', 'a1', 'a2');
+      assert.deepEqual(await run(modules), ['a 2', 'a 2', 'b 1', 'b 1']);
     });
 
     await step('a row runs again if its group has done other work without outputs', async () => {

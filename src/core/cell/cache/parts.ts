@@ -13,6 +13,8 @@ import { filesText, paramDigest, sorted } from './released/parts.ts';
 import { level5Fields } from './released/scope.ts';
 import { cacheScope, withheldFile } from './scope.ts';
 import { getsTypes, typeOfParam } from '../spec/python/number-types.ts';
+import { CPUS_TOOL } from '../spec/builtin-tools.ts';
+import { wholeCpus } from '../spec/cpu-count.ts';
 
 /** The kinds of part. They are hashed, so renaming one invalidates stored keys. */
 export const cachePartKinds = [
@@ -101,15 +103,19 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
   ];
 }
 
-/** Returns what a module learns about its resources: `SKEIN_MEMORY`, or Python's thread count. */
+/** Returns what a module learns about its resources: `SKEIN_MEMORY`, `SKEIN_CPUS` or Python's threads. */
 export function resourceParts(
   { action, requires }: ModuleSpec,
-  { memory } = requires,
+  { memory, cpu } = requires,
 ): CachePart[] {
   if (action.type === 'python' && requires.cpu >= 2)
     return [newPart('setting', 'requires.cpu', String(Math.floor(requires.cpu)))];
   const hasMemory = memory !== 0 && scriptOf(action) !== undefined;
-  return hasMemory ? [newPart('setting', 'requires.memory', String(memory))] : [];
+  const readsCpus = Object.hasOwn(requires.tools, CPUS_TOOL);
+  return [
+    ...(hasMemory ? [newPart('setting', 'requires.memory', String(memory))] : []),
+    ...(readsCpus ? [newPart('setting', 'requires.cpu', String(wholeCpus(cpu)))] : []),
+  ];
 }
 
 function inputParts(

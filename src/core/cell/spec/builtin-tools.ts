@@ -38,6 +38,12 @@ export const NEWER_TABLES_TOOL = 'skein:tables-2';
 /** The tool that a node advertises if it can run a module with `group-by`. */
 export const GROUPS_TOOL = 'skein:groups';
 
+/**
+ * The tool that a node advertises if it sets `SKEIN_CPUS`. A command requires it if it mentions that
+ * variable, and only then is the count part of its cache key.
+ */
+export const CPUS_TOOL = 'skein:cpus';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -118,6 +124,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [TABLES_TOOL]: '',
   [NEWER_TABLES_TOOL]: '',
   [GROUPS_TOOL]: '',
+  [CPUS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',

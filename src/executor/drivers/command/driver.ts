@@ -17,6 +17,7 @@ import { findPerl } from '../../process/start-program.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { programPath } from '../../../programs.ts';
+import { CPUS_VARIABLE, wholeCpus } from '../../../core/cell/spec/cpu-count.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
@@ -119,7 +120,7 @@ export function commandEnvironment(
   pipelineEnv: Readonly<Record<string, string>>,
   nodeName: string,
 ): Record<string, string> {
-  const { memory = 0, trigger } = execution;
+  const { memory = 0, cpu = execution.spec.requires.cpu, trigger } = execution;
   const { name, index } = givenIdentity(execution);
   return {
     ...pipelineEnv,
@@ -128,6 +129,7 @@ export function commandEnvironment(
     SKEIN_ATTEMPT: String(execution.attempt),
     SKEIN_FENCE: String(execution.fence),
     SKEIN_NODE: nodeName,
+    [CPUS_VARIABLE]: String(wholeCpus(cpu)),
     ...(memory === 0 ? {} : { SKEIN_MEMORY: String(memory) }),
     ...(trigger && {
       SKEIN_TRIGGER: trigger.name,
