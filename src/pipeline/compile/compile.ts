@@ -63,6 +63,7 @@ import { sidecarWarnings, withShareParams } from './share-params.ts';
 import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';
+import { stageWarnings } from '../check/stage-warnings.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -257,6 +258,7 @@ async function compileWith(
   );
   Object.assign(params, shared.refs);
   for (const warning of sidecarWarnings(expanded, params, sidecars)) warn?.(warning);
+  for (const warning of stageWarnings(expanded)) warn?.(warning);
   wanted.push(...shared.wanted);
   checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);

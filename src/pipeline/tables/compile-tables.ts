@@ -6,9 +6,8 @@ import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { tableParam } from '../fields/module/items/foreach.ts';
-import type { Pipeline, PipelineModule } from '../model.ts';
+import type { Pipeline } from '../model.ts';
 import type { Params } from '../params/spec.ts';
-import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
 import type { LoadedTable, TableSources } from './load-tables.ts';
 import { usedColumns } from './used-columns.ts';
@@ -37,10 +36,7 @@ export async function tablesOf(
   return { tables, tableOutputs: tableOutputsOf(pipeline, from), standIns, rowFiles };
 }
 
-function tableOutputsOf(
-  { modules }: Pipeline,
-  { params, onDoubt }: TableSources,
-): Tables['tableOutputs'] {
+function tableOutputsOf({ modules }: Pipeline, { params }: TableSources): Tables['tableOutputs'] {
   const readersOf = Map.groupBy(modules, ({ foreach }) =>
     foreach?.source.type === 'need' ? `${foreach.source.module} ${foreach.source.output}` : '',
   );
@@ -54,36 +50,10 @@ function tableOutputsOf(
           'PIPELINE_INVALID',
           `module ${quote(readers[0]!.name)}: \`foreach\` takes one table, but each item of ${quote(name)} writes its own; join them in another module`,
         );
-      for (const warning of gatheringWarnings(readers)) onDoubt?.(warning);
       const used = usedColumns(readers, table, params);
       requests.set(`${name} ${output}`, JSON.stringify({ ...table, used }));
     }
   return requests;
-}
-
-/** Warns where the modules over one written table would mean something else over a parameter. */
-function gatheringWarnings(readers: readonly PipelineModule[]): string[] {
-  const names = new Set(readers.map(({ name }) => name));
-  return readers.flatMap((module) =>
-    module.needs
-      .filter((need) => names.has(need) && !module.after.includes(need) && mayRead(module, need))
-      .map(
-        (need) =>
-          `module ${quote(module.name)}: each row gets the outputs and result of all rows of ${quote(need)}, because a module writes their table. To get only the same row, pass the table as a parameter, or join the two modules with \`steps\``,
-      ),
-  );
-}
-
-function mayRead(module: PipelineModule, need: string): boolean {
-  const { action, files } = module;
-  // Functions and workers get their dependencies' values without naming them.
-  if (action.type !== 'run' && action.type !== 'steps') return true;
-  let isRead = files.inputs.some((input) => 'module' in input && input.module === need);
-  rewrittenModule(module, (context, [name = need]) => {
-    isRead ||= context === 'needs' && name.toLowerCase() === need.toLowerCase();
-    return undefined;
-  });
-  return isRead;
 }
 
 /** Makes each row require the shares that hold its files. */
