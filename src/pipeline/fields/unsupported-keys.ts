@@ -9,6 +9,16 @@
 export const reservedPipelineKeys: readonly string[] = ['secrets'];
 export const reservedModuleKeys: readonly string[] = ['prefer', 'volumes', 'verify'];
 
+const CPU_HINT = 'write `requires: { cpu: N }`, and read the count as $SKEIN_CPUS';
+const MEMORY_HINT = 'write `requires: { memory: 8GiB }`';
+const CONDA_HINT =
+  'use `packages` on the module, with a list of conda packages or the path of an environment.yml';
+
+export const TABLE_MATRIX_HINT =
+  'to run each row or file with each combination, put the `foreach` in another pipeline file, include that with `uses` and this matrix, and pass the parameter in `with`';
+export const FILE_PAIRS_HINT =
+  'for files that belong together, such as pairs of reads, use `foreach` over a parameter of `type: table` that has a `file` column for each';
+
 /**
  * Hints for keys from other tools, giving the Skein equivalent. A reserved key can also have a hint
  * here.
@@ -28,6 +38,7 @@ export const foreignPipelineKeys: Readonly<Record<string, string>> = {
   cache: 'set it on the modules that use the cache',
   checkpoint: 'set it on the module that saves the checkpoint',
   version: 'the format has no version key; remove it',
+  conda: 'write `defaults: { packages: … }`',
   workflow_dispatch: 'use `params`',
 };
 export const foreignModuleKeys: Readonly<Record<string, string>> = {
@@ -55,6 +66,33 @@ export const foreignModuleKeys: Readonly<Record<string, string>> = {
   dependencies: 'use `needs`',
   retries: 'use `retry`',
   tags: 'use `requires` with `labels`',
+  threads: CPU_HINT,
+  cpus: CPU_HINT,
+  cpu: CPU_HINT,
+  cores: CPU_HINT,
+  memory: MEMORY_HINT,
+  mem_mb: MEMORY_HINT,
+  resources: 'use `requires`',
+  conda: CONDA_HINT,
+  publishDir: 'use `publish` for a directory on a share, or `skein run --out DIR` for a local one',
+  groupTuple: 'use `group-by`',
+};
+export const foreignRequiresKeys: Readonly<Record<string, string>> = {
+  threads: CPU_HINT,
+  cores: CPU_HINT,
+  mem_mb: MEMORY_HINT,
+  conda: CONDA_HINT,
+};
+export const foreignDefaultsKeys: Readonly<Record<string, string>> = {
+  cache: 'set `cache: true` on each module whose result may be reused',
+  conda: 'use `packages`',
+  threads: 'set `requires: { cpu: N }` on each module',
+  ...Object.fromEntries(
+    ['requires', 'retry', 'timeout', 'container', 'publish'].map((key) => [
+      key,
+      'set it on each module',
+    ]),
+  ),
 };
 
 const actionHints: readonly (readonly [RegExp, string])[] = [

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { ExitCode } from '../../exit-codes.ts';
 import { defineCommand } from '../../command.ts';
 import { execOptions } from './flags.ts';
+import { usageError } from '../../../errors.ts';
 
 export const execCommand = defineCommand({
   usage: 'exec [command...]',
@@ -40,9 +41,23 @@ export const execCommand = defineCommand({
   },
 });
 
+const COLUMNS_HINT =
+  'Split the line in the command, as in --shell -- \'IFS=, read -r a b <<< {}; echo "$b"\'. If the columns name files, use a pipeline with a parameter of `type: table`.';
+const DRY_RUN_HINT =
+  'To print each command instead of running it, put `echo` before it, as in `skein exec --values -- echo flac {}`. With --shell, drop that option too.';
+
+/** What to use in place of options of GNU parallel. */
+const foreignOptions: ReadonlyMap<string, string> = new Map([
+  ['--colsep', COLUMNS_HINT],
+  ['--col-sep', COLUMNS_HINT],
+  ['--dry-run', DRY_RUN_HINT],
+  ['--dryrun', DRY_RUN_HINT],
+]);
+
 /**
  * Inserts `--` before the program of `skein exec`, if it is missing. Otherwise Skein would take
  * the program's options for its own, as in `skein exec grep -i x`.
+ * @throws SkeinError OPTION_INVALID for an option that only GNU parallel has.
  */
 export function withExecSeparator(program: Command, argv: readonly string[]): readonly string[] {
   if (argv[0] !== 'exec') return argv;
@@ -50,6 +65,9 @@ export function withExecSeparator(program: Command, argv: readonly string[]): re
   for (let at = 1; at < argv.length && argv[at] !== '--'; at++) {
     const word = argv[at]!;
     if (!word.startsWith('-')) return argv.toSpliced(at, 0, '--');
+    const [name = ''] = word.split('=');
+    const hint = foreignOptions.get(name);
+    if (hint !== undefined) throw usageError(`\`skein exec\` has no option ${name}`, hint);
     if (options.some(({ short, long, required }) => required && [short, long].includes(word))) at++;
   }
   return argv;

@@ -35,7 +35,7 @@ import {
 import { withEarlierVersions } from './packages.ts';
 import { Session, type Job } from './session.ts';
 import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
-import { foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
+import { argumentListWarning, foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob, uploading } from '../../client/remote-blobs.ts';
 import { RunUpload } from '../../client/run-upload.ts';
@@ -69,8 +69,9 @@ export async function execute(
     return resume(io, latest, { stored, lines: undefined, outputFile, shares });
   }
   checkWords(typed, flags);
-  const foreign = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
-  if (foreign !== undefined) line(io.stderr, foreign);
+  if (flags.literal !== true)
+    for (const warning of [foreignPlaceholderWarning(typed), argumentListWarning(typed)])
+      if (warning !== undefined) line(io.stderr, warning);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
   const hasItems = isPlaced || flags.null === true || flags.values === true;
   if (flags.allNodes === true && hasItems)

@@ -42,3 +42,10 @@ export function foreignPlaceholderWarning(words: readonly string[]): string | un
     `skein: warning: ${foreign} is a placeholder of GNU parallel, but the command gets it as text. \`skein exec\` replaces only ${Object.keys(placeholderVariables).join(' ')}`
   );
 }
+
+/** Returns a warning if the command lists its items as GNU parallel does, and is not that program. */
+export function argumentListWarning(words: readonly string[]): string | undefined {
+  const at = words.findIndex((word) => /^:{3,4}\+?$/.test(word));
+  if (at === -1 || words.slice(0, at).some((word) => /\bparallel$/.test(word))) return undefined;
+  return `skein: warning: ${words[at]!} lists items in GNU parallel, but the command gets it as text. \`skein exec\` reads items from standard input, as in: printf '%s\\n' a b | skein exec -- COMMAND {}`;
+}

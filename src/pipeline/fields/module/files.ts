@@ -35,6 +35,7 @@ import {
   type ShareLiteral,
 } from '../share-literal.ts';
 import type { TableSpec } from '../../params/table-spec.ts';
+import { FILE_PAIRS_HINT } from '../unsupported-keys.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
@@ -412,6 +413,8 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
   const source = sourceOf(text);
   if (source !== undefined) return { variable: key, ...source, span: value.span };
   const [module = '', output = ''] = /^[\w.-]+$/.test(text) ? text.split('.') : [];
+  const readsItem = namesOrNone(text).some(({ context }) => context === 'item');
+  const itemHint = `an item's files arrive without \`inputs\`; ${FILE_PAIRS_HINT}`;
   const hint =
     output === ''
       ? undefined
@@ -419,7 +422,7 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
   problems.add(
     value.span,
     `${label}: ${quote(key)} must refer to one artifact or one file parameter`,
-    { found: quote(text), allowed: FORM, hint },
+    { found: quote(text), allowed: FORM, hint: readsItem ? itemHint : hint },
   );
   return undefined;
 }

@@ -10,6 +10,7 @@ import { suggest } from '../../text/suggest.ts';
 import type { ValueType } from '../value-types.ts';
 import * as types from '../value-types.ts';
 import { checkGpuRequest, gpuRequestType } from './gpu-request.ts';
+import { foreignRequiresKeys } from '../unsupported-keys.ts';
 
 export const DEFAULT_REQUIRES: Requires = {
   cpu: 1,
@@ -134,7 +135,7 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
   const requires = new Fields(
     node,
     fields.label('requires'),
-    { known: requiresKeys, later: laterRequiresKeys },
+    { known: requiresKeys, later: laterRequiresKeys, foreign: foreignRequiresKeys },
     problems,
   );
   const computed = node.entries.filter(({ value }) => holdsExpression(value));

@@ -13,6 +13,7 @@ import type { PackagesSpec } from '../../../records/packages.ts';
 import { packagesKey } from '../module/action/packages.ts';
 import { readPackages } from '../module/action/read-packages.ts';
 import type { EnvFiles } from '../module/field.ts';
+import { foreignDefaultsKeys } from '../unsupported-keys.ts';
 
 const defaultsType = types.map({
   run: {
@@ -46,7 +47,12 @@ export const defaultsField = definePipelineField({
 function checkDefaults(fields: Fields, files: EnvFiles, problems: Problems): Defaults {
   const map = fields.map('defaults');
   if (map === undefined) return { run: {} };
-  const defaults = new Fields(map, '`defaults`', { known: types.keyNames(defaultsType) }, problems);
+  const defaults = new Fields(
+    map,
+    '`defaults`',
+    { known: types.keyNames(defaultsType), foreign: foreignDefaultsKeys },
+    problems,
+  );
   const run = defaults.map('run');
   return {
     run:

@@ -38,10 +38,13 @@ import { EVERY_NODE, readOffline } from './every-node.ts';
 import { fileColumnsOf } from '../../../params/table-spec.ts';
 import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import { readShareLiteral, type ShareLiteral } from '../../share-literal.ts';
+import { FILE_PAIRS_HINT, TABLE_MATRIX_HINT } from '../../unsupported-keys.ts';
 
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, share:NAME/PATH, a list, or nodes';
 
+/** Matches the ways in which Nextflow asks for pairs of files. */
+const FILE_PAIRS = /fromFilePairs|\{R?1,R?2\}/i;
 const GROUPED_OUTPUT_HINT =
   'iterate over the same table parameter as that module, and list its output in `inputs`; a module that writes a table can write one row for each group instead';
 const GROUPED_LIST_HINT =
@@ -245,14 +248,15 @@ function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] 
   const text =
     node.kind === 'scalar' && typeof node.value === 'string' ? node.value.trim() : undefined;
   if (text === undefined) return refuse('must be a list, or an expression that returns a list');
+  const pairsHint = FILE_PAIRS.test(text) ? FILE_PAIRS_HINT : undefined;
   try {
     const [part, ...rest] = parseTemplate(text);
     if (part?.kind !== 'expression' || rest.length > 0)
-      return refuse('must be a list, or a single expression that returns a list');
+      return refuse('must be a list, or a single expression that returns a list', pairsHint);
     return expressionSource(part.text, refuse);
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
-    return refuse(`has an invalid expression: ${error.message}`, error.hint);
+    return refuse(`has an invalid expression: ${error.message}`, pairsHint ?? error.hint);
   }
 }
 
@@ -393,6 +397,13 @@ export function checkForeachSources(
       );
     if (source.type === 'share' && !kindOfAction(module.action).hasFiles)
       problems.add(foreach.span, `${label}: registered functions cannot receive files`);
+    if (source.type === 'matrix')
+      for (const name of fileParamsIn(source.matrix, params))
+        problems.add(
+          foreach.span,
+          `module ${quote(module.name)}: a matrix cannot iterate over parameter ${quote(name)}, which is a table or has files`,
+          { hint: TABLE_MATRIX_HINT },
+        );
     if (source.type !== 'expression') continue;
     for (const { context, path } of referencesOf(parseExpression(source.text), source.text)) {
       const [name] = path;
@@ -406,6 +417,13 @@ export function checkForeachSources(
       else if (isFileType(params[name]!.type)) checkFiles(source.text, name, module, add);
     }
   }
+}
+
+/** Returns the tables and file parameters that a matrix has in place of a list. */
+function fileParamsIn({ dimensions, include, exclude }: Matrix, params: ParamSpecs): string[] {
+  return [...dimensions.map(([, list]) => list), include, exclude]
+    .flatMap((list) => (typeof list === 'string' ? (fileParam(list) ?? []) : []))
+    .filter((name) => Object.hasOwn(params, name) && isFileType(params[name]!.type));
 }
 
 function checkNeed(

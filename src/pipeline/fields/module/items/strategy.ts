@@ -24,6 +24,7 @@ import {
   type PipelineForeach,
 } from './foreach.ts';
 import { unknownExcludeWarning } from './lists.ts';
+import { TABLE_MATRIX_HINT } from '../../unsupported-keys.ts';
 
 const FORM =
   'a list, or a single expression that returns a list, such as ${{ fromJSON(params.NAME) }}';
@@ -50,7 +51,7 @@ export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft 
     problems.add(
       fields.keySpan('strategy'),
       `${fields.label('strategy')} and \`foreach\` cannot be used together`,
-      { hint: 'a matrix with one key is equivalent to `foreach`' },
+      { hint: `a matrix with one key is equivalent to \`foreach\`; ${TABLE_MATRIX_HINT}` },
     );
   const strategy = new Fields(map, fields.label('strategy'), { known: strategyKeys }, problems);
   const node = strategy.get('matrix');
