@@ -52,6 +52,7 @@ import { joinAsWorker } from './membership/join-as-worker.ts';
 import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/publish-apart.ts';
+import { groupsApart } from './merged-runs/groups-apart.ts';
 import { rowsApart } from './merged-runs/rows-apart.ts';
 import { sharesApart } from './merged-runs/shares-apart.ts';
 import { replacedApart } from './merged-runs/replaced-apart.ts';
@@ -243,6 +244,7 @@ export const scenarios: readonly Scenario[] = [
   replacedApart,
   sharesApart,
   rowsApart,
+  groupsApart,
   publishApart,
   rowsWithoutRuns,
   triggerInLastLog,

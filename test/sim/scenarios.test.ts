@@ -15,6 +15,7 @@ const SEEDS = ['1'];
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
 const SLOW: ReadonlySet<string> = new Set([
   'rows-apart',
+  'groups-apart',
   'added-while-down',
   'applied-once',
   'audit-apart',

@@ -600,10 +600,14 @@ export class ClaimChecker implements Checker {
     reader: ModuleSpec,
     row: number,
   ): Followed['values'] {
-    const { foreach, rows } = reader;
+    const { foreach, rows, groups } = reader;
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
-    if (rows !== undefined && rows.param === modules[need]!.rows?.param)
-      return this.#values(cell, run, run.expansions.get(need)!.first + row);
+    if (rows !== undefined && rows.param === modules[need]!.rows?.param) {
+      const { first } = run.expansions.get(need)!;
+      if (groups === undefined) return this.#values(cell, run, first + row);
+      const members = groups.ofRows.flatMap((group, at) => (group === row ? first + at : []));
+      return { sum: members.map((item) => this.#values(cell, run, item)['sum'] ?? null) };
+    }
     const withFailed = this.#getsFailed(cell, run, need, reader);
     const givers = this.#givers(cell, run, need, withFailed);
     if (!run.expansions.has(need))

@@ -14,6 +14,9 @@ test('`skein exec` rejects invalid input with exit code 125', async (t) => {
   const cases: readonly (readonly [string, RegExp, string?])[] = [
     ['', /missing required argument/],
     ['--nonsense true', /unknown option/],
+    ['--colsep , echo {1}', /no option --colsep\nhint: Split the line/],
+    ['-j 2 --dry-run flac {}', /no option --dry-run\nhint: .*put `echo` before it/],
+    ['gzip ::: a b', /::: lists items in GNU parallel.*from standard input/],
     ['-- --local true', /"--local" is not the name of a program/],
     ['--local --api http://127.0.0.1:1 true', /cannot be used with/],
     ['--memory lots true', /OPTION_INVALID: --memory must be a size \(/],

@@ -41,8 +41,9 @@ export function hasSameGroups(one: Grouped, other: Grouped): boolean {
 
 /** Checks the groups of a submitted module. Returns the error message, or ''. */
 export function groupsProblem({ name, groups, rows, foreach }: ModuleSpec): string {
-  if (groups === undefined) return '';
-  if (!rows?.param || foreach?.source.type !== 'list')
+  // The summary of a finished run has `groups` without `foreach`.
+  if (groups === undefined || foreach === undefined) return '';
+  if (!rows?.param || foreach.source.type !== 'list')
     return `module ${name} has groups, but does not iterate over a table parameter`;
   const isTooLarge = [...rowsOfGroups(groups).values()].some(
     ({ length }) => length > GROUP_ROWS_MAX,
