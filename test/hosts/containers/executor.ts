@@ -121,7 +121,7 @@ test('a container receives its environment variables, and secrets do not leak to
       container: { ...container, image: '${{ env.IMAGE }}' },
       env: { IMAGE: 'short', TOKEN: '${{ secrets.TOKEN }}', DOCKER_HOST: 'unix:///none', ODD: odd },
       run: `echo "$PATH $OWN $CI \${OF_THE_NODE-unset} \${http_proxy-unset} $DOCKER_HOST $TOKEN"
-        printf %s "$ODD" > $D/odd; touch "$HOME/file"; [ "$SKEIN_IMAGE_DIR" -ef /bin ]
+        printf %s "$ODD" > $D/odd; touch "$HOME/file"; [ "$SKEIN_IMAGE_DIR" -ef /bin ]; [ "$SKEIN_CPUS" = 1 ]
         for n in $(seq 100); do echo $n; echo $n >&2; done; echo last > /dev/stderr
         echo answer=42 >> "$SKEIN_OUTPUT"
         touch $D/waiting; until [ -e $D/odd.seen ]; do sleep 0.1; done; printf end`,
