@@ -76,6 +76,15 @@ test('refuses a missing column, an empty key and a group with too many files', a
   await assert.rejects(compile(t, modules, large, { reads: 'file' }), /group `a` has 1,001 files/);
 });
 
+test('never takes the text FALSE in a list for true', async (t) => {
+  const sheet = 'sample,keep\na,FALSE\nb,TRUE\n';
+  for (const condition of ['item.keep[0]', 'contains(item.keep, true)']) {
+    const modules = { m: { ...bySample, if: condition } };
+    await assert.rejects(compile(t, modules, sheet), /declare it as `boolean`/);
+    await compile(t, modules, sheet, { keep: 'boolean' });
+  }
+});
+
 test('a matrix can include a pipeline that groups a table', async (t) => {
   const each = {
     uses: './inner.yaml',

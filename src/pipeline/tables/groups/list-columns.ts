@@ -12,9 +12,13 @@ import { fileColumnsOf } from '../../params/table-spec.ts';
 import { rewrittenModule } from '../../reusable/rewrite-module.ts';
 import { quote } from '../../text/problems.ts';
 import { columnKey } from '../read/columns.ts';
+import { moduleTable, type ModuleTable } from '../text-cells/module-table.ts';
+import { booleanWordOf } from '../../../core/cell/spec/lists/cell-conversions.ts';
+import { withStepNames } from '../../fields/module/action/steps-action.ts';
 
-/** Matches the text before the first argument of a function that takes a list. */
-const LIST_FUNCTION = /\b(?:join|contains|toJSON)\s*\(\s*$/i;
+/** These match the text before the first argument of a function that takes a list. */
+const LIST_TO_TEXT = /\b(?:join|toJSON)\s*\(\s*$/i;
+const CONTAINS = /\bcontains\s*\(\s*$/i;
 /** Matches what follows `item` in `item[params.NAME]`. */
 const PARAM_INDEX = /^\s*\[\s*params\.([\w-]+)\s*\]/;
 /** An expression for a line break, since string literals have no escapes. */
@@ -24,11 +28,9 @@ const LINE_BREAK = String.raw`fromJSON('"\n"')`;
  * Makes a file column on its own yield one path per line.
  * @throws SkeinError PIPELINE_INVALID if any other list is used like a single cell.
  */
-export function withListColumns(
-  module: PipelineModule,
-  { params, paramSpecs }: Pick<CompileContext, 'params' | 'paramSpecs'>,
-): PipelineModule {
-  const { foreach, name } = module;
+export function withListColumns(module: PipelineModule, compiling: CompileContext): PipelineModule {
+  const { params, paramSpecs } = compiling;
+  const { foreach, name, action } = module;
   if (foreach?.groupBy === undefined) return module;
   const param = tableParam(foreach, paramSpecs);
   // A reusable pipeline may have been given a module's output for its table parameter.
@@ -36,6 +38,7 @@ export function withListColumns(
     refuse(name, '`group-by` needs a table that is a parameter of the run; pass one in `with`');
   const keys = foreach.groupBy.map(columnKey);
   const fileColumns = fileColumnsOf(paramSpecs[param]!.table!).map(columnKey);
+  const table = moduleTable(module, compiling);
 
   const rename: Rename = (context, [written], rest = '', site) => {
     if (context !== 'item') return undefined;
@@ -45,8 +48,15 @@ export function withListColumns(
     const before = site?.expression.slice(0, site.start) ?? '';
     const after = written === undefined ? rest.replace(PARAM_INDEX, '') : rest;
     const isIndexed = after.trimStart().startsWith('[');
-    if (keys.includes(columnKey(column)) || isIndexed || LIST_FUNCTION.test(before))
+    if (keys.includes(columnKey(column)) || LIST_TO_TEXT.test(before)) return undefined;
+    if (isIndexed || CONTAINS.test(before)) {
+      if (hasUndeclaredBooleans(table, column))
+        refuse(
+          name,
+          `column ${quote(column)} has TRUE or FALSE as text; to read its cells in a group, declare it as \`boolean\` or \`string\``,
+        );
       return undefined;
+    }
     const list = /^[a-z_]\w*$/i.test(column) ? `item.${column}` : `item[${literal(column)}]`;
     const isAlone = before.trim() === '' && rest.trim() === '';
     if (isAlone && fileColumns.includes(columnKey(column)))
@@ -57,7 +67,15 @@ export function withListColumns(
     );
   };
   if (foreach.requires !== null) renamedNode(foreach.requires, rename);
-  return rewrittenModule(module, rename);
+  // The names of steps keep quoting what the user wrote.
+  const named = action.type === 'steps' ? { ...module, action: withStepNames(action) } : module;
+  return rewrittenModule(named, rename);
+}
+
+/** Only a single cell is converted to a boolean. In a list, the text FALSE would count as true. */
+function hasUndeclaredBooleans(table: ModuleTable | undefined, column: string): boolean {
+  if (table === undefined || table.typeOfColumn(column) !== undefined) return false;
+  return (table.textsOf(column) ?? []).some((text) => booleanWordOf(text) !== undefined);
 }
 
 function refuse(module: string, why: string): never {
