@@ -40,6 +40,7 @@ const entries = {
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/http/submissions/submission-thread.ts',
+  'workbook-thread': 'src/pipeline/tables/workbook/workbook-thread.ts',
 };
 
 /** The commands that also get a file of their own; see `src/cli/command-bundle.ts`. */

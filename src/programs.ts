@@ -17,6 +17,7 @@ const sources = {
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './http/submissions/submission-thread.ts',
   supervisor: './executor/supervisor/supervisor.ts',
+  'workbook-thread': './pipeline/tables/workbook/workbook-thread.ts',
 } as const;
 
 export function programPath(name: keyof typeof sources): string {

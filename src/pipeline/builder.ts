@@ -78,6 +78,12 @@ export interface TableDefinition {
   readonly decimal?: '.' | ',';
   /** The encoding of a file that is neither UTF-8 nor UTF-16, such as `windows-1252`. */
   readonly encoding?: string;
+  /** The sheet of an .xlsx workbook. It is required if several have data. */
+  readonly sheet?: string;
+  /** The section to read, such as `Data` for the rows below `[Data]`. */
+  readonly section?: string;
+  /** Whether rows that start with `#` are skipped. By default they are data, with a warning. */
+  readonly comments?: boolean;
 }
 
 /** The long form of `share:NAME/PATH` in `inputs` and `foreach`. */

@@ -43,8 +43,23 @@ export const tableKeys: types.Keys = {
   },
   encoding: {
     type: types.nonEmptyText(),
-    description:
-      'The encoding of a table that is neither UTF-8 nor UTF-16, such as `windows-1252`.',
+    description: 'The encoding of a table that is neither UTF-8 nor UTF-16, such as `shift_jis`.',
+    default: '`windows-1252`, with a warning',
+  },
+  sheet: {
+    type: types.nonEmptyText(),
+    description: 'The name of the sheet to read, if the table is an .xlsx workbook.',
+    default: 'the only one with data',
+  },
+  section: {
+    type: types.nonEmptyText(),
+    description: 'The section of a table to read, such as `Data` for the rows below `[Data]`.',
+    default: "the only one with the pipeline's columns",
+  },
+  comments: {
+    type: types.boolean,
+    description: 'Skips the rows of a table that start with `#`.',
+    default: '`false`, with a warning',
   },
 };
 
@@ -82,6 +97,8 @@ export function checkTable(fields: Fields, problems: Problems): TableSpec | unde
     problems.add(fields.keySpan('columns'), `${label} has too many file columns`, {
       allowed: `at most ${FILES_PER_MODULE_MAX}`,
     });
+  const isName = (text: string): boolean => text.trim() !== '';
+  const comments = fields.flag('comments');
   return {
     columns: Object.fromEntries(columns),
     ...setting(
@@ -91,6 +108,9 @@ export function checkTable(fields: Fields, problems: Problems): TableSpec | unde
     ),
     ...setting('decimal', (text) => text === '.' || text === ',', '"." or ","'),
     ...setting('encoding', isEncoding, 'an encoding such as windows-1252 or shift_jis'),
+    ...setting('sheet', isName, 'the name of a sheet'),
+    ...setting('section', isName, 'the name of a section, such as Data'),
+    ...(comments !== undefined && { comments }),
   };
 }
 

@@ -13,6 +13,12 @@ export interface TableFormat {
   readonly decimal?: '.' | ',';
   /** A label that `TextDecoder` knows. It applies only to files that are not UTF-8 or UTF-16. */
   readonly encoding?: string;
+  /** The sheet of an .xlsx workbook. It is required if several have data. */
+  readonly sheet?: string;
+  /** The section to read, such as `Data` for the rows below `[Data]`. */
+  readonly section?: string;
+  /** Whether rows that start with `#` are skipped. By default they are data, with a warning. */
+  readonly comments?: boolean;
 }
 
 export interface ColumnSpec extends TableColumn {

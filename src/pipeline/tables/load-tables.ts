@@ -16,7 +16,7 @@ import type { PipelineModule } from '../model.ts';
 import type { GivenParams, Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
 import type { TableSpec } from '../params/table-spec.ts';
-import { readTable } from './read/read-table.ts';
+import { readTableFile } from './read/read-table.ts';
 import { TABLE_BYTES_MAX, TableProblem } from './read/table.ts';
 import { withRowFiles } from './row-files.ts';
 import { usedColumns } from './used-columns.ts';
@@ -63,7 +63,7 @@ export async function loadTable(
     const bytes = await contentOf(ref, local, place);
     if (bytes === undefined && isOnlySeen) return undefined;
     if (bytes === undefined) throw new TableProblem('cannot be read without a node');
-    const table = readTable(bytes, { ...spec, fileName: ref.name, used });
+    const table = await readTableFile(bytes, { ...spec, fileName: ref.name, used });
     for (const warning of table.warnings) onDoubt?.(`${subject} ${warning}`);
     const holder = sourceParam(`/table/${hash('sha256', `${param} ${ref.cid}`)}`);
     const { values, uploaded, localFiles } = await withRowFiles(table, spec, {

@@ -11,7 +11,7 @@ import { rowsName } from '../../core/lib/value-types.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { errorMessage } from '../../errors.ts';
 import { quote } from '../text/problems.ts';
-import { readTable } from './read/read-table.ts';
+import { readTableFile } from './read/read-table.ts';
 import { TableProblem, type TableRequest, type TableRow } from './read/table.ts';
 import { heldValues } from '../../core/lib/values/output-values.ts';
 import { isAbsoluteFileName } from './absolute-paths.ts';
@@ -61,7 +61,7 @@ async function rowsOf(
   if (kind === 'tree') throw new TableProblem('must be one file, not a directory or a pattern');
   if (size > VALUE_BYTES_MAX) throw new TableProblem(TOO_LARGE);
   const declaration = JSON.parse(request) as TableRequest;
-  const { columns, rows, warnings } = readTable(await readFile(pathOf(cid)), {
+  const { columns, rows, warnings } = await readTableFile(await readFile(pathOf(cid)), {
     ...declaration,
     fileName: name,
   });

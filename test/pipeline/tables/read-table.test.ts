@@ -57,7 +57,9 @@ test('finds the header by the names that the pipeline uses', () => {
     { number: 6, cells: ROWS[0] },
     { number: 7, cells: ROWS[1] },
   ]);
-  assert.deepEqual(warnings, ['has its header in row 5; ignoring 3 rows of text above it']);
+  assert.deepEqual(warnings, [
+    'is read from its section `[Data]`, ignoring `[Header]`; set `section` to choose one',
+  ]);
   assert.deepEqual(cellsOf(`Depth\n${CLEAN}`, { used: [] }), ROWS);
 });
 
@@ -150,8 +152,7 @@ for (const [name, content, message, request] of doubts)
   test(`warns of ${name}`, () => assert.match(read(content, request).warnings.join(), message));
 
 const refusals: [string, string | Uint8Array, RegExp, Partial<TableRequest>?][] = [
-  ['a workbook', 'PK\u0003\u0004', /is a workbook \(\.xlsx.*CSV UTF-8/],
-  ['a legacy encoding', WINDOWS_1252, /line 3 has the byte 0xFC.*`encoding`/],
+  ['an .xls workbook', Buffer.from('d0cf11e0', 'hex'), /save it as \.xlsx/],
   ['an empty file', '\n', /is empty/],
   [
     'a misspelt column',

@@ -2,6 +2,7 @@
 import { quote } from '../../text/problems.ts';
 import { declaredColumn } from './columns.ts';
 import { readNumber, type DecimalMark } from './numbers.ts';
+import { valuesOf } from './row-text.ts';
 import { TableProblem, type GridRow, type TableRequest } from './table.ts';
 
 const TOTAL = /^(?:(?:grand |sub)?total[es]?|totaal|sum|summe|somme|gesamt(?:ergebnis)?):?$/i;
@@ -12,10 +13,6 @@ const SECTION = /^\[.+\]$/;
 const BOTTOM_ROWS = 10;
 /** A sheet saves rounded numbers, so their sum may differ from its total by this fraction. */
 const ROUNDING_MAX = 0.01;
-
-function valuesOf({ cells }: GridRow): string[] {
-  return cells.filter((cell) => cell !== '');
-}
 
 function isSingle(row: GridRow): boolean {
   return valuesOf(row).length === 1;

@@ -2,13 +2,14 @@
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
 import { columnKey, declaredColumn, knownNames } from './columns.ts';
-import { readNumber } from './numbers.ts';
+import { commentTest } from './comments.ts';
+import { checkSecondHeaders } from './joined.ts';
+import { isNumber, NO_VALUE } from './numbers.ts';
 import { readRecords } from './records.ts';
 import { TableProblem, type GridRow, type TableRequest } from './table.ts';
 
 /** The header is among this many rows at the top, not counting empty ones. */
-const TOP_ROWS = 100;
-const NO_VALUE = /^(?:-*|n[./]?[ad]\.?|nan|none|null)$/i;
+export const TOP_ROWS = 100;
 
 export interface Header {
   readonly delimiter: string;
@@ -32,7 +33,8 @@ export function findHeader(
   delimiters: readonly string[],
   request: TableRequest,
 ): Header {
-  const readings = delimiters.map((delimiter) => readRecords(text, delimiter, TOP_ROWS));
+  const options = { rowsMax: TOP_ROWS, isComment: commentTest(request) };
+  const readings = delimiters.map((delimiter) => readRecords(text, delimiter, options));
   const candidates = readings.flatMap(({ rows }, reading) =>
     rows.map((row, at) => ({
       delimiter: delimiters[reading]!,
@@ -59,8 +61,6 @@ export function titleWarnings(
   request: TableRequest,
 ): string[] {
   if (knownNames(request).size > 0 || first === undefined || rest.length < 2) return [];
-  const isNumber = (cell: string): boolean =>
-    (readNumber(cell, '.') ?? readNumber(cell, ',')) !== undefined;
   const namesNumbers =
     first.cells.every((cell) => !NO_VALUE.test(cell) && !isNumber(cell)) &&
     first.cells.some((_, at) => rest.every(({ cells }) => isNumber(cells[at]!)));
@@ -103,6 +103,7 @@ function refuseOtherHeader({ row, above, below, width }: Candidate, key: string)
         number > (below[at - 1] ?? row).number + 1 && columnKey(cells[column] ?? '') === key,
     );
   if (other === undefined) return;
+  checkSecondHeaders(row, below);
   const numbers = [row.number, other.number].sort((a, b) => a - b);
   throw new TableProblem(
     `is ambiguous: its header may be row ${numbers.join(' or row ')}; check that the header has ${quote(key)}, and declare another of its columns in \`columns\``,
@@ -119,6 +120,9 @@ function byLayout(candidates: readonly Candidate[]): Candidate[] {
       !mayBeTitle(one),
   );
   if (plain.length > 0) return highest(plain, (one) => Number(isRectangular(one)));
+  // Declaring a column would not help if the cause is a second header.
+  const top = candidates.find(({ width }) => width > 1);
+  if (top !== undefined) checkSecondHeaders(top.row, top.below);
   throw new TableProblem(
     `is ambiguous: row ${candidates[0]!.row.number} may be a title, or a header that lacks a name; declare one of the table's columns in \`columns\``,
   );

@@ -3,6 +3,9 @@ import { numberOrText } from '../../../core/lib/spelled-numbers.ts';
 
 export type DecimalMark = '.' | ',';
 
+/** Matches what people write in place of a missing number. */
+export const NO_VALUE = /^(?:-*|n[./]?[ad]\.?|nan|none|null)$/i;
+
 function form(mark: DecimalMark, group: DecimalMark): RegExp {
   const whole = String.raw`\d+|[1-9]\d{0,2}([${group} \u00a0\u202f'’])\d{3}(?:\1\d{3})*`;
   return new RegExp(
@@ -27,4 +30,9 @@ export function evidentMark(text: string): DecimalMark | undefined {
   const [point, comma] = [FORMS['.'].test(text), FORMS[','].test(text)];
   if (point === comma) return undefined;
   return point ? '.' : ',';
+}
+
+/** Whether the text is a number with either decimal mark. */
+export function isNumber(text: string): boolean {
+  return FORMS['.'].test(text) || FORMS[','].test(text);
 }

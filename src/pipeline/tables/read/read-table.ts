@@ -1,30 +1,65 @@
-/** Reads a table from CSV, TSV, JSON or JSON Lines. See docs/reference/tables.md. */
+/** Reads a table from CSV, TSV, JSON, JSON Lines or .xlsx. See docs/reference/tables.md. */
 import { sizeText } from '../../../core/text/size.ts';
-import { decodeText } from '../../text/decode-text.ts';
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import { readWorkbook } from '../workbook/read-workbook.ts';
 import { readColumn } from './cells.ts';
 import { columnKey, knownNames } from './columns.ts';
 import { readDelimited } from './delimited.ts';
+import { decodeTable } from './encoding.ts';
 import { readJsonRows } from './json-rows.ts';
-import { TABLE_BYTES_MAX, TableProblem, type Table, type TableRequest } from './table.ts';
+import { noSections } from './sections.ts';
+import {
+  TABLE_BYTES_MAX,
+  TableProblem,
+  type Grid,
+  type SheetText,
+  type Table,
+  type TableRequest,
+} from './table.ts';
 
-/** Formats that are not text, by their first bytes in hex. */
+const ZIP_SIGNATURE = '504b0304';
+
+/** Formats that cannot be read, by their first bytes in hex. */
 const BINARY_FORMATS = {
-  '504b0304':
-    'is a workbook (.xlsx, .ods or .numbers) or a zip archive; save the sheet as "CSV UTF-8"',
-  d0cf11e0: 'is an Excel workbook; save the sheet as "CSV UTF-8"',
+  d0cf11e0:
+    'is an .xls workbook or has a password; save it as .xlsx without one, or as "CSV UTF-8"',
   '1f8b': 'is compressed; unpack it with gunzip',
   '5041523115': 'is a Parquet file; export it as CSV',
 };
 
-/** @throws TableProblem */
+/**
+ * Reads a table in any of the formats.
+ * @throws TableProblem
+ */
+export async function readTableFile(bytes: Uint8Array, request: TableRequest): Promise<Table> {
+  if (bytes.length > TABLE_BYTES_MAX)
+    throw new TableProblem(`is larger than ${sizeText(TABLE_BYTES_MAX)}`);
+  if (!hasSignature(bytes, ZIP_SIGNATURE)) return readTable(bytes, request);
+  const { text, warnings } = await readWorkbook({ bytes, request });
+  return tableOf(readDelimited(text, { ...request, delimiter: ',' }), request, warnings);
+}
+
+/**
+ * Reads a table in one of the text formats.
+ * @throws TableProblem
+ */
 export function readTable(bytes: Uint8Array, request: TableRequest): Table {
-  const text = textOf(bytes, request);
+  const { text, warnings } = textOf(bytes, request);
   const isJson =
     /\.(?:jsonl?|ndjson)$/i.test(request.fileName) || /^\s*(?:\[\s*[{\]]|\{\s*")/.test(text);
+  if (isJson && request.section !== undefined) throw noSections(request.section);
   const grid = (isJson ? readJsonRows : readDelimited)(text, request);
-  const warnings = [...grid.warnings, ...(grid.rows.length === 0 ? ['has no rows'] : [])];
+  return tableOf(grid, request, warnings);
+}
+
+/** @param notices The warnings from decoding the file. */
+function tableOf(grid: Grid, request: TableRequest, notices: readonly string[]): Table {
+  const warnings = [
+    ...notices,
+    ...grid.warnings,
+    ...(grid.rows.length === 0 ? ['has no rows'] : []),
+  ];
   const known = knownNames(request);
   const present = grid.names.map((name) => known.get(columnKey(name)) ?? name.normalize());
   const absent = [...known.values()].filter((name) => !present.includes(name));
@@ -58,28 +93,16 @@ function unnumbered(name: string): string {
 }
 
 /** Returns the text of a table, with LF line ends. */
-function textOf(bytes: Uint8Array, { encoding }: TableRequest): string {
-  if (bytes.length > TABLE_BYTES_MAX)
-    throw new TableProblem(`is larger than ${sizeText(TABLE_BYTES_MAX)}`);
-  const start = Buffer.from(bytes.subarray(0, 8)).toString('hex');
+function textOf(bytes: Uint8Array, { encoding }: TableRequest): SheetText {
   for (const [signature, message] of Object.entries(BINARY_FORMATS))
-    if (start.startsWith(signature)) throw new TableProblem(message);
-  const decoded = decodeText(bytes);
-  const text = 'text' in decoded ? decoded.text : legacyText(bytes, decoded.fault, encoding);
+    if (hasSignature(bytes, signature)) throw new TableProblem(message);
+  const { text, warnings } = decodeTable(bytes, encoding);
   if (text.trim() === '') throw new TableProblem('is empty');
   if (/^\s*```/.test(text))
     throw new TableProblem('starts with a Markdown code fence; remove the lines with ```');
-  return text.replaceAll(/\r\n?/g, '\n');
+  return { text: text.replaceAll(/\r\n?/g, '\n'), warnings };
 }
 
-function legacyText(bytes: Uint8Array, fault: string, encoding: string | undefined): string {
-  if (encoding === undefined)
-    throw new TableProblem(`${fault}, or set \`encoding\`, for example to windows-1252`);
-  try {
-    // Without `stream`, some versions of Node.js read windows-1252 as Latin-1.
-    const decoder = new TextDecoder(encoding, { fatal: true });
-    return decoder.decode(bytes, { stream: true }) + decoder.decode();
-  } catch {
-    throw new TableProblem(`cannot be read as UTF-8 or as ${quote(encoding)}`);
-  }
+function hasSignature(bytes: Uint8Array, hex: string): boolean {
+  return Buffer.from(bytes.subarray(0, hex.length / 2)).toString('hex') === hex;
 }

@@ -32,6 +32,12 @@ export interface Table {
   readonly warnings: readonly string[];
 }
 
+/** The text of a sheet, with warnings about how it was obtained. */
+export interface SheetText {
+  readonly text: string;
+  readonly warnings: readonly string[];
+}
+
 /** A table whose cells are still text. Each row has one cell per name. */
 export interface Grid {
   readonly names: readonly string[];

@@ -1,0 +1,273 @@
+/** Goal: no row of a joined, titled or sectioned sheet is lost, and no other line becomes a row. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import fc from 'fast-check';
+import { readTable } from '../../../src/pipeline/tables/read/read-table.ts';
+import {
+  TableProblem,
+  type Table,
+  type TableRequest,
+} from '../../../src/pipeline/tables/read/table.ts';
+
+function read(text: string, request: Partial<TableRequest> = {}): Table {
+  return readTable(Buffer.from(text), {
+    fileName: 'a.csv',
+    columns: {},
+    used: ['sample'],
+    ...request,
+  });
+}
+
+const cellsOf = ({ rows }: Table): unknown[] => rows.map(({ cells }) => cells);
+const firstColumn = ({ rows, columns }: Table): unknown[] =>
+  rows.map(({ cells }) => cells[columns[0]!]);
+
+type Lines = readonly (readonly string[])[];
+
+const OPTIONAL = { type: 'string', required: false } as const;
+const OTHER_COLUMNS = ['depth', 'note', 'lane'];
+
+const row = fc.record<Record<string, string>>({
+  sample: fc.constantFrom('s1', 's22', '007', 'liver', 'Control'),
+  well: fc.constantFrom('A01', 'H12', 'none'),
+  depth: fc.constantFrom('30', '12.5', ''),
+  note: fc.constantFrom('new kit', 'repeat', 'depth', ''),
+  lane: fc.constantFrom('1', '2'),
+});
+
+/** A header with the columns `sample` and `well` among others, and its rows. */
+const batch: fc.Arbitrary<Lines> = fc
+  .tuple(
+    fc
+      .subarray(OTHER_COLUMNS)
+      .chain((others) =>
+        fc.shuffledSubarray(['sample', 'well', ...others], { minLength: others.length + 2 }),
+      ),
+    fc.array(row, { minLength: 1, maxLength: 4 }),
+  )
+  .map(([names, rows]) => [names, ...rows.map((each) => names.map((name) => each[name]!))]);
+
+const title = fc.shuffledSubarray([
+  ['Run 7'],
+  ['Operator', 'Ada Byron'],
+  ['Note', 'Keep cold'],
+  ['# exported today'],
+  [],
+]);
+
+const style = fc.record({
+  delimiter: fc.constantFrom(',', ';', '\t'),
+  lineEnd: fc.constantFrom('\n', '\r\n'),
+  width: fc.constantFrom(0, 5),
+  quote: fc.constantFrom('', '"'),
+});
+type Style = typeof style extends fc.Arbitrary<infer Value> ? Value : never;
+
+const anyRequest = fc.constantFrom<Partial<TableRequest>>(
+  { used: [] },
+  { used: ['sample'] },
+  { used: ['sample', 'well'] },
+  { columns: { well: OPTIONAL } },
+);
+
+function save(lines: Lines, { delimiter, lineEnd, width, quote }: Style): string {
+  const padded = lines.map((cells) =>
+    Array.from(
+      { length: Math.max(width, cells.length) },
+      (_, at) => quote + (cells[at] ?? '') + quote,
+    ),
+  );
+  return padded.map((cells) => cells.join(delimiter) + lineEnd).join('');
+}
+
+function objectsOf([names, ...rows]: Lines): unknown[] {
+  return rows.map((cells) => Object.fromEntries(names!.map((name, at) => [name, cells[at]])));
+}
+
+/** The seed is fixed, because the reader decides by resemblance and a run must be repeatable. */
+const RUNS = { numRuns: 60, seed: 1 };
+
+test('refuses joined sheets, whatever their columns, titles and delimiters', () => {
+  const sheet = fc.tuple(title, batch).map((parts) => parts.flat());
+  const optional = Object.fromEntries(['well', ...OTHER_COLUMNS].map((name) => [name, OPTIONAL]));
+  const request = fc.oneof(anyRequest, fc.constant({ columns: optional }));
+  fc.assert(
+    fc.property(
+      sheet,
+      sheet,
+      style,
+      fc.option(style, { freq: 2 }),
+      request,
+      (first, second, usual, other, wanted) => {
+        const text = save(first, usual) + save(second, other ?? usual);
+        assert.throws(
+          () => read(text, wanted),
+          (error) => error instanceof TableProblem && /row \d/.test(error.message),
+        );
+      },
+    ),
+    RUNS,
+  );
+});
+
+test('reads every row of a titled sheet, and quotes every line of the title', () => {
+  fc.assert(
+    fc.property(title, batch, style, (above, lines, saved) => {
+      const table = read(save([...above, ...lines], saved), { used: ['sample', 'well'] });
+      assert.deepEqual(cellsOf(table), objectsOf(lines));
+      for (const cells of above) assert.ok(table.warnings.join().includes(cells.join(', ')));
+    }),
+    RUNS,
+  );
+});
+
+test('reads exactly the chosen section, and lists the sections if several could be meant', () => {
+  const batches = fc.array(batch, { minLength: 2, maxLength: 3 });
+  fc.assert(
+    fc.property(title, batches, style, anyRequest, (settings, all, saved, request) => {
+      const sections = all.flatMap((lines, at) => [[`[Plate ${at}]`], ...lines]);
+      const text = save([['[Header]'], ...settings, ...sections], saved);
+      assert.throws(
+        () => read(text, request),
+        /sections `\[Header\]`, `\[Plate 0\]`, `\[Plate 1\]`/,
+      );
+      for (const [at, lines] of all.entries())
+        assert.deepEqual(
+          cellsOf(read(text, { ...request, section: `Plate ${at}` })),
+          objectsOf(lines),
+        );
+    }),
+    RUNS,
+  );
+});
+
+const FIRST = 'sample,well,lane\ns1,A01,1\ns2,A02,1\n';
+const secondBatches = {
+  wider: 'sample,well,lane,note\ns3,A01,2,repeat',
+  narrower: 'sample,well\ns3,A01',
+  'one column wide': 'sample\ns3',
+  reordered: 'well,sample,lane\nA01,s3,2',
+  'partly renamed': 'name,well,lane\ns3,A01,2',
+  'mostly renamed': 'sample,position,run\ns3,A01,2',
+  'wider and mostly renamed': 'sample,position,run,note\ns3,A01,2,x',
+  'after a byte-order mark': '\ufeff"Well","Sample","Lane"\nA01,s3,2',
+};
+
+for (const [kind, second] of Object.entries(secondBatches))
+  test(`names the row of a second header that is ${kind}`, () => {
+    for (const request of [{}, { used: [] }, { columns: { well: OPTIONAL, lane: OPTIONAL } }])
+      assert.throws(
+        () => read(FIRST + second, request),
+        /second header in row 4.*under one header/,
+      );
+  });
+
+test('finds a second header far down, and warns of one that shares no name', () => {
+  assert.throws(() => read(FIRST + 's,A,1\n'.repeat(120) + secondBatches.reordered), /row 124/);
+  assert.match(
+    read(`${FIRST}id,position,run\ns3,A01,2`).warnings.join(),
+    /`id, position, run` in row 4/,
+  );
+});
+
+test('refuses data above the header, as sorting leaves it', () => {
+  for (const text of [
+    's1,3\nsample,n\ns2,4',
+    'ant,3\nbee,4\nsample,n\nwasp,5',
+    'a,1\nb,2\nsample,n',
+  ])
+    assert.throws(() => read(text, { used: ['sample', 'n'] }), /has data in row 1/);
+});
+
+test('keeps titles and values that only mention columns', () => {
+  for (const text of [
+    'Sample,Liver\nDate,2024-03-05\n\nsample,n,date\na,1,x\nb,2,y',
+    'Date,2024-03-05,N,2\nOperator,Ada\nsample,n,date\na,1,x\nb,2,y',
+    'Run,7\nsample,n\na,1\nb,2',
+    'Project,Liver\nOperator,Ada\nsample,n\nControl,Low\nTreated,High',
+    '# sample,n\n# s0,0\nsample,n\ns1,1\ns2,2',
+    'sample,n\nsample,1\ncontrol,2',
+    'sample,n,input,output\na,one,input,output\nb,two,in,out',
+    'sample,n,1,2\na,n,1,2\nb,y,2,1',
+    'sample,n\na,"one\n[part]\ntwo"\nb,2',
+  ])
+    assert.equal(read(text, { used: ['sample', 'n'] }).rows.length, 2, text);
+  assert.equal(read('sample,type,control\ns1,blank,\ns2,sample,control\ns3,blank,').rows.length, 3);
+  assert.deepEqual(firstColumn(read('sample\n[blank]\ns1', { used: [] })), ['[blank]', 's1']);
+});
+
+const ILLUMINA_1 = `[Header],,
+IEMFileVersion,4,
+Description,Liver,
+,,
+[Reads],,
+151,,
+[Settings],,
+Adapter,CTGTCTCT,
+,,
+[Data],,
+Sample_ID,index,Description
+s1,ACGT,left
+s2,TTGA,right
+`;
+const ILLUMINA_2 = `[Header]
+FileFormatVersion,2
+
+[BCLConvert_Data]
+Sample_ID,Index
+s1,ACGT
+s2,TTGA
+
+[Cloud_Settings]
+GeneratedVersion,1.6
+
+[Cloud_Data]
+Sample_ID,ProjectName,LibraryName
+s1,liver,s1_ACGT
+`;
+
+test('finds the samples of an Illumina v1 sheet', () => {
+  for (const used of [[], ['Sample_ID'], ['Description']]) {
+    const table = read(ILLUMINA_1, { used });
+    assert.deepEqual(firstColumn(table), ['s1', 's2']);
+    assert.equal(table.rows[0]!.number, 12);
+    assert.match(
+      table.warnings.join(),
+      /`\[Data\]`, ignoring `\[Header\]`, `\[Reads\]`, `\[Settings\]`/,
+    );
+  }
+  assert.throws(
+    () => read(ILLUMINA_1.repeat(2), { section: 'Data' }),
+    /row 10 and again in row 23/,
+  );
+});
+
+test('finds the section of an Illumina v2 sheet by its name or its required columns', () => {
+  const request = { used: ['Sample_ID'], columns: { Index: OPTIONAL } };
+  assert.throws(() => read(ILLUMINA_2, request), /`\[Cloud_Data\]`.*`section: BCLConvert_Data`/);
+  const chosen = read(ILLUMINA_2, { ...request, section: '[bclconvert_data]' });
+  assert.deepEqual([firstColumn(chosen), chosen.warnings], [['s1', 's2'], []]);
+  assert.deepEqual(firstColumn(read(ILLUMINA_2, { used: ['Sample_ID', 'Index'] })), ['s1', 's2']);
+  assert.throws(() => read(ILLUMINA_2, { section: 'Data' }), /no section `Data`; its sections are/);
+  assert.throws(() => read(FIRST, { section: 'Data' }), /has no sections/);
+});
+
+test('refuses a section below a table whose other columns are optional', () => {
+  const columns = { well: OPTIONAL, lane: OPTIONAL };
+  assert.throws(() => read(`${FIRST}\n[Cloud]\nVersion,1`, { columns }), /`\[Cloud\]` in row 5/);
+});
+
+test('`comments` decides whether rows that start with # are data', () => {
+  const text = `${FIRST}#s3,A03,1\n`;
+  assert.match(read(text).warnings.join(), /row 4 \(`#s3, A03, 1`\).*`comments`/);
+  const kept = read(text, { comments: false });
+  assert.deepEqual([firstColumn(kept), kept.warnings], [['s1', 's2', '#s3'], []]);
+  const skipped = read(`${text}# a, b, c, d`, { comments: true, used: [] });
+  assert.deepEqual(firstColumn(skipped), ['s1', 's2']);
+  assert.deepEqual(skipped.warnings, ['has 2 comments; ignoring `#s3, A03, 1`, `# a, b, c, d`']);
+  assert.deepEqual(firstColumn(read(`#${text}`, { comments: true, used: ['#sample'] })), [
+    's1',
+    's2',
+  ]);
+  assert.throws(() => read(`${FIRST}# failed`), /`comments: true`/);
+});
