@@ -3,8 +3,10 @@
  * running node.
  */
 import { formatCount } from '../../core/text/count.ts';
+import type { TablePreview } from '../../pipeline/tables/read/table.ts';
 import { line } from '../io.ts';
 import { printData } from '../output/output.ts';
+import { previewLines } from '../output/table-preview.ts';
 import { importCommand } from './pipeline-import.ts';
 import { plan } from './pipeline-plan.ts';
 import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
@@ -15,18 +17,26 @@ const validate = defineCommand({
   usage: 'validate <file>',
   summary: 'Check a pipeline and list its problems by line',
   arguments: { file: PIPELINE_ARGUMENT },
-  examples: [['Validate a pipeline', 'skein pipeline validate pipeline.yaml']],
+  examples: [
+    ['Validate a pipeline', 'skein pipeline validate pipeline.yaml'],
+    [
+      'Show the first rows of a table',
+      'skein pipeline validate pipeline.yaml -p samples=sheet.xlsx',
+    ],
+  ],
   options: compileOptions,
   async run({ io, flags }, file) {
+    const tables: TablePreview[] = [];
     const [{ checkSize }, spec] = await Promise.all([
       import('../../io/submissions/check-size.ts'),
-      compileFile(io, file, flags),
+      compileFile(io, file, flags, (table) => void tables.push(table)),
     ]);
     checkSize(spec);
     line(
       io.stdout,
       `${file} is valid: ${spec.name}, ${formatCount(spec.modules.length, 'module')}`,
     );
+    for (const text of tables.flatMap(previewLines)) line(io.stdout, text);
   },
 });
 

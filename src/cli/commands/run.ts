@@ -312,12 +312,17 @@ export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promis
 }
 
 /** Compiles a pipeline for inspection only, without contacting a node or uploading files. */
-export async function compileFile(io: CliIo, file: string, flags: ParamFlags): Promise<RunSpec> {
+export async function compileFile(
+  io: CliIo,
+  file: string,
+  flags: ParamFlags,
+  onTable?: CompileOptions['onTable'],
+): Promise<RunSpec> {
   return compileSource(
     io,
     file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file },
     await givenParams(flags, io),
-    { place: new DryRunUploads(), isOnlySeen: true, only: flags.only ?? [] },
+    { place: new DryRunUploads(), isOnlySeen: true, only: flags.only ?? [], onTable },
   );
 }
 

@@ -40,6 +40,7 @@ export const submitOperations = [
       const warnings: string[] = [];
       const submitted = await services.submissions.read(request, async (bytes) => {
         const run = await readSubmission(bytes, services);
+        if ('bytes' in run) warnings.push(...(run.warnings ?? []));
         if ('bytes' in run && run.hasOldListing)
           await refuseOldListing(await inSlices((slice) => decodeSpecInSlices(run.bytes, slice)), {
             api: services.api,

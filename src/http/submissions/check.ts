@@ -70,13 +70,16 @@ export async function checkPipelineText(
     if (sent && Object.keys(sent.sources).length > 0)
       known = { ...known, source: [...pipeline.source] };
     const options = { ...loaded.options, ...(sent && { sent }), isOnlySeen: true };
-    const spec = await compileRun(pipeline, params, options);
+    const warnings = new Set<string>();
+    const onTableWarning = (warning: string): void => void warnings.add(warning);
+    const spec = await compileRun(pipeline, params, { ...options, onTableWarning });
     checkSize(withOverrides(spec, submission));
     const skipped = predictedSkips(spec.modules);
     const { concurrency } = spec;
     return {
       ...known,
       valid: true,
+      ...(warnings.size > 0 && { warnings: [...warnings] }),
       ...stepsOf(spec, skipped, nodes),
       ...placesOf(spec, skipped, nodes),
       ...(concurrency === undefined

@@ -23,15 +23,18 @@ export async function compileTriggerText(
   const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
   // The parameters are checked afterwards, because a trigger may supply the required ones itself.
   const sent = local && (await sentFilesOf({ ...pipeline, params: {} }, {}, local, place));
+  const warnings = new Set<string>();
   const compiled = await compileRegistration(pipeline, params, {
     ...options,
     place,
+    onTableWarning: (warning) => void warnings.add(warning),
     ...(sent && { sent }),
   });
   const bytes = Buffer.byteLength(JSON.stringify(compiled));
-  const warning = ignoredEventWarning(pipeline.on);
+  const ignored = ignoredEventWarning(pipeline.on);
+  if (ignored !== undefined) warnings.add(ignored);
   if (bytes <= COMPILED_TRIGGER_BYTES_MAX)
-    return { ...compiled, ...(warning && { warnings: [warning] }) };
+    return { ...compiled, ...(warnings.size > 0 && { warnings: [...warnings] }) };
   throw new SkeinError(
     'REQUEST_TOO_LARGE',
     `${pipeline.name} is too large for a trigger: it compiles to ${sizeText(bytes)}`,

@@ -20,6 +20,8 @@ import type { CompileText } from '../../io/submissions/compile-text.ts';
 export interface EncodedSubmission extends EncodedSpec {
   /** Set if the sender has listed files on a share at an unknown time. */
   readonly hasOldListing?: true;
+  /** The warnings about the run's tables. They need a `foreach`, so a thread always reads them. */
+  readonly warnings?: readonly string[];
 }
 
 export interface SubmissionParsers {

@@ -51,7 +51,10 @@ const place: SubmissionStore = {
 
 async function read(body: Uint8Array): Promise<void> {
   const parsed = parseSubmission(body);
-  const value = encodedSubmission(parsed, await specOfSubmission(parsed, compileTextWith(place)));
+  const warnings = new Set<string>();
+  const compile = compileTextWith(place, (warning) => void warnings.add(warning));
+  const encoded = encodedSubmission(parsed, await specOfSubmission(parsed, compile));
+  const value = { ...encoded, ...(warnings.size > 0 && { warnings: [...warnings] }) };
   tell({ type: 'done', result: { ok: true, value } }, [value.bytes.buffer as ArrayBuffer]);
 }
 

@@ -79,6 +79,10 @@ export const pipelineCheckSchema = z
         }),
       )
       .meta({ description: 'Modules that no current node can run, and why' }),
+    warnings: z
+      .array(z.string())
+      .exactOptional()
+      .meta({ description: 'Warnings about tables, such as the lines that would be skipped' }),
     concurrency: z
       .strictObject({ group: z.string(), cancelInProgress: z.boolean() })
       .exactOptional(),

@@ -474,7 +474,8 @@ export const acceptedSchema = z
     duplicate: z.boolean(),
     status,
     warnings: z.array(z.string()).exactOptional().meta({
-      description: 'What the run does differently because the cluster does not support a feature',
+      description:
+        'Warnings about tables, and what the run does differently because the cluster does not support a feature',
     }),
   })
   .meta({ id: 'Accepted' });

@@ -34,11 +34,18 @@ export interface SubmissionStore extends BlobPlace {
   beside?(run: string): Promise<AttachedFiles>;
 }
 
-export function compileTextWith(place: SubmissionStore): CompileText {
+export function compileTextWith(
+  place: SubmissionStore,
+  onTableWarning?: (warning: string) => void,
+): CompileText {
   return async (text, file, params, from, local) => {
     const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
     const sent = local && (await sentFilesOf(pipeline, params, local, place));
-    const spec = await compileRun(pipeline, params, { ...options, ...(sent && { sent }) });
+    const spec = await compileRun(pipeline, params, {
+      ...options,
+      ...(sent && { sent }),
+      onTableWarning,
+    });
     return withOrigin(
       withGiven(spec, params, options.beside?.defaultFiles),
       pipeline,

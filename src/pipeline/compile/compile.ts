@@ -59,6 +59,7 @@ import { withheldWarnings } from './strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { checkDestinations, withPublishers } from './publishers.ts';
+import type { TablePreview } from '../tables/read/table.ts';
 import { sidecarWarnings, withShareParams } from './share-params.ts';
 import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
@@ -111,6 +112,13 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    * @default warnings about which files are sent go to `process.emitWarning`, and others are dropped
    */
   readonly onDoubt?: (doubt: string) => void;
+  /**
+   * Called with each warning about a table, such as the lines that were skipped.
+   * @default `onDoubt`, or else `process.emitWarning`
+   */
+  readonly onTableWarning?: ((warning: string) => void) | undefined;
+  /** Called with each table parameter that has been read. */
+  readonly onTable?: ((table: TablePreview) => void) | undefined;
   /**
    * Whether a file in `out` is an artifact of an earlier run. Leaving it out then needs no warning.
    * @default no file is
@@ -284,7 +292,8 @@ async function compileWith(
     isOnlySeen,
     place: files.place,
     earlier: beside?.sources ?? {},
-    onDoubt: warn,
+    onDoubt: options.onTableWarning ?? onDoubt ?? warnProcess,
+    onTable: options.onTable,
   });
   const context: CompileContext = {
     params,

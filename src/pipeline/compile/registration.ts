@@ -91,6 +91,7 @@ export async function compileRegistration(
         place: withStandIns(place),
         isOnlySeen: true,
         onDoubt: () => undefined,
+        onTableWarning: undefined,
       })
     : tried;
   const spec = await withOrigin(compiled, pipeline, given, options.place);

@@ -17,7 +17,7 @@ import type { GivenParams, Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
 import type { TableSpec } from '../params/table-spec.ts';
 import { readTableFile } from './read/read-table.ts';
-import { TABLE_BYTES_MAX, TableProblem } from './read/table.ts';
+import { TABLE_BYTES_MAX, TableProblem, type TablePreview } from './read/table.ts';
 import { withRowFiles } from './row-files.ts';
 import { usedColumns } from './used-columns.ts';
 import { readFile } from '../disk.ts';
@@ -29,6 +29,7 @@ export interface TableSources extends GivenParams {
   /** The source parameters of the run that is repeated. */
   readonly earlier: Params;
   readonly isOnlySeen: boolean;
+  readonly onTable?: ((table: TablePreview) => void) | undefined;
 }
 
 export interface LoadedTable {
@@ -65,6 +66,7 @@ export async function loadTable(
     if (bytes === undefined) throw new TableProblem('cannot be read without a node');
     const table = await readTableFile(bytes, { ...spec, fileName: ref.name, used });
     for (const warning of table.warnings) onDoubt?.(`${subject} ${warning}`);
+    from.onTable?.({ ...table, param, fileName: ref.name });
     const holder = sourceParam(`/table/${hash('sha256', `${param} ${ref.cid}`)}`);
     const { values, uploaded, localFiles } = await withRowFiles(table, spec, {
       place: place!,

@@ -8,11 +8,12 @@ import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { runs } from '../api/cluster.ts';
 import { termsText } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
 import { Card } from '../ui/layout.tsx';
 
 /** Shows the planned modules, and warns about anything that would make the run wait. */
 export function RunPreview({ known }: { known: PipelineCheckJson }) {
-  const { modules, steps, unplaced, assumedTools } = known;
+  const { modules, steps, unplaced, assumedTools, warnings = [] } = known;
   return (
     <Card class="run-preview" title={known.name} note={groupedCount(modules, 'module')}>
       <ol class="list" aria-label="Modules">
@@ -27,6 +28,11 @@ export function RunPreview({ known }: { known: PipelineCheckJson }) {
         {unplaced.map((group) => (
           <Warning key={group.text}>
             {commaList(group.modules, 3, group.count)}: {group.text}. The run would wait.
+          </Warning>
+        ))}
+        {warnings.map((warning) => (
+          <Warning key={warning}>
+            <InlineCodeText text={warning} />
           </Warning>
         ))}
         <Group known={known} />

@@ -407,6 +407,22 @@ test('`skein status` shows no term or log indexes on a node without a log', asyn
   assert.match((await bed.run(['status'])).stdout, /^Log: {7}not replicated to workers$/m);
 });
 
+test('pipeline validate shows the first rows of a table', async (t) => {
+  const bed = new TestBed(t);
+  const modules = { m: { foreach: '${{ params.t }}', run: 'true' } };
+  writeFileSync(
+    join(bed.home, 'p.json'),
+    JSON.stringify({ params: { t: { type: 'table' } }, modules }),
+  );
+  writeFileSync(join(bed.home, 't.csv'), `id;"a\nnote"\n${'007;"x\ny"\n'.repeat(7)}`);
+  const { stdout } = await bed.run(['pipeline', 'validate', 'p.json', '-p', 't=t.csv']);
+  const rows = '007   x y\n'.repeat(5);
+  assert.equal(
+    stdout.split('\n\n')[1],
+    `t: t.csv, 7 rows\nid    a note\n${rows}… and 2 more rows\n`,
+  );
+});
+
 test('pipeline subcommands work without a node', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);

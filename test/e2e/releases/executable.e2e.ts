@@ -78,6 +78,23 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     await assert.rejects(skein(['status']), { code: 3, stderr: /`\.\.\/skein-x[ `]/ });
   });
 
+  await t.test('the executable reads a workbook', async () => {
+    const sheet = fileURLToPath(
+      new URL('../../pipeline/tables/fixtures/samples.xlsx', import.meta.url),
+    );
+    const params = { samples: { type: 'table' } };
+    const modules = { each: { foreach: '${{ params.samples }}', run: 'true' } };
+    writeFileSync(join(work, 'table.json'), JSON.stringify({ params, modules }));
+    const { stdout } = await skein([
+      'pipeline',
+      'validate',
+      'table.json',
+      '-p',
+      `samples=${sheet}`,
+    ]);
+    assert.match(stdout, /^007 +0042 +5 µl/m);
+  });
+
   const network = ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'];
   const node = spawnTied(executable, [...network, '--tls-self-signed'], env);
   const exited = once(node, 'exit');

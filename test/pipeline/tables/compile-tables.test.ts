@@ -169,3 +169,13 @@ test('warns if each row of a written table gets all rows of a dependency', async
   }
   assert.doesNotMatch(await warningsOf({ run: 'echo ${{ needs.list.result }}' }), /all rows/);
 });
+
+test('an older cluster refuses an output whose settings it would ignore', async () => {
+  const unknownWith = async (settings: object): Promise<string | undefined> => {
+    const outputs = { out: { path: 'out.csv', type: 'table', ...settings } };
+    return unknownAt(6, await compile('id\na', { run: 'x', outputs }));
+  };
+  for (const settings of [{ sheet: 'A' }, { section: 'Data' }, { comments: true }])
+    assert.match((await unknownWith(settings)) ?? '', /`sheet`, `section`, `comments`/);
+  assert.equal(await unknownWith({ columns: { sheet: 'string', comments: 'string' } }), undefined);
+});

@@ -90,7 +90,7 @@ const RUNS = { numRuns: 60, seed: 1 };
 test('refuses joined sheets, whatever their columns, titles and delimiters', () => {
   const sheet = fc.tuple(title, batch).map((parts) => parts.flat());
   const optional = Object.fromEntries(['well', ...OTHER_COLUMNS].map((name) => [name, OPTIONAL]));
-  const request = fc.oneof(anyRequest, fc.constant({ columns: optional }));
+  const request: typeof anyRequest = fc.oneof(anyRequest, fc.constant({ columns: optional }));
   fc.assert(
     fc.property(
       sheet,
@@ -99,6 +99,9 @@ test('refuses joined sheets, whatever their columns, titles and delimiters', () 
       fc.option(style, { freq: 2 }),
       request,
       (first, second, usual, other, wanted) => {
+        // If the pipeline names no column, nothing tells a title of two cells from a header.
+        const isUntitled = [first, second].every(([top]) => top!.includes('sample'));
+        fc.pre(wanted.used?.length !== 0 || isUntitled);
         const text = save(first, usual) + save(second, other ?? usual);
         assert.throws(
           () => read(text, wanted),
@@ -168,6 +171,11 @@ test('finds a second header far down, and warns of one that shares no name', () 
     read(`${FIRST}id,position,run\ns3,A01,2`).warnings.join(),
     /`id, position, run` in row 4/,
   );
+});
+
+test('warns if a title may have been taken for the header', () => {
+  const { warnings } = read('Operator,Ada\nsample,well\ns1,A01\ns2,A02', { used: [] });
+  assert.match(warnings.join(), /row 2 looks like one too/);
 });
 
 test('refuses data above the header, as sorting leaves it', () => {

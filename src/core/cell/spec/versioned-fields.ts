@@ -217,7 +217,7 @@ const features: readonly VersionedFeature[] = [
   { since: 6, name: '`retention`', usage: ({ retention }) => retention },
   {
     since: 7,
-    name: 'a `boolean` column in an output',
+    name: '`sheet`, `section`, `comments` or a `boolean` column in an output',
     usage: ofModules((module) => hasNewerTable(module) || undefined),
   },
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },

@@ -70,7 +70,7 @@ const addBodySchema = z
     }),
     warnings: z.array(z.string()).exactOptional().meta({
       description:
-        'The events under `on` that the trigger will ignore, from `:compile`. Not stored',
+        'Warnings about tables and about events that the trigger will ignore, from `:compile`. Not stored',
     }),
   })
   .refine(({ on }) => on?.repository === undefined, {

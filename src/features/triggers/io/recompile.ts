@@ -15,6 +15,7 @@ import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { textOfRun } from '../../../io/submissions/run-origin.ts';
 import { keptParams, withGiven } from '../../../pipeline/params/given.ts';
 import type { TriggerView } from '../../../runtime/api.ts';
+import { warnProcess } from '../../../terminal/process-warning.ts';
 import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';
 
 /** What an occasion changes in the registered run. */
@@ -51,6 +52,7 @@ export async function recompile(
     directory: null,
     beside,
     trigger: 'deferred',
+    onTableWarning: (warning) => warnProcess(`triggered run of ${pipeline.name}: ${warning}`),
     ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
   return orPlainNumbers({ ...kept, ...params }, plainParams, async (given) => {

@@ -61,10 +61,12 @@ export function titleWarnings(
   request: TableRequest,
 ): string[] {
   if (knownNames(request).size > 0 || first === undefined || rest.length < 2) return [];
-  const namesNumbers =
-    first.cells.every((cell) => !NO_VALUE.test(cell) && !isNumber(cell)) &&
-    first.cells.some((_, at) => rest.every(({ cells }) => isNumber(cells[at]!)));
-  if (!namesNumbers) return [];
+  if (first.cells.some((cell) => NO_VALUE.test(cell) || isNumber(cell))) return [];
+  const namesNumbers = first.cells.some((_, at) => rest.every(({ cells }) => isNumber(cells[at]!)));
+  const aboveDigits = first.cells.filter(
+    (cell, at) => !/\d/.test(cell) && /\d/.test(rest[0]!.cells[at]!),
+  );
+  if (!namesNumbers && aboveDigits.length < 2) return [];
   return [
     `is read with row ${header.number} as its header, but row ${first.number} looks like one too; declare one of the table's columns in \`columns\``,
   ];

@@ -32,6 +32,12 @@ export interface Table {
   readonly warnings: readonly string[];
 }
 
+/** The table of a parameter, for display. */
+export interface TablePreview extends Table {
+  readonly param: string;
+  readonly fileName: string;
+}
+
 /** The text of a sheet, with warnings about how it was obtained. */
 export interface SheetText {
   readonly text: string;

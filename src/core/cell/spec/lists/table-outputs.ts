@@ -1,9 +1,9 @@
 /** Finds the table outputs whose declaration a node of level 6 would misread. */
 import type { ModuleSpec } from '../types.ts';
 
-/** A declaration is stored as compact JSON, in which no name or value can contain this text. */
-const BOOLEAN_COLUMN = '"type":"boolean"';
+/** A declaration is stored as compact JSON, in which no name or value can contain these texts. */
+const NEWER_SETTING = /"type":"boolean"|[{,]"(?:sheet|section)":"|"comments":true/;
 
 export function hasNewerTable({ files }: ModuleSpec): boolean {
-  return files?.outputs.some(({ table }) => table?.includes(BOOLEAN_COLUMN)) === true;
+  return files?.outputs.some(({ table = '' }) => NEWER_SETTING.test(table)) === true;
 }
