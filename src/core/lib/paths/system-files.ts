@@ -24,3 +24,15 @@ const names: ReadonlySet<string> = new Set([
 export function isSystemFile(name: string): boolean {
   return names.has(name.toLowerCase()) || /^\._|^\.Trash-\d+$/.test(name);
 }
+
+/** The hidden directories in which file servers show earlier copies of everything. */
+const SNAPSHOTS = /^\.(?:snapshots?|zfs)$/;
+/** The names that the NFS clients of Linux, Solaris and BSD give to a deleted file that is still open. */
+const DELETED_NFS_FILE = /^\.nfs(?:[\da-f]{4,}|\.[\da-f]{8}\.[\da-f.]+)$/i;
+/** Directories of deleted and earlier files at the top of a disk, or of a Synology or QNAP share. */
+const SERVER_DIRECTORY = /^(?:lost\+found|#recycle|#snapshot|@Recycle|@Recently-Snapshot)$/;
+
+/** Whether a file server keeps deleted or earlier files under this name. */
+export function isServerFile(name: string): boolean {
+  return SNAPSHOTS.test(name) || DELETED_NFS_FILE.test(name) || SERVER_DIRECTORY.test(name);
+}

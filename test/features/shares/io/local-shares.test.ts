@@ -99,6 +99,18 @@ test('names what it leaves out, such as the recycle bin of a NAS [full]', { skip
   await assert.rejects(list('*.ini'), /matches no files; it leaves out system files: `desktop/);
 });
 
+test('lists snapshots and deleted NFS files only by name [full]', { skip }, async (t) => {
+  const deleted = '.nfs000000000002000700000001';
+  const names = ['a', '.nfsrc', deleted, 'd/.nfs.20051025.4c1a', '.snapshot/1/a', 'd/.zfs/1/a'];
+  const { list, paths } = open(t, { lab: directory(t, names) });
+  assert.deepEqual(await paths(''), ['.nfsrc', 'a']);
+  assert.deepEqual(await paths('{**/.*,.*/**}'), ['.nfsrc']);
+  assert.deepEqual(await paths('.snapshot/1'), ['a']);
+  assert.deepEqual(await paths('*/.zfs/*/*'), ['d/.zfs/1/a']);
+  assert.match((await list('')).system!, /\.snapshot/);
+  assert.equal((await list('**/a')).system ?? '', '');
+});
+
 test('names an index beside the selected files [full]', { skip }, async (t) => {
   const { shares } = open(t, { lab: directory(t, ['in/a.bam', 'in/b.bam', 'in/b.bam.bai']) });
   const queries = ['in/*.bam', 'in/a*'].map(

@@ -5,7 +5,7 @@
 import { lstatSync, type Dirent } from 'node:fs';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../../core/cell/spec/limits.ts';
-import { isSystemFile } from '../../../../core/lib/paths/system-files.ts';
+import { isServerFile, isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import { hasPattern } from '../../../../pipeline/files/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../../pipeline/files/glob.ts';
 import type { LeftOut } from '../../../../pipeline/files/param-files.ts';
@@ -88,12 +88,12 @@ export class Selection {
       }
     };
     const children = (full: string, directory: string): Dirent[] => {
-      if (isForHidden && SNAPSHOTS.test(directory)) return [];
+      if (isForHidden && isServerFile(path.posix.basename(directory))) return [];
       return view.children(full).filter((entry) => {
         if (!isSkipped(entry.name, pattern)) return true;
         const where = below(directory, entry.name);
-        if (entry.isDirectory() ? /\/|\*\*/.test(glob) : matches(where))
-          this.#systemFiles.push(where);
+        const mayEnter = /\/|\*\*/.test(glob) && !entry.name.startsWith('.');
+        if (entry.isDirectory() ? mayEnter : matches(where)) this.#systemFiles.push(where);
         return false;
       });
     };
@@ -138,17 +138,17 @@ export class Selection {
 
 /** Matches the temporary files of `publish`, and the marker of a new share. */
 const OWN_FILE = /(?:^|\/)\.skein-/;
-/** The hidden directories in which file servers show earlier copies of everything. */
-const SNAPSHOTS = /(?:^|\/)\.(?:snapshots?|zfs)$/;
-/** Directories of deleted and earlier files at the top of a disk, or of a Synology or QNAP share. */
-const SERVER_DIRECTORY = /^(?:lost\+found|#recycle|#snapshot|@Recycle|@Recently-Snapshot)$/;
 
-/** A pattern selects a system file only by its name or, as with `._*`, by its leading dot. */
+/**
+ * A pattern selects a system file only by its name or, as with `._*`, by its leading dot. A file
+ * server's own files must be named.
+ */
 function isSkipped(name: string, pattern: string): boolean {
   if (OWN_FILE.test(name)) return true;
-  if (!isSystemFile(name) && !SERVER_DIRECTORY.test(name)) return false;
+  if (!isSystemFile(name) && !isServerFile(name)) return false;
   if (pattern === '') return true;
-  return !name.startsWith('.') && !pattern.toLowerCase().includes(name.toLowerCase());
+  const isNamed = pattern.toLowerCase().includes(name.toLowerCase());
+  return !isNamed && (isServerFile(name) || !name.startsWith('.'));
 }
 
 /** Returns undefined if nothing is there. */

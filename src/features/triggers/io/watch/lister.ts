@@ -6,7 +6,7 @@ import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, stat, statfs } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { Hasher } from '../../../../core/lib/hash.ts';
-import { isSystemFile } from '../../../../core/lib/paths/system-files.ts';
+import { isServerFile, isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import type { PathMatcher } from '../../../../core/patterns/pattern.ts';
 import type { FilesTrigger } from '../../../../records/automation/files.ts';
 import { READ_BYTES, WATCHED_ENTRIES_MAX } from './limits.ts';
@@ -91,6 +91,7 @@ export class DirectoryLister {
       for (const entry of opened.entries) {
         if (TEMPORARY.test(entry.name) || isSystemFile(entry.name) || entry.name === '.git')
           continue;
+        if (isServerFile(entry.name) && !this.#isNamed(entry.name)) continue;
         const path = directory.path === '' ? entry.name : `${directory.path}/${entry.name}`;
         if (
           entry.isDirectory() &&
@@ -125,6 +126,10 @@ export class DirectoryLister {
     if ((await stat(where, { bigint: true })).dev !== before.dev)
       throw new Error('it was mounted or unmounted during the scan');
     return { entries, mount };
+  }
+
+  #isNamed(name: string): boolean {
+    return this.#patterns.some((pattern) => pattern.includes(name));
   }
 
   #isMatch(path: string, isDirectory = false): boolean {

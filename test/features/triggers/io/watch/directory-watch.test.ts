@@ -62,6 +62,7 @@ test("the directory watcher waits for a preallocated file's ctime to stop changi
 test('the directory watcher ignores empty, hidden and temporary files until they are written to or renamed', async (t) => {
   const bench = new WatchBench(t, { glob: ['**'] });
   bench.write('empty', '');
+  for (const name of ['.snapshot/1/f', '#snapshot/1/f', '.nfs0000000000020007']) bench.write(name);
   for (const name of ['.a.Xy12', 'b.part', 'c.CRDOWNLOAD', '~$d.docx', 'Thumbs.db', '.git/e'])
     bench.write(name);
   await bench.settle();
