@@ -1,4 +1,5 @@
 /** The options that several commands share, and the parsers of option values. */
+import { leftoverActions } from '../core/cell/spec/result-identity.ts';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';
@@ -72,7 +73,17 @@ export const followOptions = {
   ...logsOption,
 };
 
-export const outOption = { '--out <dir>': 'Download the final artifacts to this directory' };
+export const leftoversOption = {
+  '--leftovers <action>': {
+    help: 'Choose what happens to downloaded files of an earlier result that the new one lacks (default: warn)',
+    choices: leftoverActions,
+  },
+} as const;
+
+export const outOption = {
+  '--out <dir>': 'Download the final artifacts to this directory',
+  ...leftoversOption,
+};
 
 export const timeoutOption = {
   '--timeout <duration>': {

@@ -584,6 +584,11 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly publish?: string | Readonly<Record<string, string>>;
   /**
+   * What `publish` does with the files of an earlier result that the new one lacks.
+   * @default 'warn'
+   */
+  readonly leftovers?: 'warn' | 'remove' | 'keep';
+  /**
    * A condition. The module is skipped if it is false. `success()` is implied unless the condition
    * calls `success()`, `failure()`, `always()` or `cancelled()`.
    */

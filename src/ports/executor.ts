@@ -2,6 +2,7 @@
  * The port that runs modules. The real executor starts processes through a supervisor, and the
  * simulated one derives outcomes from the seed.
  */
+import type { LeftoverAction, SavedResult } from '../core/cell/spec/result-identity.ts';
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Cid, Fence, RunId, RunNumber } from '../core/lib/ids.ts';
 import type {
@@ -163,6 +164,23 @@ export interface Publication {
   readonly intactFiles?: readonly string[];
   /** Without it, files are replaced whichever run has published them. */
   readonly run?: PublishingRun;
+  /** All files, by output and item. */
+  readonly results?: readonly SavedResult[];
+  /** @default 'warn' */
+  readonly leftovers?: LeftoverAction;
+}
+
+/** The output value in which a publisher gives its `LeftoverReport` to the worker, as JSON. */
+export const LEFTOVERS_OUTPUT = 'leftovers';
+
+/** Counts the files of earlier results in a destination. */
+export interface LeftoverReport {
+  readonly removed: number;
+  readonly remaining: number;
+  /** The first of the remaining files, below the destination. */
+  readonly paths: readonly string[];
+  /** Whether `leftovers: remove` would apply to any remaining file. */
+  readonly canRemove: boolean;
 }
 
 /** What orders the runs that publish the same file. */

@@ -83,6 +83,8 @@ export interface AssignItem {
   readonly needsKey?: string;
   /** When the run was accepted, in the log's time, for a publisher, from level 6 on. */
   readonly submittedAt?: number;
+  /** For a publisher, the name of the item that made each of its own `inputs`, from level 7 on. */
+  readonly inputItems?: ReadonlyArray<readonly string[]>;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -120,6 +122,7 @@ function lastFields(
     submitter,
     needsKey,
     submittedAt,
+    inputItems,
     item,
   }: AssignItem,
 ): unknown[] {
@@ -144,7 +147,8 @@ function lastFields(
         types ?? null,
         needsKey ?? '',
       ];
-      return submittedAt === undefined ? all : [...all, submittedAt];
+      if (submittedAt === undefined) return all;
+      return inputItems === undefined ? [...all, submittedAt] : [...all, submittedAt, inputItems];
     }
     if (types !== undefined) return [...fields, reusablePackages ?? [], submitter ?? '', types];
     if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
@@ -163,6 +167,10 @@ function endFields({ result, outcome, failures }: NeedEnd): unknown {
 function readEnd(r: Reader): NeedEnd {
   const [result, outcome] = [r.oneOf(results), r.oneOf(results)];
   return { result, outcome, failures: r.strings(NEED_FAILURES_MAX) };
+}
+
+function readItemNames(r: Reader): string[] {
+  return Array.from({ length: r.remaining }, () => r.text());
 }
 
 export function readAssign(r: Reader): AssignItem {
@@ -194,6 +202,7 @@ export function readAssign(r: Reader): AssignItem {
   const types = r.remaining === 0 ? null : r.json();
   const needsKey = r.remaining === 0 ? '' : r.string();
   const submittedAt = r.remaining === 0 ? undefined : r.int();
+  const inputItems = r.remaining === 0 ? undefined : r.list(readItemNames);
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -204,6 +213,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(submitter !== '' && { submitter }),
     ...(needsKey !== '' && { needsKey }),
     ...(submittedAt !== undefined && { submittedAt }),
+    ...(inputItems !== undefined && { inputItems }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -402,6 +402,11 @@ const publishes = struct({
    * checks that their paths do not collide with its own.
    */
   others: values(text(limits.PATTERN_LENGTH_MAX), limits.FILES_PER_MODULE_MAX),
+  /**
+   * What happens to the files of an earlier result that the new one lacks.
+   * @default they stay, with a warning
+   */
+  leftovers: added(7, choice('remove', 'keep')),
 });
 
 /**

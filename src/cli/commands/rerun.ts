@@ -81,7 +81,11 @@ export const rerun = defineCommand({
       ).warnOfStaleResults(io, client, accepted.runId, flags.module);
     if (flags.detach === true) return printDetached(io, accepted, flags.output);
     const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
-    return downloadAfter(io, client, ending, { run: accepted.runId, folder });
+    return downloadAfter(io, client, ending, {
+      run: accepted.runId,
+      folder,
+      leftovers: flags.leftovers,
+    });
   },
 });
 

@@ -166,7 +166,13 @@ async function submitAndFollow(
       onArtifacts: prefetch?.listener(spec),
     }).finally(() => upload.finish(accepted.runId));
     const download = isLocal ? downloadBeforeExit : downloadAfter;
-    return download(io, client, ending, { run: accepted.runId, spec, folder, prefetch });
+    return download(io, client, ending, {
+      run: accepted.runId,
+      spec,
+      folder,
+      prefetch,
+      leftovers: flags.leftovers,
+    });
   });
 }
 

@@ -155,7 +155,7 @@ const watch = defineCommand({
     // `latest` may be another run by the time of the download.
     const run = folder === undefined ? name : (await availableRun(client, name)).runId;
     const ending = await followRun(client, io, run, followOptionsOf(flags));
-    return downloadAfter(io, client, ending, { run, folder });
+    return downloadAfter(io, client, ending, { run, folder, leftovers: flags.leftovers });
   },
 });
 

@@ -5,6 +5,9 @@ import path from 'node:path';
 import { tryOr } from '../../errors.ts';
 import { line, type CliIo } from '../io.ts';
 
+/** What was at the path of a downloaded file: an identical file, another one, or nothing. */
+export type Replaced = 'same' | { readonly backup: string } | undefined;
+
 /**
  * Renames an existing `to` to a numbered backup, so that `from` can take its name.
  * @returns 'same' if `to` is identical to `from` and was left in place, or the backup if one was made.
@@ -13,7 +16,7 @@ export async function backUpExisting(
   io: Pick<CliIo, 'stderr'>,
   from: string,
   to: string,
-): Promise<'same' | { readonly backup: string } | undefined> {
+): Promise<Replaced> {
   if (!pathExists(to)) return undefined;
   if (await isSame(from, to)) return 'same';
   let number = 1;
@@ -22,6 +25,10 @@ export async function backUpExisting(
   await rename(to, kept);
   line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
   return { backup: kept };
+}
+
+export function isBackupName(file: string): boolean {
+  return /\.~\d+~$/.test(file);
 }
 
 /** Whether the path exists. A dangling symlink counts as existing. */

@@ -18,19 +18,22 @@ import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
-import { backUpExisting } from './backup-file.ts';
+import { backUpExisting, type Replaced } from './backup-file.ts';
 import { distinctNames } from './distinct-names.ts';
 import { saveAll } from './download.ts';
+import { directoryIdentity, DownloadLeftovers } from './leftovers.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
 import { Trees } from './trees.ts';
 import { availableRun, getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { connectionOptions } from '../options.ts';
+import { connectionOptions, leftoversOption } from '../options.ts';
 
-/** The files and directories to create in the download directory. */
+/** The files and directories of one artifact, with paths below the download directory. */
 interface DownloadTree {
+  readonly module: ModuleJson;
+  readonly root: string;
   readonly files: DownloadFile[];
   readonly folders: BlobFolder[];
 }
@@ -40,6 +43,7 @@ const options = {
   '--out <dir>': 'Download to this directory (default: the short ID of the run)',
   '--module <name>': 'Download only the artifacts of this module',
   '--final': 'Download only the final artifacts, in the layout of `skein run --out`',
+  ...leftoversOption,
 } as const;
 
 export const download = defineCommand({
@@ -58,10 +62,14 @@ export const download = defineCommand({
   options,
   run(session, run) {
     if (session.flags.final === true) return downloadFinal(session, run);
+    const replaced = new Map<string, Replaced>();
     return savingFiles(
       session.io,
-      (saver) => downloadAll(session, saver, run),
-      async (from, to) => (await isOlderView(from, to)) || backUpExisting(session.io, from, to),
+      (saver) => downloadAll(session, saver, run, replaced),
+      async (from, to) => {
+        if (!(await isOlderView(from, to)))
+          replaced.set(to, await backUpExisting(session.io, from, to));
+      },
     );
   },
 });
@@ -79,6 +87,7 @@ async function downloadFinal(
   return downloadResults(io, client, {
     run: found.runId,
     folder,
+    leftovers: flags.leftovers,
     ...(flags.module === undefined ? {} : { only }),
   });
 }
@@ -99,10 +108,12 @@ async function findModules(
   return { found, modules };
 }
 
+/** @param replaced What `saver` has found at each path so far. */
 async function downloadAll(
   { io, client, flags }: Session<typeof options>,
   saver: FileSaver,
   run: string,
+  replaced: ReadonlyMap<string, Replaced>,
 ): Promise<ExitCode> {
   const { found, modules } = await findModules(client, run, flags);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
@@ -117,23 +128,35 @@ async function downloadAll(
       await ensureDirectory(folder);
       await saveView(saver, found, path.join(folder, RUN_FILE));
       const only = new Set(modules.map(({ name }) => name));
-      return downloadExecRun(io, client, { view: found, spec, folder, only });
+      return downloadExecRun(io, client, {
+        view: found,
+        spec,
+        folder,
+        only,
+        leftovers: flags.leftovers,
+      });
     }
   }
-  const wanted: DownloadFile[] = [];
-  const inner: BlobFolder[] = [];
   const folders = moduleDirectories(found.moduleList);
   const trees = new Trees(client, saver.signal);
   await trees.load(modules.flatMap(({ files }) => Object.values(files)));
-  for (const module of modules) {
-    const tree = await filesOf(trees, module, folders.get(module.name)!);
-    for (const file of tree.files) wanted.push(file);
-    for (const below of tree.folders) inner.push(below);
-  }
+  const artifacts: DownloadTree[] = [];
+  for (const module of modules)
+    artifacts.push(...(await artifactsOf(trees, module, folders.get(module.name)!)));
+  const wanted = artifacts.flatMap((tree) => tree.files);
+  const inner = artifacts.flatMap((tree) => tree.folders);
   await ensureDirectory(folder);
   const distinct = await distinctNames(io, folder, [{ path: RUN_FILE }, ...wanted], inner);
   await saveView(saver, found, path.join(folder, distinct({ path: RUN_FILE }).path));
   await saveAll({ io, client, saver, folder }, wanted.map(distinct), inner.map(distinct));
+  const leftovers = new DownloadLeftovers(io, folder);
+  for (const [file, what] of replaced) leftovers.noteReplaced(file, what);
+  for (const tree of artifacts) {
+    const links = tree.folders.filter(({ link }) => link !== undefined);
+    const entries = [...tree.files, ...links].map(distinct);
+    leftovers.add(directoryIdentity(found.name, tree.module, tree.root), entries, tree.folders);
+  }
+  await leftovers.finish(flags.leftovers, saver.signal);
   if (wanted.length === 0)
     line(
       io.stdout,
@@ -168,18 +191,17 @@ async function runIdIn(file: string): Promise<unknown> {
   }
 }
 
-async function filesOf(trees: Trees, { files }: ModuleJson, own: string): Promise<DownloadTree> {
-  const wanted: DownloadTree = { files: [], folders: [] };
-  for (const [output, ref] of Object.entries(files)) {
+async function artifactsOf(trees: Trees, module: ModuleJson, own: string): Promise<DownloadTree[]> {
+  const wanted: DownloadTree[] = [];
+  for (const [output, ref] of Object.entries(module.files)) {
     const root = `${own}/${safeDirectoryName(output)}`;
     const below = <T extends { readonly path: string; readonly link?: string }>(entry: T): T => ({
       ...entry,
       path: `${root}/${safePath(entry.path)}`,
       ...(entry.link === undefined ? {} : { link: `${root}/${safePath(entry.link)}` }),
     });
-    const tree = await trees.of(ref);
-    for (const file of tree.files) wanted.files.push(below(file));
-    for (const folder of tree.folders ?? []) wanted.folders.push(below(folder));
+    const { files, folders = [] } = await trees.of(ref);
+    wanted.push({ module, root, files: files.map(below), folders: folders.map(below) });
   }
   return wanted;
 }

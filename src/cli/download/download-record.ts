@@ -1,31 +1,29 @@
 /**
- * Remembers which files `--out` downloaded into a directory, so that a later run can tell them from
- * the user's own files there. The record decides only about a warning, never about what is sent, so
- * it is kept in the cache directory and errors are ignored.
+ * Remembers which files were downloaded into a directory, so that a later run can tell them from the
+ * user's own files there. Without a record nothing is removed, and the same files are sent, so it is
+ * kept in the cache directory.
  */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import type { SavedResult } from '../../core/cell/spec/result-identity.ts';
 import { tryOr } from '../../errors.ts';
 import { cacheRoot } from '../../io/paths.ts';
+import { isResultRecord } from '../../io/results/leftovers/result-record.ts';
 import type { CliIo } from '../io.ts';
 
 /** Beyond these limits, the oldest entries are forgotten. */
 const DIRECTORIES_MAX = 256;
 const FILES_MAX = 200_000;
 
+/** The directories for the two kinds of record. */
+const STAMPS = 'downloads';
+const RESULTS = 'downloaded-results';
+
 export function recordDownloads(env: CliIo['env'], folder: string, files: readonly string[]): void {
   try {
-    const record = recordOf(env, folder);
-    const records = path.dirname(record);
     const stamps = new Set([...files.map(stampOf), ...readStamps(env, folder)]);
-    fs.mkdirSync(records, { recursive: true, mode: 0o700 });
-    fs.writeFileSync(record, [...stamps].slice(0, FILES_MAX).join('\n'));
-    const newestFirst = fs
-      .readdirSync(records)
-      .map((name) => ({ name, writtenMs: fs.statSync(path.join(records, name)).mtimeMs }))
-      .toSorted((a, b) => b.writtenMs - a.writtenMs);
-    for (const { name } of newestFirst.slice(DIRECTORIES_MAX)) fs.rmSync(path.join(records, name));
+    writeRecord(recordOf(env, folder), [...stamps].slice(0, FILES_MAX).join('\n'));
   } catch {
     // The cache directory is read-only, or another command is changing it.
   }
@@ -37,13 +35,42 @@ export function downloadedInto(env: CliIo['env'], folder: string): (file: string
   return (file) => (stamps ??= new Set(readStamps(env, folder))).has(stampOf(file));
 }
 
+/** Returns which module and item each downloaded file came from. */
+export function readResults(env: CliIo['env'], folder: string): SavedResult[] {
+  const read = (): unknown => JSON.parse(fs.readFileSync(recordOf(env, folder, RESULTS), 'utf8'));
+  const results = tryOr(read, undefined);
+  return isResultRecord(results) ? results : [];
+}
+
+export function writeResults(
+  env: CliIo['env'],
+  folder: string,
+  results: readonly SavedResult[],
+): void {
+  writeRecord(recordOf(env, folder, RESULTS), JSON.stringify(results));
+}
+
+function writeRecord(record: string, text: string): void {
+  const records = path.dirname(record);
+  const temporary = `${record}.${process.pid}`;
+  fs.mkdirSync(records, { recursive: true, mode: 0o700 });
+  fs.writeFileSync(temporary, text);
+  fs.renameSync(temporary, record);
+  const newestFirst = fs
+    .readdirSync(records)
+    .map((name) => path.join(records, name))
+    .map((file) => ({ file, writtenMs: tryOr(() => fs.statSync(file).mtimeMs, 0) }))
+    .toSorted((a, b) => b.writtenMs - a.writtenMs);
+  for (const { file } of newestFirst.slice(DIRECTORIES_MAX)) fs.rmSync(file, { force: true });
+}
+
 function readStamps(env: CliIo['env'], folder: string): string[] {
   return tryOr(() => fs.readFileSync(recordOf(env, folder), 'utf8').split('\n'), []);
 }
 
-function recordOf(env: CliIo['env'], folder: string): string {
+function recordOf(env: CliIo['env'], folder: string, kind = STAMPS): string {
   const name = createHash('sha256').update(fs.realpathSync(folder)).digest('hex').slice(0, 24);
-  return path.join(cacheRoot(env), 'downloads', name);
+  return path.join(cacheRoot(env), kind, name);
 }
 
 /** A file keeps its stamp when it is renamed to a numbered backup. */

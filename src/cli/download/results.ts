@@ -2,6 +2,7 @@
 import { renameSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
+import type { LeftoverAction } from '../../core/cell/spec/result-identity.ts';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
@@ -14,10 +15,11 @@ import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
-import { pathExists, backUpExisting } from './backup-file.ts';
+import { pathExists, backUpExisting, type Replaced } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
 import { distinctNames } from './distinct-names.ts';
 import { recordDownloads } from './download-record.ts';
+import { DownloadLeftovers, finalIdentities } from './leftovers.ts';
 import { Prefetch } from './prefetch.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
 import { availableRun } from '../client/available.ts';
@@ -29,8 +31,17 @@ import { availableRun } from '../client/available.ts';
  */
 export async function outputDirectory(
   io: CliIo,
-  { out, detach }: { readonly out?: string; readonly detach?: boolean },
+  {
+    out,
+    detach,
+    leftovers,
+  }: { readonly out?: string; readonly detach?: boolean; readonly leftovers?: LeftoverAction },
 ): Promise<string | undefined> {
+  if (out === undefined && leftovers !== undefined)
+    throw usageError(
+      '--leftovers can only be used with --out',
+      'For published files, set `leftovers` in the module.',
+    );
   if (out === undefined) return undefined;
   if (detach === true)
     throw usageError(
@@ -55,6 +66,7 @@ interface WantedResults {
   readonly only?: ReadonlySet<string>;
   /** What was downloaded while the run was in progress. */
   readonly prefetch?: Prefetch | undefined;
+  readonly leftovers?: LeftoverAction | undefined;
 }
 
 /** Calls `work` with a `Prefetch` for the directory of `--out`, if that was given. */
@@ -108,13 +120,14 @@ export async function downloadAfter(
 export async function downloadResults(
   io: CliIo,
   client: Client,
-  { run, folder, only, ...known }: WantedResults,
+  { run, folder, only, leftovers: action, ...known }: WantedResults,
 ): Promise<ExitCode> {
   const view = await availableRun(client, run, { query: { consistency: 'strong' } });
   const spec = known.spec ?? (await specOf(client, view));
   if (view.name === 'exec') {
     const { downloadExecRun, isExecSpec } = await import('../commands/exec/download-run.ts');
-    if (isExecSpec(spec)) return downloadExecRun(io, client, { view, spec, folder, only });
+    if (isExecSpec(spec))
+      return downloadExecRun(io, client, { view, spec, folder, only, leftovers: action });
   }
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
@@ -153,6 +166,8 @@ export async function downloadResults(
     const made: BlobFolder[] = [];
     const saved: ModuleJson[] = [];
     const placed: string[] = [];
+    const leftovers = new DownloadLeftovers(io, folder);
+    const identityOf = finalIdentities(spec);
     let files = 0;
     let bytes = 0;
     try {
@@ -161,7 +176,6 @@ export async function downloadResults(
         const wanted = own.flatMap((tree) => tree.files).map(distinct);
         const links = own.flatMap((tree) => tree.links).map(distinct);
         const folders = own.flatMap((tree) => tree.folders);
-        if (wanted.length + links.length + folders.length === 0) continue;
         try {
           const staged = wanted.map((file) =>
             file.link === undefined ? staging.take(file) : undefined,
@@ -174,8 +188,14 @@ export async function downloadResults(
           made.push(...(await makeFolders(folder, folders)));
           for (const [at, entry] of [...wanted, ...links].entries()) {
             saver.signal.throwIfAborted();
-            await putInPlace(io, staged[at] ?? targetOf(temporary, entry), targetOf(folder, entry));
-            placed.push(targetOf(folder, entry));
+            const target = targetOf(folder, entry);
+            const replaced = await putInPlace(io, staged[at] ?? targetOf(temporary, entry), target);
+            leftovers.noteReplaced(target, replaced);
+            placed.push(target);
+          }
+          for (const tree of own) {
+            const entries = [...tree.files, ...tree.links].map(distinct);
+            leftovers.add(identityOf(module, tree.output), entries, tree.folders);
           }
           saved.push(module);
           files += wanted.length;
@@ -185,6 +205,7 @@ export async function downloadResults(
           lacking(module, error);
         }
       }
+      await leftovers.finish(action, saver.signal);
       // Set the timestamps last, because adding files has changed them.
       await setDirectoryAttributes(folder, made);
     } finally {
@@ -234,9 +255,11 @@ async function specOf(client: Client, { runId, shortId }: RunJson): Promise<RunS
  * Moves a downloaded file into place. An existing file with different content is first renamed to a
  * backup.
  */
-async function putInPlace(io: CliIo, from: string, to: string): Promise<void> {
+async function putInPlace(io: CliIo, from: string, to: string): Promise<Replaced> {
   // The entry is missing if it is a directory symlink and the system cannot create those.
-  if (!pathExists(from)) return;
+  if (!pathExists(from)) return undefined;
   if (!pathExists(to)) await ensureDirectory(path.dirname(to));
-  if ((await backUpExisting(io, from, to)) !== 'same') renameSync(from, to);
+  const replaced = await backUpExisting(io, from, to);
+  if (replaced !== 'same') renameSync(from, to);
+  return replaced;
 }

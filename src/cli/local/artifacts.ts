@@ -1,4 +1,5 @@
 /** Saves the final artifacts of `skein run --local`, which would be deleted with the private node. */
+import type { LeftoverAction } from '../../core/cell/spec/result-identity.ts';
 import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';
@@ -14,6 +15,7 @@ interface LocalRun {
   /** The absolute path of `--out`. */
   readonly folder: string | undefined;
   readonly prefetch?: Prefetch | undefined;
+  readonly leftovers?: LeftoverAction | undefined;
 }
 
 /**
@@ -24,12 +26,12 @@ export async function downloadBeforeExit(
   io: CliIo,
   client: Client,
   ending: ExitCode,
-  { run, spec, folder, prefetch }: LocalRun,
+  { run, spec, folder, ...options }: LocalRun,
 ): Promise<ExitCode> {
   const { shortId, moduleList } = await client.call('GET /api/v1/runs/{run}', { run });
   if (folder === undefined && finalArtifacts(spec, moduleList).every(({ ref }) => ref.count === 0))
     return ending;
   const target = folder ?? path.join(io.cwd, `skein-${shortId}`);
-  const downloaded = await downloadResults(io, client, { run, spec, folder: target, prefetch });
+  const downloaded = await downloadResults(io, client, { run, spec, folder: target, ...options });
   return ending === exitCodes.ok ? downloaded : ending;
 }

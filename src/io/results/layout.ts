@@ -45,9 +45,16 @@ export function layOutResults<Maker extends ResultMaker>(
   spec: RunSpec,
   modules: readonly Maker[],
   artifacts: readonly (FinalArtifact<Maker> & OutputTree)[],
-): (NamedTree & { readonly maker: Maker; readonly renamed: readonly Renamed[] })[] {
+): (NamedTree & {
+  readonly maker: Maker;
+  readonly output: string;
+  readonly renamed: readonly Renamed[];
+})[] {
   const trees = artifacts.map((each) => new ResultTree(each.maker, each.output, each));
   const results = trees.flatMap((tree) => tree.results);
   const names = new ResultNames(spec, modules, resultOutputs(spec), results);
-  return trees.map((tree, at) => ({ maker: artifacts[at]!.maker, ...tree.named(names) }));
+  return trees.map((tree, at) => {
+    const { maker, output } = artifacts[at]!;
+    return { maker, output, ...tree.named(names) };
+  });
 }

@@ -2,6 +2,7 @@
  * Adds a publisher for each destination of `publish`: a module that takes the recorded artifacts as
  * its inputs. The user's module stays as it is, and so does its cache key.
  */
+import { LEFTOVERS_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { FILES_PER_MODULE_MAX, NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { anyRequires } from '../../core/cell/spec/matching.ts';
@@ -27,6 +28,7 @@ import { errorMessage, SkeinError } from '../../errors.ts';
 import { FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { literal } from '../expressions/renaming.ts';
 import type { CompileContext } from '../fields/module/field.ts';
+import { localDestinationHint } from '../fields/module/publish.ts';
 import type { PipelineModule } from '../model.ts';
 import type { ShareAccess } from '../files/param-files.ts';
 import { quote } from '../text/problems.ts';
@@ -49,7 +51,7 @@ export function withPublishers(
   const overlapping = overlapFinder();
   const modules = [...spec.modules];
   for (const module of topologicalOrder(spec.modules)) {
-    const { name, publish = {} } = written[module]!;
+    const { name, publish = {}, leftovers } = written[module]!;
     const all = filesOf(modules[module]!).outputs.flatMap(({ name: output, pattern }) => {
       if (!Object.hasOwn(publish, output) || modules[module]!.condition?.under === 0) return [];
       const to = destinationOf(name, publish[output]!, context);
@@ -68,7 +70,7 @@ export function withPublishers(
           `more than ${FILES_PER_MODULE_MAX} outputs go to ${destination} or to directories above or below it; give the modules separate directories`,
         );
       const title = groups.size === 1 ? name : `${own[0]!.output} of ${name}`;
-      modules.push(publisherOf(`publish ${title}`, modules[module]!, own, others));
+      modules.push(publisherOf(`publish ${title}`, modules[module]!, own, others, leftovers));
     }
   }
   return { ...spec, modules };
@@ -101,6 +103,7 @@ function publisherOf(
   producer: ModuleSpec,
   own: readonly Published[],
   others: readonly Published[],
+  leftovers: PipelineModule['leftovers'],
 ): ModuleSpec {
   const { to } = own[0]!;
   const all = [...own, ...others];
@@ -108,12 +111,16 @@ function publisherOf(
   const outcome = `needs[${literal(producer.name)}].outcome`;
   const hasFiles = producer.foreach ? `${outcome} != 'skipped'` : `${outcome} == 'success'`;
   const key = destination.length > NAME_LENGTH_MAX ? destinationId(to) : destination;
+  const tools = {
+    [shareTool(to.name)]: '*',
+    ...(leftovers === 'remove' && { [LEFTOVERS_TOOL]: '*' }),
+  };
   return {
     name,
     needs: [...new Set(all.map(({ module }) => module))],
     action: { type: 'run', command: 'false # Skein publishes the files instead of running this.' },
     env: {},
-    requires: { ...anyRequires, cpu: 1, tools: { [shareTool(to.name)]: '*' } },
+    requires: { ...anyRequires, cpu: 1, tools },
     timeoutMs: 0,
     retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
     effectful: false,
@@ -131,7 +138,11 @@ function publisherOf(
       written: '',
     },
     failedValues: 'omit',
-    publishes: { ...to, others: others.map((other) => other.to.path) },
+    publishes: {
+      ...to,
+      others: others.map((other) => other.to.path),
+      ...(leftovers && { leftovers }),
+    },
   };
 }
 
@@ -149,7 +160,9 @@ function destinationOf(
   }
   if (text === undefined) return undefined;
   const read = readSharePath(text);
-  return 'problem' in read ? refuse(module, `${quote(text)} ${read.problem}`) : read;
+  if (!('problem' in read)) return read;
+  const hint = localDestinationHint(text);
+  return refuse(module, `${quote(text)} ${read.problem}${hint === undefined ? '' : `; ${hint}`}`);
 }
 
 function refuse(module: string, why: string): never {

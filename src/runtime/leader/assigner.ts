@@ -8,7 +8,7 @@ import { isNeverRebuilt, presentHolders } from '../../core/cell/state/copies.ts'
 import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { filesOfNeed, itemSource, listedFile, valuesFor } from '../../core/cell/state/foreach.ts';
-import { moduleTitle } from '../../core/cell/state/item-names.ts';
+import { itemName, moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
 import {
   LOST_FILES_TEXT,
@@ -291,6 +291,8 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
     ...(spec.publishes && { submittedAt: Math.floor(run.submittedAt) }),
+    ...(spec.publishes &&
+      supports(state.level, 'leftovers') && { inputItems: inputItemsOf(module, lost) }),
     ...(packages.length > 0 && { reusablePackages: packages }),
     ...((spec.action.type === 'bundle' || spec.action.type === 'python') && {
       submitter: submitterOf(state, run),
@@ -311,6 +313,19 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
     return producersFor(module, input.module)
       .filter((source) => source.phase === 'succeeded' && !lost.has(source))
       .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
+  });
+}
+
+/** Names the item that has made each of a publisher's own inputs, in the order of `inputsOf`. */
+function inputItemsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): string[][] {
+  const spec = specOf(module);
+  const { inputs } = filesOf(spec);
+  return inputs.slice(0, inputs.length - spec.publishes!.others.length).map((input) => {
+    if ('param' in input) return [];
+    return producersFor(module, input.module)
+      .filter((source) => source.phase === 'succeeded' && !lost.has(source))
+      .filter(({ outcome }) => own(outcome?.files, input.output) !== undefined)
+      .map(itemName);
   });
 }
 

@@ -45,7 +45,7 @@ export function claimBytes(item: AssignItem, level: number): number | string {
     inputBytes + (item.item === null ? 0 : utf8Length(item.item.text ?? JSON.stringify(item.item)));
   const encodedMax = (isLegacy ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX) - HEADER_BYTES;
   // Encoding a large claim is slow, so an upper bound is tried first.
-  const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(inputs) > encodedMax;
+  const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(item) > encodedMax;
   const sent = mayExceed && !supports(level, 'opaqueValues') ? withPlainInputs(item) : item;
   const encoded = mayExceed ? encodeWire(assignFields(sent)).length : 0;
   return encoded > encodedMax
@@ -53,10 +53,11 @@ export function claimBytes(item: AssignItem, level: number): number | string {
     : bytes;
 }
 
-/** A UTF-16 unit of a file name takes at most three bytes. */
-function refsBytesMax(inputs: AssignItem['inputs']): number {
+/** A UTF-16 unit of a name takes at most three bytes. */
+function refsBytesMax({ inputs, inputItems = [] }: AssignItem): number {
   let bytes = 0;
   for (const refs of inputs) for (const { name } of refs) bytes += REF_BYTES + 3 * name.length;
+  for (const names of inputItems) for (const name of names) bytes += 3 * name.length;
   return bytes;
 }
 

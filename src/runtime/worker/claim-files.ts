@@ -40,6 +40,7 @@ export interface ClaimFiles {
   readonly run?: RunSpec;
   /** When a publisher's run was accepted. An older leader does not send it. */
   readonly submittedAt?: number | undefined;
+  readonly inputItems?: AssignItem['inputItems'];
 }
 
 /**

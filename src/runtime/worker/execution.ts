@@ -191,7 +191,11 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
     checkpoint,
     gathered: new Set(gathered),
     listed: listedOutputs(modules, template),
-    ...(modules[template]!.publishes && { run, submittedAt: claim.submittedAt }),
+    ...(modules[template]!.publishes && {
+      run,
+      submittedAt: claim.submittedAt,
+      inputItems: claim.inputItems,
+    }),
   };
 }
 

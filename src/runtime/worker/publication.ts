@@ -17,8 +17,7 @@ import type {
   ModuleSpec,
 } from '../../core/cell/spec/types.ts';
 import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
-import { sentence } from '../../core/cell/spec/sentences.ts';
-import { grouped, groupedCount } from '../../core/text/count.ts';
+import { resultIdentities, type SavedResult } from '../../core/cell/spec/result-identity.ts';
 import { PUBLISHED_VARIABLE, type Execution } from '../../ports/executor.ts';
 import type { Stamps } from '../../ports/shares.ts';
 import type { NodeContext } from '../context.ts';
@@ -28,10 +27,11 @@ import { filesOrError, shareLost } from './share-guard.ts';
 
 const FILES_PER_TURN = 2000;
 
-/** All paths are below the share's root. */
+/** The paths of `files` and `directories` are below the share's root. */
 interface Layout {
   readonly files: ReadonlyMap<string, BlobFile>;
   readonly directories: ReadonlySet<string>;
+  readonly results: readonly SavedResult[];
 }
 
 /** The first output that has a path. */
@@ -55,7 +55,7 @@ export function* withPublication(
   lists: readonly FileTree[],
   begun: (abandon: () => void) => void,
 ): Flow<Execution | ModuleError> {
-  const { name, path } = execution.spec.publishes!;
+  const { name, path, leftovers } = execution.spec.publishes!;
   const layout = yield* layOut(context, execution, given, lists);
   if (typeof layout === 'string') return { code: 'MODULE_OUTPUT', message: layout };
   const { shares } = context.ports;
@@ -81,6 +81,8 @@ export function* withPublication(
       files: missing.map((file) => file.path),
       intact: intact.size,
       intactFiles: [...intact],
+      results: layout.results,
+      ...(leftovers !== undefined && { leftovers }),
       ...(given.submittedAt !== undefined && {
         run: { id: execution.runId, number: execution.run, submittedAt: given.submittedAt },
       }),
@@ -88,29 +90,16 @@ export function* withPublication(
   };
 }
 
-/** Returns the note of a publisher that succeeds, and nothing for any other module. */
-export function publicationRemarks(
-  { publication, spec, needEnds }: Execution,
-  { run }: ClaimFiles,
-): string[] {
-  if (publication === undefined) return [];
-  const { destination, files, intact } = publication;
-  const summary = `${groupedCount(files.length, 'file')} written to ${sharePathText(destination)}, ${grouped(intact)} up to date`;
-  const { name } = run!.modules[spec.needs[0]!]!;
-  if ((needEnds?.[name]?.outcome ?? 'success') === 'success') return [summary];
-  const warning = `some items of ${name} did not succeed, so their files are missing or from an earlier run`;
-  return [sentence('warning', { warning }), summary];
-}
-
 /** Gives the files the paths that `--out` would, but returns an error where that renames one. */
 function* layOut(
   context: NodeContext,
   { spec }: Execution,
-  { inputs: refs, run }: ClaimFiles,
+  { inputs: refs, run, inputItems }: ClaimFiles,
   lists: readonly FileTree[],
 ): Flow<Layout | string> {
   const { name, path: destination, others } = spec.publishes!;
   const layout = { files: new Map<string, BlobFile>(), directories: new Set<string>() };
+  const results: SavedResult[] = [];
   const conflictAt = readConflicts(run!);
   const taken = new Map<string, Owner>();
   let [next, count] = [0, 0];
@@ -121,7 +110,9 @@ function* layOut(
     const maker = `output ${input.output} of ${producer.name}`;
     const other = others[at - (refs.length - others.length)];
     const trees = lists.slice(next, (next += refs[at]!.length));
-    for (const [entry, item] of entriesOf(trees, producer)) {
+    const items = inputItems?.[at]?.length === trees.length ? inputItems[at] : [];
+    const filesByTree = trees.map((): [path: string, cid: string][] => []);
+    for (const [entry, item, tree] of entriesOf(trees, producer)) {
       if (typeof entry === 'string') return `${maker} ${entry}`;
       if (++count % FILES_PER_TURN === 0) yield* wait((done) => void context.after(0, done));
       const isFile = 'cid' in entry;
@@ -145,20 +136,26 @@ function* layOut(
       // A symlink becomes a copy, which every file system and every client can read.
       const { link: _link, ...file } = entry;
       layout.files.set(path, { ...file, path });
+      filesByTree[tree]!.push([below, file.cid]);
     }
+    if (other !== undefined) continue;
+    const identityOf = resultIdentities(run!.name, producer, { name: input.output, pattern });
+    for (const [tree, files] of filesByTree.entries())
+      results.push({ ...identityOf(items[tree] ?? ''), files });
   }
-  return layout;
+  return { ...layout, results };
 }
 
 function* entriesOf(
   trees: readonly FileTree[],
   { name, foreach }: ModuleSpec,
-): Generator<[entry: BlobFile | BlobFolder | string, item: string]> {
+): Generator<[entry: BlobFile | BlobFolder | string, item: string, tree: number]> {
   // A claim omits the items without files, so a position names an item only if none is missing.
   const isComplete =
     foreach?.source.type === 'list' && foreach.source.values.length === trees.length;
   for (const [at, tree] of trees.entries())
-    for (const entry of withLinksFollowed(tree)) yield [entry, isComplete ? `${name}[${at}]` : ''];
+    for (const entry of withLinksFollowed(tree))
+      yield [entry, isComplete ? `${name}[${at}]` : '', at];
 }
 
 function collision(path: string, first: Owner, second: Owner): string {

@@ -7,6 +7,7 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { NEED_FAILURES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { withLinksFollowed } from '../../../src/core/cell/spec/shares/publishing.ts';
 import type { BlobFolder, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { Fence } from '../../../src/core/lib/ids.ts';
@@ -96,6 +97,25 @@ test('a publisher is notified of lost files, however many items have failed', as
   const { failures } = needEnds![0]!;
   assert.equal(failures.length, NEED_FAILURES_MAX);
   assert.match(failures.at(-1)!, /^the files of make.* are lost$/);
+});
+
+test('a publisher gets the names of the items whose files it has', async () => {
+  const cell = new Publishing(
+    await compiled(`make: { foreach: [a, b, c], fail-fast: false, ${PUBLISHES} }`),
+  );
+  cell.done(cell.run, 2, 'a', failed());
+  for (const item of [3, 4]) cell.make(item);
+  const claim = assignItemOf(cell.state, cell.module(cell.run, 1), cell.startPublisher(1));
+  assert.deepEqual(claim.inputItems, [['b', 'c']]);
+});
+
+test('only a pipeline that changes the default of `leftovers` needs upgraded nodes', async () => {
+  const unknownWith = async (action: string): Promise<string | undefined> =>
+    unknownAt(6, await compiled(`make: { ${PUBLISHES}, leftovers: ${action} }`));
+  assert.equal(await unknownWith('warn'), undefined);
+  assert.equal(await unknownWith('remove'), '`leftovers`');
+  await assert.rejects(unknownWith('true'), /must name an action/);
+  await assert.rejects(compiled('make: { run: make, leftovers: remove }'), /used with `publish`/);
 });
 
 test('a rerun keeps an approval and the work behind it, although it publishes again', async () => {

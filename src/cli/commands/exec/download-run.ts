@@ -2,6 +2,7 @@
 import { createWriteStream } from 'node:fs';
 import path from 'node:path';
 import { finished } from 'node:stream/promises';
+import type { LeftoverAction } from '../../../core/cell/spec/result-identity.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
@@ -17,7 +18,7 @@ import { moveFile } from './placer.ts';
 import { Delivery } from './results.ts';
 import { STDOUT } from './invocation.ts';
 import { OrderedStdout } from './stdout.ts';
-import { storedLayout } from './stored-layout.ts';
+import { storedCommand, storedLayout } from './stored-layout.ts';
 import { runsOnEveryNode } from '../../../core/cell/spec/foreach-spec.ts';
 import { deliverByNode } from './node-results.ts';
 
@@ -29,6 +30,7 @@ interface ExecRun {
   readonly folder: string;
   /** The modules and items to download, by default all. */
   readonly only?: ReadonlySet<string> | undefined;
+  readonly leftovers?: LeftoverAction | undefined;
 }
 
 export async function downloadExecRun(io: CliIo, client: Client, run: ExecRun): Promise<ExitCode> {
@@ -56,6 +58,7 @@ export async function downloadExecRun(io: CliIo, client: Client, run: ExecRun): 
     const numbers = layout.tasks.map(({ number }) => number).filter((at) => batch.ended.has(at));
     if (numbers.some((number) => batch.ended.get(number)!.stdout !== undefined))
       await saveStdout(numbers);
+    await delivery.sweep({ action: run.leftovers, command: storedCommand(spec) });
     delivery.report();
     line(io.stderr, `Downloaded ${formatCount(batch.results.size, 'file')} to ${folder}`);
     return delivery.hasLostResults ? exitCodes.runFailed : exitCodes.ok;
@@ -68,6 +71,7 @@ function downloadByNode(io: CliIo, client: Client, run: ExecRun): Promise<ExitCo
   return savingFiles(io, async ({ signal }) => {
     const { files, isComplete } = await deliverByNode(io, client, {
       ...run,
+      leftovers: run.leftovers ?? 'warn',
       stagesIn: folder,
       signal,
       async onStdout({ directory, staging, write }) {

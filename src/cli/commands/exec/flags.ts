@@ -1,7 +1,13 @@
 /** The options of `skein exec`. */
 import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../../core/cell/spec/policy.ts';
-import { duration, repeatable, submitOptions, wholeNumber } from '../../options.ts';
+import {
+  duration,
+  leftoversOption,
+  repeatable,
+  submitOptions,
+  wholeNumber,
+} from '../../options.ts';
 import { localOption } from '../../local/local-node.ts';
 import type { FlagsOf } from '../../flags.ts';
 import { offlinePolicies } from '../../../core/cell/spec/foreach-spec.ts';
@@ -14,6 +20,7 @@ export const execOptions = {
     'Download only this file, directory or pattern, and fail if it is missing (repeatable)',
   ),
   '--no-out': 'Download no files',
+  ...leftoversOption,
   '--shell': 'Run the arguments, joined by spaces, as a shell script',
   '-i, --stdin': { help: 'Send standard input to the command', conflicts: ['null', 'values'] },
   '-0, --null': 'Read items that end with a NUL byte instead of a newline',

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import type { LeftoverAction } from '../../../core/cell/spec/result-identity.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import { TerminalOutput } from '../../../terminal/output.ts';
@@ -12,7 +13,7 @@ import type { CliIo } from '../../io.ts';
 import { Batch } from './batch.ts';
 import { Delivery } from './results.ts';
 import { OrderedStdout } from './stdout.ts';
-import { storedLayout } from './stored-layout.ts';
+import { storedCommand, storedLayout } from './stored-layout.ts';
 
 /** The subdirectory for the files of a failed command, and for those that have no other place. */
 const ASIDE = 'skein-incomplete';
@@ -49,6 +50,8 @@ interface NodeResults {
   readonly signal: AbortSignal;
   /** The items to download, by default all. */
   readonly only?: ReadonlySet<string> | undefined;
+  /** It is absent if `folder` is new. */
+  readonly leftovers?: LeftoverAction;
   /** Called for each node that has standard output. `write` writes it to a stream and ends that. */
   readonly onStdout: (stdout: {
     readonly node: string;
@@ -62,7 +65,7 @@ interface NodeResults {
 export async function deliverByNode(
   io: CliIo,
   client: Client,
-  { view, spec, folder, stagesIn, signal, only, onStdout }: NodeResults,
+  { view, spec, folder, stagesIn, signal, only, leftovers, onStdout }: NodeResults,
 ): Promise<{ readonly files: number; readonly isComplete: boolean }> {
   const items = nodeItems(view);
   const directories = directoryNames(items.map(({ node }) => node));
@@ -88,6 +91,8 @@ export async function deliverByNode(
           staging: delivery.staging,
           write: (stream) => writeStdout(io, client, batch, stream, signal),
         });
+      if (leftovers !== undefined)
+        await delivery.sweep({ action: leftovers, command: storedCommand(spec) });
       isComplete = delivery.report(`${node}: `) && isComplete;
       files += batch.results.size;
     } finally {

@@ -16,6 +16,7 @@ import { oneLine } from '../../output/format.ts';
 import { mirroredPath, nameOf, type Layout, type RunTask } from './layout.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from './invocation.ts';
+import { sweepResults, type ExecLeftovers } from './leftovers.ts';
 import { spoolStdout } from './stdout.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;
@@ -157,6 +158,19 @@ export class Delivery {
       );
     }
     return problems.length === 0;
+  }
+
+  /** Names or removes the files that an earlier result has left beside the delivered ones. */
+  async sweep(options: ExecLeftovers): Promise<void> {
+    const earlier = Array.from(this.#init.batch.runs.values(), ({ layout }) => layout);
+    const inputs = [...new Set([...earlier, this.#run.layout])]
+      .flatMap(({ shared, links, tasks }) => [
+        ...shared,
+        ...links,
+        ...tasks.flatMap(({ file }) => file ?? []),
+      ])
+      .map((file) => file.path);
+    await sweepResults(this.#init, options, inputs, this.staging.signal);
   }
 
   /** Ends the downloads, and deletes the temporary files. */

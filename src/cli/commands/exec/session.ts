@@ -178,7 +178,7 @@ export class Session {
     return exitCodes.interrupted;
   }
 
-  async #conclude({ plan, invocation }: Job, final: RunJson): Promise<number> {
+  async #conclude({ plan, invocation, flags }: Job, final: RunJson): Promise<number> {
     const { io } = this;
     recordPins(this.batch, final);
     // With the only command, there is nothing that a signal should wait for.
@@ -190,6 +190,8 @@ export class Session {
       result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
     }));
     await this.delivery.complete(ended.map(({ module, result }) => ({ ...result, name: module })));
+    const command = JSON.stringify([invocation.words, [...invocation.env]]);
+    await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);

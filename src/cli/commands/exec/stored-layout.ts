@@ -25,6 +25,12 @@ export function isExecSpec({ name, modules }: RunSpec): boolean {
   return name === 'exec' && modules.every((module) => directoryOf(module) !== undefined);
 }
 
+/** Returns a text that is equal for the runs of one command. */
+export function storedCommand({ modules }: RunSpec): string {
+  const { action, env } = modules[0]!;
+  return JSON.stringify([action, env]);
+}
+
 /**
  * @param home The directory that takes the place of the one in which `skein exec` ran. No result is
  * placed outside it.

@@ -50,6 +50,9 @@ export const STEPS_TOOL = 'skein:steps';
 /** The tool that a node advertises if it withholds what a module with `cache: strict` does not name. */
 export const STRICT_CACHE_TOOL = 'skein:strict-cache';
 
+/** The tool that a node advertises if it can remove the leftovers of a published result. */
+export const LEFTOVERS_TOOL = 'skein:leftovers';
+
 /** The tool that a node advertises if it can decrypt and mask secrets. */
 export const SECRETS_TOOL = 'skein:secrets';
 
@@ -126,6 +129,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [GROUPS_TOOL]: '',
   [CPUS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
+  [LEFTOVERS_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',

@@ -115,6 +115,7 @@
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
+ *    - Publishers have `leftovers`, and their assignments have `inputItems`.
  */
 export const LEVEL = 7;
 
@@ -285,6 +286,8 @@ export const featureLevels = {
   opaqueValues: 7,
   /** The maps in output values keep the order of their keys. */
   keyOrder: 7,
+  /** The assignment of a publisher names the items that made its inputs. */
+  leftovers: 7,
   /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
   chains: 7,
   /** The message `cellClosed`. */

@@ -78,6 +78,7 @@ export const notes = {
   failedDependency: { stored: 'the failed module {module}' },
   imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
   valueLoses: { stored: 'in the return value, {losses}' },
+  filesRemain: { stored: 'files of an earlier result remain: {files}; {advice}' },
   sharedInstalls: {
     stored:
       'despite `home: temporary`, what pip and npm install on an older node stays there for other modules; upgrade Skein on {node}',

@@ -173,6 +173,7 @@ const warnings: readonly SentenceCode[] = [
   'usedResultDiscarded',
   'imageDoubtful',
   'valueLoses',
+  'filesRemain',
   'sharedInstalls',
   'untypedNode',
   'untypedResult',

@@ -220,6 +220,7 @@ const features: readonly VersionedFeature[] = [
     name: '`sheet`, `section`, `comments` or a `boolean` column in an output',
     usage: ofModules((module) => hasNewerTable(module) || undefined),
   },
+  { since: 7, name: '`leftovers`', usage: ofModules(({ publishes }) => publishes?.leftovers) },
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
   { since: 7, name: '`group-by`', usage: ofModules(({ groups }) => groups) },
 ];

@@ -1,5 +1,6 @@
 /** Reads `publish`, which names the directories on shares that receive a module's outputs. */
 import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { leftoverActions } from '../../../core/cell/spec/result-identity.ts';
 import { readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { namesOf, renamedTemplate } from '../../expressions/renaming.ts';
 import { hasExpression, unlessInvalid } from '../../expressions/syntax.ts';
@@ -14,6 +15,8 @@ import { suggest } from '../../text/suggest.ts';
 export interface Publish {
   /** The destination of each published output. It may contain expressions. */
   readonly publish?: Readonly<Record<string, string>>;
+  /** It is absent for the default, `warn`. */
+  readonly leftovers?: 'remove' | 'keep';
 }
 
 export interface PublishDraft {
@@ -27,6 +30,13 @@ export interface PublishDraft {
 const OWN_PATH_HINT =
   'to give each item its own directory, put it in the path of the output, as in outputs: { result: "out/${{ item.sample }}/*" }';
 
+/** Returns the advice for a destination that is not on a share. */
+export function localDestinationHint(destination: string): string | undefined {
+  return destination.startsWith('share:')
+    ? undefined
+    : 'to save the files in a local directory, remove `publish` and use `skein run --out DIR`, or start the node with `--share NAME=DIR`';
+}
+
 const destinationType = types.nonEmptyText(PATTERN_LENGTH_MAX);
 
 export const publishField = defineField({
@@ -39,6 +49,12 @@ export const publishField = defineField({
       description:
         'The directory on a share that receives all `outputs`, as `share:NAME/PATH`, or a map from output names to such directories. An expression may use `params` and `git`.',
       expressions: true,
+    },
+    leftovers: {
+      type: types.choice(leftoverActions),
+      description:
+        'What `publish` does with the files of an earlier result that the new one lacks. `remove` deletes only unchanged files that the same module and item published.',
+      default: '`warn`',
     },
   },
   dependsOn: [filesField],
@@ -71,11 +87,28 @@ export const publishField = defineField({
       }),
     };
   },
-  read(_fields, _problems, { destinations }): Publish {
+  read(fields, problems, { destinations }): Publish {
+    const node = fields.get('leftovers');
+    const leftovers = leftoverActions.find(
+      (word) => node?.kind === 'scalar' && node.value === word,
+    );
+    if (node !== undefined && leftovers === undefined)
+      problems.add(node.span, `${fields.label('leftovers')} must name an action`, {
+        found: describe(node),
+        allowed: leftoverActions.join(', '),
+      });
+    if (node !== undefined && fields.get('publish') === undefined)
+      problems.add(
+        fields.keySpan('leftovers'),
+        `${fields.label('leftovers')} can only be used with \`publish\``,
+        { hint: 'for downloads, use --leftovers' },
+      );
     const entries = destinations.flatMap(({ outputs, template }) =>
       outputs.map((output) => [output, template] as const),
     );
-    return entries.length === 0 ? {} : { publish: Object.fromEntries(entries) };
+    if (entries.length === 0) return {};
+    const publish = Object.fromEntries(entries);
+    return leftovers === undefined || leftovers === 'warn' ? { publish } : { publish, leftovers };
   },
   check({ destinations }, { scope, text, problems }) {
     for (const { template, span } of destinations) {
@@ -92,7 +125,9 @@ export const publishField = defineField({
       else if (hasExpression(template))
         checkTemplate(template, span, text, { ...scope, label }, problems);
       else if ('problem' in read)
-        problems.add(span, `${label}: ${quote(template)} ${read.problem}`);
+        problems.add(span, `${label}: ${quote(template)} ${read.problem}`, {
+          hint: localDestinationHint(template),
+        });
     }
   },
   rewrite({ publish }, rename) {
@@ -102,5 +137,8 @@ export const publishField = defineField({
     );
     return { publish: Object.fromEntries(entries) };
   },
-  toJson: ({ publish }) => (publish === undefined ? {} : { publish }),
+  toJson: ({ publish, leftovers }) => ({
+    ...(publish && { publish }),
+    ...(leftovers && { leftovers }),
+  }),
 });

@@ -1,6 +1,12 @@
 /** Narrows the files of a publisher to those that its share lacks, and reports what it wrote. */
+import type { Outcome } from '../../../core/cell/spec/types.ts';
+import { plainValues } from '../../../core/lib/values/output-values.ts';
+import { tryOr } from '../../../errors.ts';
+import { LEFTOVERS_OUTPUT, type Execution, type LeftoverReport } from '../../../ports/executor.ts';
 import type { Flow } from '../../flow.ts';
-import { publicationRemarks, withPublication } from '../publication.ts';
+import type { ClaimFiles } from '../claim-files.ts';
+import { publicationNote } from '../publication-note.ts';
+import { withPublication } from '../publication.ts';
 import { withRemarks } from './remarks.ts';
 import type { PreparationStep, StepResult } from './step.ts';
 
@@ -18,8 +24,25 @@ export const publishStep: PreparationStep = {
       execution: planned,
       wrap: (next) => ({
         ...next,
-        done: (outcome) => next.done(withRemarks(outcome, publicationRemarks(planned, given))),
+        done: (outcome) => next.done(withNote(outcome, planned, given)),
       }),
     };
   },
 };
+
+/** Turns the report of the publishing process into the module's note. */
+function withNote(
+  outcome: Outcome,
+  { publication, spec, needEnds }: Execution,
+  { run }: ClaimFiles,
+): Outcome {
+  const { [LEFTOVERS_OUTPUT]: text, ...values } = plainValues(outcome.values);
+  const report =
+    typeof text === 'string'
+      ? tryOr(() => JSON.parse(text) as LeftoverReport, undefined)
+      : undefined;
+  const { name } = run!.modules[spec.needs[0]!]!;
+  const isComplete = (needEnds?.[name]?.outcome ?? 'success') === 'success';
+  const note = publicationNote(publication!, report, isComplete ? undefined : name);
+  return withRemarks({ ...outcome, values }, [note]);
+}

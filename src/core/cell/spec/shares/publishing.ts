@@ -15,6 +15,11 @@ export function joinPath(directory: string, path: string): string {
   return [directory, path].filter(Boolean).join('/');
 }
 
+/** Reverses `joinPath`. */
+export function pathBelow(directory: string, path: string): string {
+  return directory === '' ? path : path.slice(directory.length + 1);
+}
+
 /** Returns `a` and `a/b` for `a/b/c`. */
 export function parentsOf(path: string): string[] {
   return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));

@@ -4,10 +4,16 @@
  */
 import { hash } from 'node:crypto';
 import { lstatSync, readFileSync } from 'node:fs';
+import type { SavedResult } from '../../../../core/cell/spec/result-identity.ts';
 import { parseRunId, runNumberOfShort } from '../../../../core/cell/spec/run-id.ts';
-import { foldedPath, parentsOf } from '../../../../core/cell/spec/shares/publishing.ts';
+import { foldedPath, parentsOf, pathBelow } from '../../../../core/cell/spec/shares/publishing.ts';
 import { TRIGGER_ORIGIN_MIN } from '../../../../core/cell/state/lineage.ts';
 import type { CellId } from '../../../../core/lib/ids.ts';
+import {
+  isResultRecord,
+  pathsOf,
+  withoutPaths,
+} from '../../../../io/results/leftovers/result-record.ts';
 import type { PublishingRun } from '../../../../ports/executor.ts';
 
 /** A ledger forgets its oldest runs beyond these limits, but always keeps one. */
@@ -23,13 +29,20 @@ interface Ledger {
   readonly runs: readonly Entry[];
   /** The latest `submittedAt` of the forgotten runs, or -1. */
   readonly forgottenAt: number;
+  /** Which module and item has published each file. An older node drops this. */
+  readonly results?: readonly SavedResult[];
+}
+
+interface IndexedLedger extends Ledger {
+  /** The ID of a later run for each of its files. */
+  readonly later: ReadonlyMap<string, string>;
+  readonly entries: ReadonlyMap<string, Entry>;
 }
 
 /** The ledgers that concern one run. Paths are below the share's root. */
 export class Ledgers {
   readonly #run: PublishingRun | undefined;
-  /** `later` has the ID of a later run for each of its files. */
-  readonly #byDirectory = new Map<string, Ledger & { later: ReadonlyMap<string, string> }>();
+  readonly #byDirectory = new Map<string, IndexedLedger>();
 
   constructor(run: PublishingRun | undefined) {
     this.#run = run;
@@ -46,7 +59,38 @@ export class Ledgers {
     const later = ledger.runs
       .filter((other) => isLater(other, run))
       .flatMap(({ id, files }) => files.map((key) => [key, id] as const));
-    this.#byDirectory.set(directory, { ...ledger, later: new Map(later) });
+    const entries = ledger.runs.flatMap((entry) => entry.files.map((key) => [key, entry] as const));
+    this.#byDirectory.set(directory, {
+      ...ledger,
+      later: new Map(later),
+      entries: new Map(entries),
+    });
+  }
+
+  resultsIn(directory: string): readonly SavedResult[] {
+    return this.#byDirectory.get(directory)?.results ?? [];
+  }
+
+  /** Whether a file was published with this directory as its destination. */
+  has(directory: string, path: string): boolean {
+    return this.#entryOf(directory, path) !== undefined;
+  }
+
+  /** Returns a test for whether a file was published together with one of `paths`. */
+  publishedWith(directory: string, paths: readonly string[]): (path: string) => boolean {
+    const entries = new Set(paths.map((path) => this.#entryOf(directory, path)));
+    entries.delete(undefined);
+    return (path) => entries.has(this.#entryOf(directory, path));
+  }
+
+  /** Whether a later run, or one with another destination, may have published a file. */
+  isClaimed(destination: string, path: string): boolean {
+    if ((this.conflictAt(path) ?? this.doubtAt(path, () => true)) !== undefined) return true;
+    return ['', ...parentsOf(path)].some((other) => other !== destination && this.has(other, path));
+  }
+
+  #entryOf(directory: string, path: string): Entry | undefined {
+    return this.#byDirectory.get(directory)?.entries.get(keyOf(directory, path));
   }
 
   /** Returns the reason not to write a file that a later run has published. */
@@ -68,15 +112,17 @@ export class Ledgers {
   }
 
   /** Returns the directory's ledger with the run's files, or undefined if there are none to add. */
-  textWith(directory: string, paths: readonly string[]): string | undefined {
+  textWith(
+    directory: string,
+    paths: readonly string[],
+    results: readonly SavedResult[],
+  ): string | undefined {
     const run = this.#run;
     const old = this.#byDirectory.get(directory);
     const keys = paths.map((path) => keyOf(directory, path));
     const own = new Set(keys.filter((key) => old?.later.has(key) !== true));
     if (run === undefined || own.size === 0) return undefined;
-    const others = (old?.runs ?? [])
-      .map((entry) => ({ ...entry, files: entry.files.filter((key) => !own.has(key)) }))
-      .filter(({ files }) => files.length > 0);
+    const others = withoutKeys(old?.runs ?? [], own);
     const all = [{ ...run, files: [...own] }, ...others].toSorted(
       (a, b) => b.submittedAt - a.submittedAt,
     );
@@ -85,8 +131,26 @@ export class Ledgers {
       .slice(0, LEDGER_RUNS_MAX)
       .filter(({ files }, at) => (count += files.length) <= LEDGER_FILES_MAX || at === 0);
     const forgottenAt = Math.max(old?.forgottenAt ?? -1, all[runs.length]?.submittedAt ?? -1);
-    return JSON.stringify({ runs, forgottenAt } satisfies Ledger);
+    return JSON.stringify({ runs, forgottenAt, results } satisfies Ledger);
   }
+
+  /** Returns the directory's ledger without the files that are gone, whose paths are below it. */
+  textWithout(directory: string, gone: ReadonlySet<string>): string | undefined {
+    const old = this.#byDirectory.get(directory);
+    if (old === undefined || gone.size === 0) return undefined;
+    const results = withoutPaths(old.results ?? [], gone);
+    const keys = new Set(Array.from(gone, (path) => keyOf('', path)));
+    // A file whose name differs only in case has the same key.
+    for (const path of pathsOf(results)) keys.delete(keyOf('', path));
+    const runs = withoutKeys(old.runs, keys);
+    return JSON.stringify({ runs, forgottenAt: old.forgottenAt, results } satisfies Ledger);
+  }
+}
+
+function withoutKeys(runs: readonly Entry[], keys: ReadonlySet<string>): Entry[] {
+  return runs
+    .map((entry) => ({ ...entry, files: entry.files.filter((key) => !keys.has(key)) }))
+    .filter(({ files }) => files.length > 0);
 }
 
 /** Prefers the order of the log that accepted both runs, because a merge can shift their times. */
@@ -105,13 +169,13 @@ function originOf({ id }: PublishingRun): { cell: string; number: number } | und
 }
 
 function keyOf(directory: string, path: string): string {
-  const below = directory === '' ? path : path.slice(directory.length + 1);
-  return hash('sha256', foldedPath(below), 'base64url').slice(0, 16);
+  return hash('sha256', foldedPath(pathBelow(directory, path)), 'base64url').slice(0, 16);
 }
 
 function parse(text: string): Ledger | undefined {
   try {
     const ledger = JSON.parse(text) as Ledger;
+    if (!isResultRecord(ledger.results ?? [])) return undefined;
     return Number.isFinite(ledger.forgottenAt) && ledger.runs.every(isEntry) ? ledger : undefined;
   } catch {
     return undefined;

@@ -1,10 +1,17 @@
 /** The process of a publisher. It runs like any command, with a `Publication` as its parameters. */
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
 import { groupedCount, grouped } from '../../../../core/text/count.ts';
 import { errorMessage } from '../../../../errors.ts';
-import { PUBLISHED_VARIABLE, type Publication } from '../../../../ports/executor.ts';
+import {
+  LEFTOVERS_OUTPUT,
+  PUBLISHED_VARIABLE,
+  type LeftoverReport,
+  type Publication,
+} from '../../../../ports/executor.ts';
 import { writePublication } from './write-publication.ts';
+
+const REPORTED_PATHS_MAX = 10;
 
 const stop = new AbortController();
 process.on('SIGTERM', () => stop.abort());
@@ -12,11 +19,22 @@ process.on('SIGTERM', () => stop.abort());
 const text = readFileSync(process.env['SKEIN_PARAMS_FILE']!, 'utf8');
 const publication = JSON.parse(text) as Publication;
 try {
-  await writePublication(publication, process.env[PUBLISHED_VARIABLE]!, stop.signal);
+  const sources = process.env[PUBLISHED_VARIABLE]!;
+  const { removed, remaining } = await writePublication(publication, sources, stop.signal);
   const { destination, files, intact } = publication;
   process.stdout.write(
     `Published ${groupedCount(files.length, 'file')} to ${sharePathText(destination)}; ${grouped(intact)} up to date\n`,
   );
+  for (const path of removed) process.stdout.write(`Removed ${path}\n`);
+  for (const { path, reason } of remaining)
+    process.stdout.write(`${path} remains from an earlier result${reason && `: ${reason}`}\n`);
+  const report: LeftoverReport = {
+    removed: removed.length,
+    remaining: remaining.length,
+    paths: remaining.slice(0, REPORTED_PATHS_MAX).map(({ path }) => path),
+    canRemove: remaining.some(({ reason }) => reason === ''),
+  };
+  appendFileSync(process.env['SKEIN_OUTPUT']!, `${LEFTOVERS_OUTPUT}=${JSON.stringify(report)}\n`);
 } catch (error) {
   process.stderr.write(`${errorMessage(error)}\n`);
   process.exitCode = 1;

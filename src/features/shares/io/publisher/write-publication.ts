@@ -7,17 +7,25 @@ import {
   destinationId,
   joinPath,
   LEDGER_NAME,
+  parentsOf,
+  pathBelow,
 } from '../../../../core/cell/spec/shares/publishing.ts';
 import { sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
 import { groupedCount } from '../../../../core/text/count.ts';
-import { errorMessage } from '../../../../errors.ts';
+import { errorMessage, tryOr } from '../../../../errors.ts';
 import type { Publication } from '../../../../ports/executor.ts';
 import { windowsProblem } from '../../../../protocol/tree-codec.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
+import {
+  NOTHING_LEFT,
+  sweepLeftovers,
+  type Sweep,
+} from '../../../../io/results/leftovers/sweep.ts';
 import { HealthCheck } from '../reader/health.ts';
 import { PathProblem } from '../reader/problem.ts';
 import { ShareView } from '../reader/share-view.ts';
 import { Ledgers } from './ledgers.ts';
+import { findLeftovers } from './leftovers.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
@@ -32,13 +40,15 @@ const reasons: Readonly<Record<string, string>> = {
  * Changes the working directory to the share, and writes only to relative paths. Nothing can then
  * reach the directory under the mount, even if the share is unmounted meanwhile.
  * @param sources The directory that has the files, named by their position.
+ * @returns What has become of the files of earlier results.
  * @throws If a later run has published some of the files, after writing the others.
  */
 export async function writePublication(
-  { destination, root, directories, files, intactFiles = [], run }: Publication,
+  publication: Publication,
   sources: string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Sweep> {
+  const { destination, root, directories, files, intactFiles = [], run } = publication;
   process.chdir(root);
   const view = new ShareView(new HealthCheck(root, '').inspect(), signal);
   if (statSync('.').dev !== statSync(root).dev) throw new Error(`${root} was mounted again`);
@@ -65,14 +75,25 @@ export async function writePublication(
       for (const name of readdirSync(place))
         if (name.startsWith(prefix)) rmSync(join(place, name), { force: true });
     });
-  const readLedgers = async (): Promise<Ledgers> => {
+  const readLedgers = async (more: readonly string[]): Promise<Ledgers> => {
     const ledgers = new Ledgers(run);
     // Any directory above a file can be the destination of another run.
-    for (const path of directories)
+    for (const path of new Set([...directories, ...more]))
       await at(joinPath(path, LEDGER_NAME), (place) => ledgers.read(path, place));
     return ledgers;
   };
-  const before = await readLedgers();
+  const writeLedger = async (text: string | undefined): Promise<void> => {
+    if (text === undefined) return;
+    await at(joinPath(destination.path, LEDGER_NAME), async (place) => {
+      await replace(place, prefix, (to) => writeFile(to, text, { flag: 'wx', flush: true }));
+      await syncDirectory(dirname(place));
+    });
+  };
+  const isDirectory = (path: string): boolean =>
+    tryOr(() => view.find(path).kind === 'directory', false);
+  // A result without files has no directories, but may have leftovers.
+  const enclosing = ['', ...parentsOf(destination.path), destination.path].filter(isDirectory);
+  const before = await readLedgers(enclosing);
   const kept = new Map<string, string>();
   for (const path of files)
     await at(path, (place) => {
@@ -80,16 +101,10 @@ export async function writePublication(
       if (why !== undefined) kept.set(path, why);
     });
   const written = [...files.entries()].filter(([, path]) => !kept.has(path));
-  const text = before.textWith(destination.path, [
-    ...intactFiles,
-    ...written.map(([, path]) => path),
-  ]);
+  const { record, leftovers } = findLeftovers(publication, view, before, kept.keys());
+  const published = [...intactFiles, ...written.map(([, path]) => path)];
   // The ledger is durable first, so that a crash leaves no file unprotected.
-  if (text !== undefined)
-    await at(joinPath(destination.path, LEDGER_NAME), async (place) => {
-      await replace(place, prefix, (to) => writeFile(to, text, { flag: 'wx', flush: true }));
-      await syncDirectory(dirname(place));
-    });
+  await writeLedger(before.textWith(destination.path, published, record));
   await inParallel(written, ([position, path]) =>
     at(path, async (place) => {
       await replace(place, prefix, (to) =>
@@ -99,9 +114,42 @@ export async function writePublication(
     }),
   );
   await inParallel([...changed], syncDirectory);
+  const onShare = ({ path }: { readonly path: string }): string => joinPath(destination.path, path);
+  const aboveLeftovers = [...new Set(leftovers.map(onShare).flatMap(parentsOf))].filter(
+    isDirectory,
+  );
   // A destination above or below this one has another mutex.
-  const after = await readLedgers();
-  for (const [, path] of written) {
+  const after = await readLedgers([...enclosing, ...aboveLeftovers]);
+  assertNotOvertaken(
+    destination,
+    after,
+    written.map(([, path]) => path),
+    kept,
+  );
+
+  const unclaimed = leftovers.filter((file) => !after.isClaimed(destination.path, onShare(file)));
+  if (unclaimed.length === 0) return NOTHING_LEFT;
+  const sweep = await sweepLeftovers(
+    relative(view.root, view.find(destination.path).real) || '.',
+    { record, leftovers: unclaimed },
+    {
+      action: publication.leftovers ?? 'warn',
+      directories: new Set(directories.map((path) => pathBelow(destination.path, path))),
+      signal,
+    },
+  );
+  await writeLedger(after.textWithout(destination.path, sweep.gone));
+  return sweep;
+}
+
+/** @param kept The reason for each file that was not written. */
+function assertNotOvertaken(
+  destination: Publication['destination'],
+  after: Ledgers,
+  written: readonly string[],
+  kept: ReadonlyMap<string, string>,
+): void {
+  for (const path of written) {
     const why = after.conflictAt(path);
     if (why !== undefined)
       throw new Error(

@@ -18,7 +18,10 @@ export function keepsStandIn(stored: RunSpec, given: RunSpec): boolean {
 /** Whether an older node has dropped fields of a module when it encoded the stored run again. */
 export function dropsFields(stored: RunSpec, given: RunSpec): boolean {
   const byName = new Map(stored.modules.map((module) => [module.name, module]));
-  return given.modules.some((module) =>
-    FIELDS.some((key) => byName.get(module.name)?.[key] !== undefined && module[key] === undefined),
-  );
+  return given.modules.some((module) => {
+    const original = byName.get(module.name);
+    if (original?.publishes?.leftovers !== undefined && module.publishes?.leftovers === undefined)
+      return true;
+    return FIELDS.some((key) => original?.[key] !== undefined && module[key] === undefined);
+  });
 }

@@ -1,0 +1,176 @@
+/**
+ * Records which result has put each file into a destination, and decides which files are left over
+ * when a module saves its results there again. Publishing and downloading share these rules.
+ */
+import type { SavedResult } from '../../../core/cell/spec/result-identity.ts';
+import { parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
+import { isSafePath } from '../../../protocol/tree-codec.ts';
+
+/** The version of a file that Skein is not known to have written. No file matches it. */
+export const UNKNOWN_VERSION = '';
+
+/** A record forgets its oldest results beyond this number of files, but keeps the new ones. */
+const RECORDED_FILES_MAX = 100_000;
+
+export interface Leftover {
+  readonly path: string;
+  readonly version: string;
+  /** Whether it belongs only to results that the new ones replace, and not to another item. */
+  readonly isReplaced: boolean;
+}
+
+export interface RecordUpdate {
+  /** The leftovers stay in the record until they are gone, so that a repetition finds them again. */
+  readonly record: readonly SavedResult[];
+  readonly leftovers: readonly Leftover[];
+}
+
+/**
+ * @param found The paths that already had the right content, and so were not written.
+ * @param scope Another result of the module is reported if it shares this with a new one.
+ */
+export function updateRecord(
+  record: readonly SavedResult[],
+  saved: readonly SavedResult[],
+  found: ReadonlySet<string>,
+  scope: 'directory' | 'file' = 'directory',
+): RecordUpdate {
+  const recorded = new Map(record.flatMap(({ files }) => files));
+  const versions = new Map(saved.flatMap(({ files }) => files));
+  for (const [path, version] of versions)
+    if (found.has(path) && recorded.get(path) !== version) versions.set(path, UNKNOWN_VERSION);
+  const results = saved.map((result) => new NewResult(result, versions));
+  const byName = Map.groupBy(results, ({ saved }) => fullNameOf(saved));
+  const sharesDirectory = directoryTest(results);
+  const owners = new Set(saved.map(({ owner }) => owner));
+
+  const others: SavedResult[] = [];
+  const missing = new Map<string, string>();
+  for (const earlier of record) {
+    const rest = earlier.files.filter(([path]) => !versions.has(path));
+    const namesakes = earlier.name === null ? [] : (byName.get(fullNameOf(earlier)) ?? []);
+    const successor = namesakes.find((result) => result.replaces(earlier));
+    const sharesFile = owners.has(earlier.owner) && rest.length < earlier.files.length;
+    const isNear = sharesFile || (scope === 'directory' && sharesDirectory(earlier));
+    if (successor !== undefined || isNear)
+      for (const [path, version] of rest) missing.set(path, version);
+    if (successor !== undefined) successor.inherit(rest);
+    else if (earlier.name === null) others.push({ ...earlier, files: rest });
+    else others.push(withoutOverwritten(earlier, versions));
+  }
+
+  const held = pathsOf(others);
+  const ofOtherModules = pathsOf(others.filter(({ owner }) => !owners.has(owner)));
+  return {
+    record: [...results.map((result) => result.recorded()), ...newestOf(others)],
+    leftovers: [...missing]
+      .filter(([path]) => !ofOtherModules.has(path))
+      .map(([path, version]) => ({ path, version, isReplaced: !held.has(path) })),
+  };
+}
+
+class NewResult {
+  readonly saved: SavedResult;
+  readonly directory: string;
+  readonly #files: ReadonlyMap<string, string>;
+  readonly #inherited = new Map<string, string>();
+
+  constructor(saved: SavedResult, versions: ReadonlyMap<string, string>) {
+    this.saved = saved;
+    this.directory = directoryOf(saved);
+    this.#files = new Map(saved.files.map(([path]) => [path, versions.get(path)!]));
+  }
+
+  /** @param earlier A result with the same owner and name. */
+  replaces(earlier: SavedResult): boolean {
+    const { key, depth = Infinity } = this.saved;
+    if (key !== undefined && key === earlier.key) return true;
+    if (earlier.files.some(([path]) => this.#files.has(path))) return true;
+    const isOwnDirectory = this.directory !== '' && this.directory.split('/').length >= depth;
+    return isOwnDirectory && this.directory === directoryOf(earlier);
+  }
+
+  inherit(files: SavedResult['files']): void {
+    for (const [path, version] of files) this.#inherited.set(path, version);
+  }
+
+  recorded(): SavedResult {
+    return { ...this.saved, files: [...this.#files, ...this.#inherited] };
+  }
+}
+
+/** Returns a test for whether a result is in, above or below a new directory of its module. */
+function directoryTest(results: readonly NewResult[]): (earlier: SavedResult) => boolean {
+  const directories = new Set<string>();
+  const above = new Set<string>();
+  for (const { saved, directory } of results) {
+    if (saved.files.length === 0) continue;
+    const declared = directory.split('/').slice(0, saved.depth).join('/');
+    directories.add(saved.owner + declared);
+    for (const parent of withParents(declared)) above.add(saved.owner + parent);
+  }
+  return (earlier) => {
+    const directory = directoryOf(earlier);
+    if (above.has(earlier.owner + directory)) return true;
+    return withParents(directory).some((parent) => directories.has(earlier.owner + parent));
+  };
+}
+
+function withParents(directory: string): string[] {
+  return ['', ...parentsOf(directory), directory];
+}
+
+/** Returns the deepest directory that has all files of a result. */
+function directoryOf({ files }: SavedResult): string {
+  const parents = parentsOf(files[0]?.[0] ?? '');
+  for (const [path] of files)
+    while (parents.length > 0 && !path.startsWith(`${parents.at(-1)}/`)) parents.pop();
+  return parents.at(-1) ?? '';
+}
+
+function fullNameOf({ owner, name }: SavedResult): string {
+  return JSON.stringify([owner, name]);
+}
+
+/** Results share a file for as long as they agree on its content. */
+function withoutOverwritten(
+  result: SavedResult,
+  versions: ReadonlyMap<string, string>,
+): SavedResult {
+  const files = result.files.filter(([path, own]) => (versions.get(path) ?? own) === own);
+  return { ...result, files };
+}
+
+function newestOf(results: readonly SavedResult[]): SavedResult[] {
+  const newest: SavedResult[] = [];
+  let count = 0;
+  for (const result of results) {
+    if (count >= RECORDED_FILES_MAX) break;
+    count += result.files.length;
+    if (result.files.length > 0) newest.push(result);
+  }
+  return newest;
+}
+
+export function pathsOf(results: readonly SavedResult[]): Set<string> {
+  return new Set(results.flatMap(({ files }) => files.map(([path]) => path)));
+}
+
+export function withoutPaths(
+  results: readonly SavedResult[],
+  paths: Pick<ReadonlySet<string>, 'has'>,
+): SavedResult[] {
+  return results.map((result) => ({
+    ...result,
+    files: result.files.filter(([path]) => !paths.has(path)),
+  }));
+}
+
+/** Checks a record that was read from a file. No path in it may leave the destination. */
+export function isResultRecord(value: unknown): value is SavedResult[] {
+  const isFile = (file: unknown): boolean =>
+    Array.isArray(file) && typeof file[0] === 'string' && isSafePath(file[0]);
+  const isResult = (result: Partial<SavedResult> | null): boolean =>
+    typeof result?.owner === 'string' && Array.isArray(result.files) && result.files.every(isFile);
+  return Array.isArray(value) && value.every(isResult);
+}

@@ -1,0 +1,83 @@
+/** A result with fewer files is published or downloaded over an earlier one. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { write } from '../../pipeline/git/checkout.ts';
+import { scenario } from '../support/scenario.ts';
+import { script } from '../support/test-node.ts';
+
+const PIPELINE = `name: frames
+params:
+  count: { type: integer }
+  broken: { default: none }
+modules:
+  render:
+    foreach: [a, b]
+    fail-fast: false
+    cache: strict
+    run: |
+      mkdir \${{ item }}
+      for i in $(seq \${{ params.count }}); do echo \${{ params.count }} > \${{ item }}/$i; done
+      test \${{ item }} != \${{ params.broken }}
+    outputs: { frames: "\${{ item }}" }
+    outputs-on-failure: true
+    publish: share:lab/frames
+`;
+
+const REMOVE = ['--leftovers', 'remove'];
+
+scenario('the files of an earlier result are named or removed', {}, async (cluster, step) => {
+  const cwd = join(cluster.root, 'project');
+  write(cwd, {
+    'warn.yaml': PIPELINE,
+    'remove.yaml': `${PIPELINE}    leftovers: remove\n`,
+    'nas/.skein-share': '',
+  });
+  const node = await cluster.launch('n0', { args: ['--share', `lab=${join(cwd, 'nas')}`] });
+  await cluster.ready();
+  const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
+  /** Returns the standard error. */
+  const skein = (code: number, ...args: string[]): string => {
+    const options = { cwd, env, encoding: 'utf8', timeout: 60_000 } as const;
+    const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], options);
+    assert.equal(status, code, stdout + stderr);
+    return stderr;
+  };
+  const list = (path: string): string => readdirSync(join(cwd, path)).join(' ');
+
+  await step('by default, they are named and stay', async () => {
+    assert.doesNotMatch(skein(0, 'run', 'warn.yaml', '-p', 'count=4', '--out', 'out'), /earlier/);
+    skein(0, 'runs', 'download', 'latest', '--out', 'all');
+    const output = skein(0, 'run', 'warn.yaml', '-p', 'count=3', '--out', 'out');
+    assert.match(output, /warning: module publish render: .* remain: a\/4, b\/4; set `leftovers`/);
+    assert.match(output, /out still has 2 files of an earlier result:\n {2}a\/4\n {2}b\/4\n/);
+    assert.equal(list('nas/frames/a'), '1 2 3 4');
+  });
+  await step('`runs download` names them, and removes them when it is repeated', async () => {
+    const download = ['runs', 'download', 'latest', '--out', 'all'];
+    assert.match(skein(0, ...download), /still has 2 files.*\n {2}render\/0\/frames\/a\/4\n/);
+    skein(0, ...download, ...REMOVE);
+    assert.equal(list('all/render/0/frames/a'), '1 2 3');
+  });
+  await step("removal spares a failed item's files and the user's", async () => {
+    for (const root of ['out', 'nas/frames']) write(join(cwd, root), { 'b/3': 'x\n', 'b/own': '' });
+    skein(1, 'run', 'remove.yaml', '-p', 'count=1', '-p', 'broken=a', '--out', 'out', ...REMOVE);
+    assert.deepEqual([list('nas/frames/b'), list('out/b')], ['1 3 own', '1 3 own']);
+    assert.equal(list('nas/frames/a'), '1 2 3 4');
+    assert.match(list('out/a'), / 2 .* 3 .* 4$/);
+  });
+  await step('a cached result removes them too', async () => {
+    assert.doesNotMatch(skein(0, 'run', 'remove.yaml', '-p', 'count=3'), /earlier/);
+    assert.equal(list('nas/frames/a'), '1 2 3');
+  });
+  await step('`exec` spares its inputs and the files of other commands', async () => {
+    const touch = (names: string, ...flags: string[]): string =>
+      skein(0, 'exec', ...flags, '--shell', '--', `mkdir -p parts && cd parts && touch ${names}`);
+    touch('1 2 3');
+    assert.doesNotMatch(touch('other'), /earlier/);
+    assert.match(touch('1'), /still has 2 files.*\n {2}parts\/2\n {2}parts\/3\n/);
+    touch('1', '--in', 'parts/2', ...REMOVE);
+    assert.equal(list('parts'), '1 2 other');
+  });
+});
