@@ -133,7 +133,7 @@ export function buildInitialRamDisk(
 }
 
 /** Returns the files of a kernel module and its dependencies, in the order in which they must be loaded. */
-function withDependencies(kernel: string, name: string): string[] {
+export function withDependencies(kernel: string, name: string): string[] {
   const file = `${name}.ko`;
   const content = readFileSync(join(kernel, 'modules', file), 'latin1');
   const names = /\bdepends=([\w,-]+)/.exec(content)?.[1]?.split(',') ?? [];

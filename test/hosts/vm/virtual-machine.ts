@@ -14,6 +14,7 @@ import {
   BUSYBOX,
   CHECKOUT,
   MKFS,
+  withDependencies,
   type Mount,
 } from './images.ts';
 
@@ -82,6 +83,7 @@ export class VirtualMachine {
         host: join(CHECKOUT, name),
         guest: `/skein/${name}`,
       })),
+      { host: kernel, guest: '/opt/kernel' },
       { host: this.share, guest: '/share', isWritable: true },
     ];
     const options = [
@@ -116,6 +118,14 @@ export class VirtualMachine {
       stdout: readFileSync(`${path}.out`, 'utf8'),
       stderr: readFileSync(`${path}.err`, 'utf8'),
     };
+  }
+
+  async loadKernelModules(names: readonly string[]): Promise<void> {
+    const files = new Set(names.flatMap((name) => withDependencies(KERNEL!, name)));
+    await this.run(`
+      for file in ${[...files].join(' ')}; do
+        [ -e "/sys/module/\${file%.ko}" ] || ${BUSYBOX} insmod "/opt/kernel/modules/$file"
+      done`);
   }
 
   async stop(): Promise<void> {
