@@ -118,6 +118,18 @@ test('only a pipeline that changes the default of `leftovers` needs upgraded nod
   await assert.rejects(compiled('make: { run: make, leftovers: remove }'), /used with `publish`/);
 });
 
+test('items that would publish one file name get a warning before the run', async () => {
+  const warns = async (path: string, items = 'foreach: [a, b],'): Promise<boolean> => {
+    const { warnings = [] } = await load(
+      `modules: { m: { ${items} run: make, outputs: { o: "${path}" }, publish: share:lab/out } }`,
+    );
+    return JSON.stringify(warnings).includes('every item has the output');
+  };
+  assert.equal(await warns('out/counts.txt'), true);
+  assert.equal(await warns('out/counts.txt', ''), false);
+  for (const path of ['out', '*.txt', '${{ item }}.txt']) assert.equal(await warns(path), false);
+});
+
 test('a rerun keeps an approval and the work behind it, although it publishes again', async () => {
   const spec = await compiled(
     'gate: { wait: { approvers: [root@a] } }',

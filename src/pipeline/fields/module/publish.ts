@@ -2,6 +2,7 @@
 import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { leftoverActions } from '../../../core/cell/spec/result-identity.ts';
 import { readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import { isVariable } from '../../../core/lib/paths/output-pattern.ts';
 import { namesOf, renamedTemplate } from '../../expressions/renaming.ts';
 import { hasExpression, unlessInvalid } from '../../expressions/syntax.ts';
 import { defineField } from './field.ts';
@@ -35,6 +36,11 @@ export function localDestinationHint(destination: string): string | undefined {
   return destination.startsWith('share:')
     ? undefined
     : 'to save the files in a local directory, remove `publish` and use `skein run --out DIR`, or start the node with `--share NAME=DIR`';
+}
+
+/** This decides only about a warning, because a directory can have such a name too. */
+function looksLikeOneFile(pattern: string): boolean {
+  return !isVariable(pattern) && /[^/]\.[a-z]\w*$/i.test(pattern);
 }
 
 const destinationType = types.nonEmptyText(PATTERN_LENGTH_MAX);
@@ -110,9 +116,15 @@ export const publishField = defineField({
     const publish = Object.fromEntries(entries);
     return leftovers === undefined || leftovers === 'warn' ? { publish } : { publish, leftovers };
   },
-  check({ destinations }, { scope, text, problems }) {
-    for (const { template, span } of destinations) {
+  check({ destinations, files }, { scope, text, problems }) {
+    for (const { outputs, template, span } of destinations) {
       const label = `${scope.label}: \`publish\``;
+      for (const { name, pattern } of scope.item === 'none' ? [] : files.outputs)
+        if (outputs.includes(name) && looksLikeOneFile(pattern))
+          problems.warn(
+            span,
+            `${label}: every item has the output ${quote(pattern)}, so publishing will fail if that is a file and differs between items; ${OWN_PATH_HINT}`,
+          );
       const read = readSharePath(template);
       const other = unlessInvalid(() => namesOf(template))?.find(
         ({ context }) => context !== 'params' && context !== 'git',
