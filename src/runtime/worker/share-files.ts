@@ -2,7 +2,7 @@
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { ShareFiles } from '../../core/cell/spec/run-types.ts';
 import type { BlobFile, FileTree, ModuleSpec } from '../../core/cell/spec/types.ts';
-import type { InputFile } from '../../ports/executor.ts';
+import type { Execution, InputFile } from '../../ports/executor.ts';
 import { refsOf, type ClaimFiles } from './claim-files.ts';
 
 /** The files of one input, or the file of an item, as the run lists them. */
@@ -59,4 +59,23 @@ export function locateShareFiles(
     return { files, folders: [] };
   });
   return { lists: located, uses };
+}
+
+/** Returns the environment variables that hold the path of an original on a share. */
+export function sharedPathsOf({ spec, inputs, item }: Execution): Map<string, string> {
+  const paths = new Map<string, string>();
+  for (const { variable, realPath } of inputs)
+    if (realPath !== undefined) paths.set(variable, realPath);
+  const byExpression = new Map([
+    ['item', item?.file?.realPath],
+    ['item.path', item?.file?.realPath],
+  ]);
+  for (const { column, variable } of item?.rowFiles ?? [])
+    byExpression.set(`item.${column}`, paths.get(variable));
+  for (const [variable, template] of Object.entries(spec.env)) {
+    const expression = /^\$\{\{\s*(\S+?)\s*\}\}$/.exec(template)?.[1];
+    const path = byExpression.get(expression ?? '');
+    if (path !== undefined) paths.set(variable, path);
+  }
+  return paths;
 }

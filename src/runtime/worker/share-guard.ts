@@ -3,6 +3,7 @@
  * has ended. The comparison also rejects a path that leads out of its share.
  */
 import { sentence } from '../../core/cell/spec/sentences.ts';
+import { replacedOriginalProblem } from '../../core/cell/spec/shares/replaced-originals.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { skippedLinksProblem } from '../../core/cell/spec/shares/skipped-links.ts';
 import type { FilesRef, ModuleError, Outcome } from '../../core/cell/spec/types.ts';
@@ -13,7 +14,7 @@ import type { StampedFile, Stamps } from '../../ports/shares.ts';
 import { scriptOf } from '../../records/actions.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
-import type { ShareUse } from './share-files.ts';
+import { sharedPathsOf, type ShareUse } from './share-files.ts';
 
 /** The worker requeues a module with this code, and keeps offering its slots for other work. */
 export const SHARE_LOST = 'SHARE_LOST';
@@ -61,10 +62,15 @@ export class ShareGuard {
 
   /** @param begun Receives a function that abandons the check. */
   *before(
-    { spec, inputs }: Execution,
+    execution: Execution,
     uses: readonly ShareUse[],
     begun: (abandon: () => void) => void,
   ): Flow<ShareCheck | ModuleError> {
+    const { spec, inputs } = execution;
+    if (spec.action.type === 'run') {
+      const message = replacedOriginalProblem(spec.action.command, sharedPathsOf(execution));
+      if (message !== '') return { code: 'MODULE_INPUT', message };
+    }
     for (const { variable, files } of inputs) {
       if (files.every(({ realPath }) => realPath === undefined)) continue;
       const message = skippedLinksProblem(scriptOf(spec.action) ?? '', variable);

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';
@@ -40,6 +41,11 @@ modules:
     publish: share:lab/results/a
 `;
 
+const unpacking = `modules:
+  input: { inputs: { IN: share:lab/a.gz }, run: gunzip "$IN" }
+  item: { foreach: share:lab/*.gz, run: 'gunzip "\${{ item }}"' }
+`;
+
 const expiring = `modules:
   kept: { run: echo same > f, cache: strict, outputs: { o: f }, publish: share:lab/kept }
   gone: { run: echo same > g, cache: strict, outputs: { o: g }, publish: share:lab/gone }
@@ -63,6 +69,7 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     'p.yaml': pipeline(ledger),
     'typo.yaml': pipeline(ledger).replace('share:lab', 'share:lba'),
     'e.yaml': expiring,
+    'u.yaml': unpacking,
     'o.yaml': overtaken,
     'c.yaml': collisions,
     'nas/.skein-share': '',
@@ -130,6 +137,11 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     writeFileSync(`${ledger}.gate`, '');
     assert.match(skein(1, ...earlier), /share:lab\/order\/f was not replaced: the later run/);
     assert.equal(content('order/f'), 'new\n');
+  });
+  await step('a command that would delete an original does not start', async () => {
+    writeFileSync(at('a.gz'), gzipSync('reads'));
+    assert.match(skein(1, 'run', 'u.yaml'), /`gunzip` would delete .*a\.gz/);
+    assert.ok(readdirSync(at('')).includes('a.gz'));
   });
   await step('a deleted file is made again if its artifact is gone too', async () => {
     skein(0, 'run', 'e.yaml');

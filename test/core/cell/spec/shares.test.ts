@@ -4,6 +4,7 @@ import test from 'node:test';
 import { isSound } from '../../../../src/core/cell/spec/files.ts';
 import { encodeOutcome, readOutcome } from '../../../../src/core/cell/spec/outcome-encoding.ts';
 import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
+import { replacedOriginalProblem } from '../../../../src/core/cell/spec/shares/replaced-originals.ts';
 import { skippedLinksProblem } from '../../../../src/core/cell/spec/shares/skipped-links.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
@@ -67,6 +68,30 @@ test('a snapshot keeps the mark of such a result', () => {
     const outcome = { ...ownFailure('', ''), error: null, inputsDiffered: true, ...usage } as const;
     assert.deepEqual(readOutcome(new EncodedReader(encodeOutcome(outcome), 'outcome')), outcome);
   }
+});
+
+test('recognises commands that are certain to delete an original on a share', () => {
+  const paths = new Map([
+    ['IN', '/nas/a.gz'],
+    ['PLAIN', '/nas/a'],
+  ]);
+  const deletes = (script: string): boolean => replacedOriginalProblem(script, paths) !== '';
+  const wrong = ['gunzip "$IN"', 'mkdir out\ngzip -df ${IN} && ls', 'ls; xz -9 "$PLAIN"'];
+  const harmless = [
+    'gunzip -c "$IN" > a',
+    'gunzip < "$IN"',
+    'gunzip $KEEP "$IN"',
+    'gunzip "$PLAIN"',
+    'gunzip "$UPLOADED"',
+    'gunzip "$IN" || true',
+    'cp "$IN" a.gz; IN=a.gz; gunzip "$IN"',
+    'if false; then\ngunzip "$IN"\nfi',
+    'false &&\ngunzip "$IN"',
+    'false && { ls; gunzip "$IN"; }',
+    'cat <<END\ngunzip "$IN"\nEND',
+    'echo "then; gunzip $IN"',
+  ];
+  assert.deepEqual([...wrong, ...harmless].filter(deletes), wrong);
 });
 
 test('recognises commands that would skip the symlinks of an input', () => {
