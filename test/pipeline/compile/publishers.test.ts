@@ -18,10 +18,12 @@ import {
   skipUnplaceable,
 } from '../../../src/pipeline/compile/skip-unplaceable.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { runResults } from '../../../src/runtime/client/views/results.ts';
 import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
 import { capabilities, failed, succeeded } from '../../core/cell/support/cells.ts';
 import { cid, Files, left } from '../../core/cell/support/files-cells.ts';
+import { cell as cellId } from '../../protocol/samples.ts';
 import { folderWith, load } from '../helpers.ts';
 
 const PUBLISHES = 'run: make, outputs: { o: f }, publish: share:lab/out';
@@ -101,12 +103,15 @@ test('a publisher is notified of lost files, however many items have failed', as
 
 test('a publisher gets the names of the items whose files it has', async () => {
   const cell = new Publishing(
-    await compiled(`make: { foreach: [a, b, c], fail-fast: false, ${PUBLISHES} }`),
+    await compiled(`make: { foreach: [a, b, c], continue-on-error: true, ${PUBLISHES} }`),
   );
   cell.done(cell.run, 2, 'a', failed());
   for (const item of [3, 4]) cell.make(item);
   const claim = assignItemOf(cell.state, cell.module(cell.run, 1), cell.startPublisher(1));
-  assert.deepEqual(claim.inputItems, [['b', 'c']]);
+  const message = { type: 'assign', cell: cellId, session: 1, items: [claim] } as const;
+  const received = decodeWork(encodeWork(message, LEVEL));
+  assert.ok(received.type === 'assign');
+  assert.deepEqual(received.items[0]!.inputItems, [['b', 'c']]);
 });
 
 test('only a pipeline that changes the default of `leftovers` needs upgraded nodes', async () => {
@@ -120,10 +125,10 @@ test('only a pipeline that changes the default of `leftovers` needs upgraded nod
 
 test('items that would publish one file name get a warning before the run', async () => {
   const warns = async (path: string, items = 'foreach: [a, b],'): Promise<boolean> => {
-    const { warnings = [] } = await load(
+    const { origin } = await load(
       `modules: { m: { ${items} run: make, outputs: { o: "${path}" }, publish: share:lab/out } }`,
     );
-    return JSON.stringify(warnings).includes('every item has the output');
+    return JSON.stringify(origin.doubts).includes('every item has the output');
   };
   assert.equal(await warns('out/counts.txt'), true);
   assert.equal(await warns('out/counts.txt', ''), false);
