@@ -53,7 +53,7 @@ import {
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from './occasions/progress.ts';
-import { dropsFields, keepsStandIn } from './occasions/older-node.ts';
+import { dropsCacheAge, dropsFields, keepsStandIn } from './occasions/older-node.ts';
 import {
   enqueue,
   queuedBuild,
@@ -342,6 +342,11 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   )
     return skip(state, command, 'refused', {
       detail: 'the node that prepared the run is too old for its shares, tables or packages',
+    });
+  // The commits of a repository have their own pipeline files, which may lack the setting.
+  if (on.repository === undefined && registered !== undefined && dropsCacheAge(registered, given))
+    return skip(state, command, 'refused', {
+      detail: 'the node that prepared the run is too old for `cache-age`',
     });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';

@@ -11,6 +11,9 @@ import { dryRun } from '../../../../src/runtime/client/views/dry-run.ts';
 import { Bed } from '../support/cache-bed.ts';
 import { agesAt, module, spec, type TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
+import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
+import { encodeDefinition } from '../../../../src/features/triggers/runtime/trigger-api.ts';
+import { iso, Schedules } from '../../../features/triggers/runtime/schedules.ts';
 
 const DAY_MS = 86_400_000;
 const cached = [module('a', [], { cache: true })];
@@ -108,4 +111,18 @@ test('a cell of level 6 refuses `cache-age`, and records no expiry', () => {
   bed.run(cached);
   passDays(bed.cell, 8);
   assert.equal(bed.cell.state.tables.expiredResults.rows.size, 0);
+});
+
+test('a trigger refuses a run from which an older node has dropped `cache-age`', () => {
+  const { cell } = new Bed();
+  const schedules = new Schedules(iso(cell.now), cell);
+  const on = { schedule: [], overlap: 'default', catchUpMs: 0 } as const;
+  const stored = { ...spec(cached), retention: { cacheAgeMs: DAY_MS } };
+  const value = encodeDefinition('t', { on, spec: stored, by: 'ada' });
+  cell.apply({ type: 'trigger', action: 'put', name: 't', row: '', value, wall: cell.now });
+  const runCounts = [{ ...stored, retention: {} }, stored].map((given, at) => {
+    schedules.fire(String(at), { name: 't', kind: 'manual', spec: encodeStoredRun(given) });
+    return cell.state.runs.size;
+  });
+  assert.deepEqual(runCounts, [0, 1]);
 });

@@ -25,3 +25,8 @@ export function dropsFields(stored: RunSpec, given: RunSpec): boolean {
     return FIELDS.some((key) => original?.[key] !== undefined && module[key] === undefined);
   });
 }
+
+/** Whether a node of level 6 has dropped `cache-age` when it encoded the stored run again. */
+export function dropsCacheAge(stored: RunSpec, given: RunSpec): boolean {
+  return stored.retention?.cacheAgeMs !== undefined && given.retention?.cacheAgeMs === undefined;
+}
