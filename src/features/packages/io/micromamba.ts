@@ -1,6 +1,7 @@
 /** Runs micromamba and the code of packages, as the module user if there is one. */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { tryOr } from '../../../errors.ts';
 import { asUser } from '../../../executor/process/module-spawner.ts';
 import { runAtLowPriority } from '../../../executor/process/priority.ts';
@@ -35,6 +36,9 @@ exec "$@"`;
 
 /** micromamba's advice about its own cache and issue tracker does not help a pipeline's author. */
 const BOILERPLATE = /^Multiple errors occurred:\s*|\s*If you run into this error repeatedly[^]*/g;
+
+/** An error in micromamba's log, whose further lines are indented. */
+const LOGGED_ERROR = /^error +libmamba (.*(?:\n .*)*)/gm;
 
 /** No set of packages satisfies the request. */
 export class Unsolvable extends Error {}
@@ -141,7 +145,8 @@ export class Micromamba {
 
   async #report(args: string[], defaults = {}, timeoutMs = COMMAND_MS_MAX): Promise<Report> {
     const start = ['sh', '-c', WITH_WRITABLE_HOME, join(this.#scratch, 'home')] as const;
-    const result = await this.#run([...start, this.#file, ...args, '--json'], defaults, timeoutMs);
+    const argv = [...start, this.#file, ...args] as const;
+    const result = await this.#run([...argv, '--json'], defaults, timeoutMs);
     // The scripts of packages may print before the report.
     const json = result.stdout.slice(result.stdout.lastIndexOf('\n{\n') + 1);
     const report = tryOr(() => JSON.parse(json) as Report | null, undefined);
@@ -149,8 +154,21 @@ export class Micromamba {
     const errors = (report?.log_history ?? [])
       .filter(({ level }) => level === 'error' || level === 'critical')
       .map(({ message }) => message.replaceAll(BOILERPLATE, ''));
-    if (report?.solver_problems) throw new Unsolvable(errors[0] ?? failureText(result));
-    throw new Error(errors.join('\n') || failureText(result));
+    if (!report?.solver_problems) throw new Error(errors.join('\n') || failureText(result));
+    throw new Unsolvable(errors[0] ?? (await this.#explain(argv, defaults)) ?? failureText(result));
+  }
+
+  /** Repeats a failed solve without `--json`, with which older versions omit the explanation. */
+  async #explain(
+    argv: readonly [string, ...string[]],
+    defaults: Variables,
+  ): Promise<string | undefined> {
+    const dryRun = argv.includes('--dry-run') ? [] : ['--dry-run'];
+    const result = await this.#run([...argv, ...dryRun], defaults, COMMAND_MS_MAX);
+    if (result.ok) return undefined;
+    const log = stripVTControlCharacters(failureText(result));
+    const [, lastError] = [...log.matchAll(LOGGED_ERROR)].at(-1) ?? [];
+    return lastError?.replaceAll(/^ {4}/gm, '') ?? log;
   }
 
   #run(
