@@ -85,6 +85,7 @@ test('an environment file is not needed again after it was read', async (t) => {
 test('refuses the parts of an environment file that would be dropped', async (t) => {
   const cases = {
     'dependencies: [a, { pip: [b] }]': /e\.yml:1:19 .*`pip` section/,
+    'dependencies: [{ pip: [b>=2, -e .] }]': /`pip install 'b>=2' -e \.`/,
     'dependencies: [a]\nvariables: { A: b }': /module's `env`/,
     'dependencies:\n- a  # [win]': /e\.yml:2:6 selectors/,
     'dependencies:\n- sel(win): a': /selectors/,

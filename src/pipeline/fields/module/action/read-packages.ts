@@ -12,6 +12,7 @@ import { entryOf, readText, type InputMap, type InputNode } from '../../../text/
 import { Fields, valueFault, type Vocabulary } from '../../../text/map-reader.ts';
 import { NOWHERE, Problems, quote, type Span } from '../../../text/problems.ts';
 import type { EnvFiles } from '../field.ts';
+import { singleQuote } from '../../../../core/text/shell-quote.ts';
 
 const mapKeys: Vocabulary = {
   known: ['channels', 'dependencies'],
@@ -116,11 +117,24 @@ function readSpecs(fields: Fields, key: string, problems: Problems): string[] {
   });
 }
 
+/** The arguments of a longer `pip` section are not repeated in a hint. */
+const PIP_ARGUMENTS_LENGTH_MAX = 200;
+
+/** Returns the arguments with which pip installs what a `pip` section lists. */
+function pipArguments(section: InputNode): string {
+  const items = section.kind === 'list' ? section.items : [];
+  const lines = items.flatMap((item) => (item.kind === 'scalar' ? [String(item.value)] : []));
+  // An option, such as `-r requirements.txt`, is several words.
+  const text = lines.map((line) => (line.startsWith('-') ? line : singleQuote(line))).join(' ');
+  return text === '' || text.length > PIP_ARGUMENTS_LENGTH_MAX ? '-r requirements.txt' : text;
+}
+
 function entryFault(item: InputNode): [fault: string, hint: string] {
-  if (item.kind === 'map' && entryOf(item, 'pip') !== undefined)
+  const pip = item.kind === 'map' ? entryOf(item, 'pip') : undefined;
+  if (pip !== undefined)
     return [
       'a `pip` section is not supported, because its versions would not be pinned',
-      'move its packages up into the list if conda-forge has them. Install the others in the command, as in `pip install NAME==VERSION && python main.py`, which affects no other module',
+      `move its packages up into the list if conda-forge has them. Otherwise list \`pip\` itself, and begin the command with \`pip install ${pipArguments(pip)}\`, which affects no other module`,
     ];
   if (item.kind === 'map' && item.entries.some(({ key }) => key.startsWith('sel(')))
     return ['selectors are not supported', SELECTOR_HINT];
