@@ -27,6 +27,7 @@ import { isPackagePin, lockChangeText } from '../../cell/images/package-pins.ts'
 import { expiryBefore } from '../../cell/retention/expired-results.ts';
 import { ageText } from '../../text/retention-age.ts';
 import type { ResultExpiry } from '../../../records/retention.ts';
+import { isRow, rowChangeText } from './row-changes.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -214,14 +215,15 @@ function* withFullSpec(
   return copy;
 }
 
-/** Returns the succeeded module with the same item or, failing that, a file of the same name. */
+/** Returns the succeeded module with the same item or, failing that, a file or row of the same name. */
 function* counterpart(
   module: ModuleRecord,
   earlier: readonly ModuleRecord[],
   slice: Slice,
 ): Generator<undefined, ModuleRecord | undefined> {
   const source = specOf(module).foreach?.source;
-  const name = source !== undefined && isFiles(source) ? itemName(module) : '';
+  const isNamed = isRow(module) || (source !== undefined && isFiles(source));
+  const name = isNamed ? itemName(module) : '';
   const item = itemTextOf(module);
   let namesake: ModuleRecord | undefined;
   for (const other of earlier) {
@@ -252,7 +254,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   const isExact = unreadOfKey(earlier.cacheKey) !== undefined;
   const found = counting.length > 0 || isExact ? counting : differences(before, after);
   const changes = [
-    ...described(found, module, gitNote(run, module.run)),
+    ...described(found, module, earlier),
     ...packagesChange(module, earlier),
     ...platformChange(state, module, earlier),
     ...imageChanges(module, earlier),
@@ -337,7 +339,7 @@ function gitNote(
 function described(
   found: readonly Difference[],
   module: ModuleRecord,
-  commandNote: string,
+  before: ModuleRecord,
 ): CacheChange[] {
   // The compiler moves the expressions of a command into variables, which users never see.
   const isCommand = ({ kind, name }: Difference): boolean =>
@@ -345,12 +347,14 @@ function described(
   const command: CacheChange = {
     kind: 'command',
     name: '',
-    text: `the command or function changed${commandNote}`,
+    text: `the command or function changed${gitNote(before.run, module.run)}`,
   };
   const others = found
     .filter((one) => !isCommand(one))
     .map((one): CacheChange => {
       const { kind, name, change, files, earlier } = one;
+      if (kind === 'item' && name === '' && isRow(module))
+        return { kind, name, text: rowChangeText(module, before) };
       const isTree = files?.kind === 'tree' && earlier?.kind === 'tree';
       const text = `${subjectOf(one)} ${change}${whyCounted(one, module)}`;
       return { kind, name, text, ...(isTree && { trees: [earlier, files] as const }) };
