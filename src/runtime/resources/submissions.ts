@@ -9,6 +9,7 @@ import type { UploadReport } from '../blobs/run-uploads.ts';
 import { STRONG, type ClusterClient, type Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { dryRunWithSolves } from '../pins/dry-run-solves.ts';
 
 /** The run of a dry run must fit into one message to the leader, at up to twice its size. */
 const DRY_RUN_BYTES_MAX = 1536 * 1024;
@@ -53,7 +54,10 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
           `the compiled run has ${bytes.length} bytes, and the limit for a dry run is ${DRY_RUN_BYTES_MAX}; select modules with --only`,
         );
       const argument = { bytes: Array.from(bytes, (byte) => String.fromCharCode(byte)).join('') };
-      return (await client.readFromLeader('dryRun', argument, signal)).answer;
+      return dryRunWithSolves(runtime.context, async (solves) => {
+        const { answer } = await client.readFromLeader('dryRun', { ...argument, solves }, signal);
+        return answer;
+      });
     },
 
     async rerun(run, options = {}) {

@@ -224,10 +224,16 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
 }
 
 /** Returns the cached results of a ready module on the platforms of all open sessions. */
-export function cachedResults(state: CellState, module: ModuleRecord): ModuleRecord[] {
+export function cachedResults(
+  state: CellState,
+  module: ModuleRecord,
+  facts: NodeFacts = {},
+): ModuleRecord[] {
   if (!isCached(specOf(module)) || mustExecute(module)) return [];
   const sessions = [...platformsFor(state, module).values()];
-  return sessions.flatMap((session) => hitsOf(state, module, session).map(({ source }) => source));
+  return sessions.flatMap((session) =>
+    hitsOf(state, module, session, facts).map(({ source }) => source),
+  );
 }
 
 /** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */

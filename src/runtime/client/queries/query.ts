@@ -10,6 +10,7 @@ import type { NamedFeature } from '../unavailable.ts';
 import type { Leaders } from '../views/activity.ts';
 import type { StateBlobAccess } from '../../blobs/state-blobs.ts';
 import type { Flow } from '../../flow.ts';
+import type { EvaluatePackages } from '../../../ports/image-names.ts';
 
 /**
  * Returns what the responding node knows beyond the replicated state. It is called only for queries
@@ -25,6 +26,7 @@ export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   /** How many milliseconds the log's clock has recently jumped ahead of real time. */
   readonly leaptMs?: number;
   readonly evaluateCondition?: EvaluateCondition | undefined;
+  readonly packageRequest?: EvaluatePackages | undefined;
 };
 
 /** What a query may use besides the state. */

@@ -34,6 +34,7 @@ import { blobRefs } from '../../../core/cell/state/blob-refs.ts';
 import { hasOpaque } from '../../../core/lib/values/output-values.ts';
 import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';
+import type { Solves } from '../../pins/predicted-packages.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -42,6 +43,18 @@ type RunFilter = {
   readonly phase?: RunPhase | '';
   readonly list?: RunListOptions;
 };
+
+const isSolves = fields<Solves>({
+  node: text,
+  pins: listOf(fields({ name: text, arch: text, id: text, lock: text })),
+  failures: listOf(fields({ name: text, reason: text })),
+});
+
+/** An older node sends no `solves`. */
+const dryRunArgument = fields<{ bytes: string; solves?: Solves }>({
+  bytes: text,
+  solves: (value): value is Solves | undefined => value === undefined || isSolves(value),
+});
 
 export const runQueries = {
   runs: query(fields<RunFilter>({}), runsListed),
@@ -74,12 +87,13 @@ export const runQueries = {
     return runExplanation(state, run, new Explainer(state, known), known.now ?? 0, slice);
   }),
   /** `bytes` is the encoded run, as a text with one character per byte. */
-  dryRun: query(fields({ bytes: text }), function* (state, { bytes }, { context, slice, packs }) {
+  dryRun: query(dryRunArgument, function* (state, { bytes, solves }, { context, slice, packs }) {
     const encoded = Uint8Array.from(bytes, (one) => one.charCodeAt(0));
     const spec = yield* state.hooks.decodeSubmit(encoded, slice);
     if (spec === undefined) return new SkeinError('REQUEST_INVALID', 'the run cannot be decoded');
+    const { evaluateCondition, packageRequest } = context();
     return yield* withValuesOfRuns(packs, (fill) =>
-      dryRun(state, spec, context().evaluateCondition, slice, fill),
+      dryRun(state, spec, evaluateCondition, slice, fill, { evaluate: packageRequest, solves }),
     );
   }),
   keptRuns: query(

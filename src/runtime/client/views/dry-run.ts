@@ -4,7 +4,7 @@
  */
 import { bypassesCache } from '../../../core/cell/cache/bypass.ts';
 import { usesPackages } from '../../../core/cell/cache/scope.ts';
-import { usesPins, pinnedKinds } from '../../../core/cell/images/pins.ts';
+import { addUsers, pinnedKinds, usesPins } from '../../../core/cell/images/pins.ts';
 import { cachedResults } from '../../../core/cell/lookups/lookups.ts';
 import { mustExecute } from '../../../core/cell/lookups/replacing.ts';
 import { resumedResult } from '../../../core/cell/lookups/resumed.ts';
@@ -36,13 +36,19 @@ import {
 import { awaitsCondition } from '../../../core/cell/state/waves.ts';
 import { runOfEntry, type CellId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
-import { explainCache } from '../../../core/plan/explain/cache.ts';
+import { explainCache, type CacheExplanation } from '../../../core/plan/explain/cache.ts';
 import { SkeinError, type ErrorCode } from '../../../errors.ts';
 import { resumeRefusal } from '../chains/continuations.ts';
 import type { EvaluateCondition } from '../../../ports/conditions.ts';
-import type { DryRun, DryRunModule } from '../../api/dry-run.ts';
+import type { DryRunModule } from '../../api/dry-run.ts';
 import { decisionOf } from '../../leader/conditions.ts';
 import type { FillValues } from '../../../core/cell/state/packs/contents.ts';
+import type { OpenDryRun } from '../../pins/dry-run-solves.ts';
+import {
+  PredictedPackages,
+  type PackageOutlook,
+  type PackageSources,
+} from '../../pins/predicted-packages.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -51,13 +57,19 @@ const EXPLAINED_RECORDS_MAX = 100_000;
 
 type Verdict = Pick<DryRunModule, 'action' | 'reason'>;
 
+const LACKS_ARTIFACTS: Verdict = {
+  action: 'run',
+  reason: 'the artifacts of its earlier result are not available',
+};
+
 export function* dryRun(
   state: CellState,
   given: RunSpec,
   evaluate: EvaluateCondition | undefined,
   slice: Slice,
   fill: FillValues = (run) => run,
-): Generator<undefined, DryRun | SkeinError> {
+  sources: PackageSources = {},
+): Generator<undefined, OpenDryRun | SkeinError> {
   const checked = yield* checkInSlices(given, slice);
   if ('code' in checked) return new SkeinError(checked.code, checked.message);
   const feature = unknownAt(state.level, given);
@@ -79,9 +91,15 @@ export function* dryRun(
   const seen = before
     ? { ...state, runs: new Map(state.runs).set(before.number, fill(before)) }
     : state;
-  const prediction = new Prediction(seen, run, slice, fill);
+  const packages = new PredictedPackages(
+    { ...seen, runs: new Map(seen.runs).set(number, run) },
+    sources,
+  );
+  const prediction = new Prediction(seen, run, slice, fill, packages);
   yield* prediction.advance(evaluate);
-  return { name: spec.name, modules: yield* prediction.list() };
+  const modules = yield* prediction.list();
+  const unsolved = [...packages.unsolved.values()];
+  return { name: spec.name, modules, ...(unsolved.length > 0 && { unsolved }) };
 }
 
 class Prediction {
@@ -92,11 +110,18 @@ class Prediction {
   readonly #run: RunRecord;
   readonly #slice: Slice;
   readonly #fill: FillValues;
+  readonly #packages: PredictedPackages;
   readonly #events: CellEvent[] = [];
   readonly #verdicts = new Map<ModuleRecord, Verdict>();
   #explainedRecords = 0;
 
-  constructor(state: CellState, run: RunRecord, slice: Slice, fill: FillValues) {
+  constructor(
+    state: CellState,
+    run: RunRecord,
+    slice: Slice,
+    fill: FillValues,
+    packages: PredictedPackages,
+  ) {
     this.#state = state;
     const empty = createCell(state.hooks);
     // `foreach: nodes` reads the cell's nodes.
@@ -106,6 +131,7 @@ class Prediction {
     this.#run = run;
     this.#slice = slice;
     this.#fill = fill;
+    this.#packages = packages;
   }
 
   *advance(evaluate: EvaluateCondition | undefined): Generator<undefined, void> {
@@ -156,25 +182,65 @@ class Prediction {
       return ended(module);
     }
     const hits = cachedResults(this.#state, module);
-    const hit = hits.find((source) => this.#take(module, source));
-    if (hit !== undefined) {
-      const { shortId } = this.#state.runs.get(hit.reusedFrom) ?? hit.run;
-      return { action: 'reuse', reason: `it has a cached result from run ${shortId}` };
-    }
+    const cached = this.#takeCached(module, hits);
+    if (cached !== undefined) return { action: 'reuse', reason: cached };
     const mayHit = isCached(spec) && !mustExecute(module);
     const mayResume = isResumed(module) && earlier === undefined && !spec.effectful;
-    if (usesPins(spec) && (mayHit || mayResume))
-      return {
-        action: 'unknown',
-        reason: `it depends on its ${pinnedKinds(spec).join(' and ')}, which a node must resolve`,
-      };
+    if (usesPins(spec) && (mayHit || mayResume)) {
+      const outlook = this.#packages.outlookOf(module);
+      if (outlook === undefined) return unresolved(module);
+      return yield* this.#lookUpWithPackages(module, outlook, { mayHit, mayResume });
+    }
     if (usesPackages(spec) && mayHit)
       return { action: 'unknown', reason: 'it depends on the packages that uv installs' };
-    if (hits.length > 0 || typeof earlier === 'object')
-      return { action: 'run', reason: 'the artifacts of its earlier result are not available' };
-    if (mayHit) return { action: 'run', reason: yield* this.#whyMissed(module) };
+    if (hits.length > 0 || typeof earlier === 'object') return LACKS_ARTIFACTS;
+    if (mayHit) return { action: 'run', reason: missText(yield* this.#explain(module)) };
     const reason = earlier === 'unusable' ? 'its inputs have changed' : whyExecuted(module);
     return { action: 'run', reason };
+  }
+
+  *#lookUpWithPackages(
+    module: ModuleRecord,
+    { solved, failure, assumed }: PackageOutlook,
+    { mayHit, mayResume }: { readonly mayHit: boolean; readonly mayResume: boolean },
+  ): Generator<undefined, Verdict> {
+    if (failure !== undefined) {
+      endModule(this.#scratch, module, 'failed', failure, this.#events);
+      return ended(module);
+    }
+    if (solved !== undefined) {
+      // The explanation of a miss compares the run's pins with the earlier ones.
+      addUsers(this.#scratch, this.#run, solved, [module.template]);
+      const earlier = resumedResult(this.#state, module, [solved]);
+      if (typeof earlier === 'object' && this.#take(module, earlier))
+        return { action: 'reuse', reason: `it succeeded in run ${earlier.run.shortId}` };
+    }
+    let hasResult = false;
+    for (const pin of solved === undefined ? assumed : [solved, ...assumed]) {
+      const hits = cachedResults(this.#state, module, { images: [pin] });
+      hasResult ||= hits.length > 0;
+      const cached = this.#takeCached(module, hits);
+      if (cached === undefined) continue;
+      addUsers(this.#scratch, this.#run, pin, [module.template]);
+      const proviso =
+        pin === solved ? '' : `, unless its packages have newer builds for ${pin.arch}`;
+      return { action: 'reuse', reason: cached + proviso };
+    }
+    const isSettled = solved !== undefined && assumed.length === 0;
+    if (mayResume && !isSettled) return unresolved(module);
+    if (hasResult) return LACKS_ARTIFACTS;
+    if (!mayHit) return { action: 'run', reason: whyExecuted(module) };
+    const found = yield* this.#explain(module);
+    if (found?.code === 'unknown' && !isSettled) return unresolved(module);
+    return { action: 'run', reason: missText(found) };
+  }
+
+  /** Ends a module with the first usable one of its cached results, and says where that is from. */
+  #takeCached(module: ModuleRecord, hits: readonly ModuleRecord[]): string | undefined {
+    const hit = hits.find((source) => this.#take(module, source));
+    if (hit === undefined) return undefined;
+    const { shortId } = this.#state.runs.get(hit.reusedFrom) ?? hit.run;
+    return `it has a cached result from run ${shortId}`;
   }
 
   /** Ends a module with the result of `source`, if the reducer would. */
@@ -188,14 +254,22 @@ class Prediction {
     return true;
   }
 
-  *#whyMissed(module: ModuleRecord): Generator<undefined, string> {
-    if (this.#explainedRecords >= EXPLAINED_RECORDS_MAX) return 'not cached';
+  *#explain(module: ModuleRecord): Generator<undefined, CacheExplanation | undefined> {
+    if (this.#explainedRecords >= EXPLAINED_RECORDS_MAX) return undefined;
     this.#explainedRecords += this.#run.modules.length;
-    const found = yield* explainCache(this.#state, module, this.#slice, this.#fill);
-    const { text = 'not cached', changes = [] } = found ?? {};
-    if (found?.code === 'unknown') return `no connected node has a matching result; ${text}`;
-    return changes.length === 0 ? text : `${text}: ${changes.map((one) => one.text).join(', ')}`;
+    return yield* explainCache(this.#state, module, this.#slice, this.#fill);
   }
+}
+
+function missText(found: CacheExplanation | undefined): string {
+  const { text = 'not cached', changes = [] } = found ?? {};
+  if (found?.code === 'unknown') return `no connected node has a matching result; ${text}`;
+  return changes.length === 0 ? text : `${text}: ${changes.map((one) => one.text).join(', ')}`;
+}
+
+function unresolved(module: ModuleRecord): Verdict {
+  const kinds = pinnedKinds(specOf(module)).join(' and ');
+  return { action: 'unknown', reason: `it depends on its ${kinds}, which a node must resolve` };
 }
 
 function ended({ phase, note }: ModuleRecord): Verdict {

@@ -36,6 +36,7 @@ export function queryContext(
           leaders,
           isRejectedBy: context.ports.isRejectedBy,
           evaluateCondition: context.ports.evaluateCondition,
+          packageRequest: context.ports.packageRequest,
           ageOf: (finishedAt: number) => replica.ages.of(finishedAt),
           leaptMs: replica.ages.leaptMs,
         };
