@@ -371,6 +371,7 @@ export function resolveOptions(
     const allowed = definitionOf(flag).choices as readonly OptionChoices[Flag][];
     return one(flag, (text, origin) => oneOf(text, origin, allowed), undefined);
   };
+  const packageOverlays = choice('package-overlays') ?? 'auto';
   const profile = choice('profile') ?? fallback.profile;
   const hookPort = one<number | undefined>('hook-port', parsePort, undefined);
   const hookHost = one<string | undefined>('hook-host', parseHost, undefined);
@@ -409,6 +410,7 @@ export function resolveOptions(
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
     heartbeatUrl: one('heartbeat-url', parseHeartbeatUrl, ''),
     ...resolveIsolation(one, many),
+    ...(packageOverlays !== 'auto' && { packageOverlays }),
     ...resolveElastic(one),
     clusterName: one('cluster-name', parseName, fallback.clusterName),
     key: env['SKEIN_KEY']?.trim() ?? '',

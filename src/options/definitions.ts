@@ -82,6 +82,16 @@ const optionDefinitions = [
       'Keep CPU slots and memory for the node itself, such as `cpu=1,memory=2GiB`. They are deducted from what modules are offered.',
   },
   {
+    flag: 'package-overlays',
+    env: 'SKEIN_PACKAGE_OVERLAYS',
+    value: 'WHEN',
+    choices: ['auto', 'always', 'never'],
+    group: 'Node',
+    fallback: 'auto',
+    meaning:
+      'Give each module a private overlay of its `packages` on Linux, so that it cannot change them for others. `auto`: if the node may mount file systems. `always`: otherwise in a user namespace, where `sudo` fails.',
+  },
+  {
     flag: 'module-nice',
     env: 'SKEIN_MODULE_NICE',
     value: 'N',

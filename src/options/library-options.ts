@@ -73,6 +73,7 @@ const kinds = {
   heartbeatUrl: text,
   enforceLimits: flag,
   moduleUser: text,
+  packageOverlays: word('auto', 'always', 'never'),
   moduleNice: [
     `an integer from 0 to ${MODULE_NICE_MAX}`,
     (value) => Number.isInteger(value) && isAmount(value) && (value as number) <= MODULE_NICE_MAX,

@@ -278,6 +278,8 @@ export interface Progress {
   readonly message: string;
   /** The name of the service that the execution is waiting for, if any. */
   readonly awaitedService?: string;
+  /** Set if the message is the node's, which is still preparing the execution. */
+  readonly isPreparing?: boolean;
 }
 
 export interface SecretValue {

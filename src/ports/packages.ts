@@ -34,6 +34,12 @@ export type ResolvedPackages =
   | { readonly type: 'resolved'; readonly lock: PackageLock }
   | PackageFailure;
 
+/** The values of `--package-overlays`. */
+export type OverlaySetting = 'auto' | 'always' | 'never';
+
+/** Whether an overlay is mounted with the node's own rights, or in a user namespace. */
+export type OverlayKind = 'privileged' | 'unprivileged';
+
 /** What the executor needs to activate an environment. */
 export interface PackageEnvironment {
   /** The environment's directory. */
@@ -44,6 +50,10 @@ export interface PackageEnvironment {
   readonly path?: readonly string[];
   /** The other environment variables that activation sets. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** Set if each execution gets a private overlay of the directory. */
+  readonly overlay?: OverlayKind;
+  /** The directories to which installers add entries. It is set if nothing protects them. */
+  readonly exposed?: readonly string[];
 }
 
 export type LocalPackages =
@@ -83,4 +93,6 @@ export interface Packages {
   resolve(request: PackageRequest, done: (result: ResolvedPackages) => void): void;
   /** Installs exactly these builds, unless this node already has them. */
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void;
+  /** Describes for users how far the installation of a lock is, if one is in progress. */
+  progressOf?(lockId: string): string | undefined;
 }

@@ -120,6 +120,8 @@ const progressItem = struct({
   message: name,
   /** The service that the execution is waiting for, if any. */
   awaitedService: added(5, name),
+  /** Set while the node resolves or installs the execution's packages. */
+  isPreparing: added(7, flag),
 });
 
 /** The length of the lease that a reply grants. It is absent if the profile's applies. */

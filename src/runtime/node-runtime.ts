@@ -351,7 +351,7 @@ export class NodeRuntime {
   #newWorker(): Worker {
     const finder = this.#finder;
     const teller = new ProgressReporter(this.context, { leader: () => this.#sessionTarget() });
-    const images = new ClaimImages(this.context, this.images, this.#pins);
+    const images = new ClaimImages(this.context, this.images, this.#pins, teller.showPreparation);
     return new Worker(this.context, {
       inputs: teller.around(new InputGate(this.context, this.blobs, this.caches, images)),
       requests: this.blobs.requests,

@@ -61,7 +61,8 @@ export function createRuntime(
   const disk = new DirectoryDisk(logDir);
   const images = startImages(blobStore, nice);
   const { user } = confinement;
-  const packages = startPackages({ workDir, env: process.env, user, nice, observer });
+  const overlays = options.packageOverlays ?? 'auto';
+  const packages = startPackages({ workDir, env: process.env, user, nice, overlays, observer });
   const notifications = startNotifications(options);
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {

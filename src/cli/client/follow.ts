@@ -298,13 +298,13 @@ class Follower {
     if (this.#tracker.counts.running === 0 || this.#asking) return;
     this.#asking = true;
     try {
-      this.#tracker.setProgress(
-        await this.#client.call('GET /api/v1/runs/{run}/progress', {
-          run: this.#view.runId,
-          signal: this.#over.signal,
-          isOptional: true,
-        }),
-      );
+      const report = await this.#client.call('GET /api/v1/runs/{run}/progress', {
+        run: this.#view.runId,
+        signal: this.#over.signal,
+        isOptional: true,
+      });
+      this.#tracker.setProgress(report);
+      this.#printer.progress?.(report);
     } catch {
       // Keep showing the previous progress.
     } finally {

@@ -2,13 +2,14 @@
  * Displays a followed run: as a live block on a terminal, as plain lines in a pipe, or as JSON
  * events.
  */
-import type { RunEventJson } from '../../http/views/events.ts';
+import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { printData } from './output.ts';
 import { hedgeLine, liveBlock, openingLine, progressLine, transitionLine } from './render.ts';
 import type { RunTracker, Transition } from '../client/tracker.ts';
+import { PreparationLines } from './preparation-lines.ts';
 
 export interface FollowPrinter {
   /**
@@ -35,6 +36,8 @@ export interface FollowPrinter {
    * @param isNews Whether the cause has changed, and not just its countdown.
    */
   outage(notice: string, isNews: boolean): void;
+  /** Called with each report on the progress of the running modules. */
+  progress?(report: RunProgressJson): void;
   /** Called when the run is paused or resumed. */
   paused(on: boolean, reason: string): void;
   /** Stops all updates and leaves only plain text on the terminal. */
@@ -88,6 +91,7 @@ function linePrinter(io: CliIo): FollowPrinter {
   const paint = painter(hasColour(io, io.stdout));
   let known: RunTracker | undefined;
   let heartbeat: NodeJS.Timeout | undefined;
+  const preparation = new PreparationLines();
   return {
     ...silentPrinter,
     begin(view, tracker, loops) {
@@ -103,6 +107,10 @@ function linePrinter(io: CliIo): FollowPrinter {
       heartbeat?.refresh();
     },
     copy: (event) => known !== undefined && line(io.stdout, hedgeLine(known, event, paint)),
+    progress(report) {
+      const text = preparation.next(report, io.now());
+      if (text !== undefined) line(io.stdout, text);
+    },
     waits(why, isNews) {
       if (why !== '' && isNews) line(io.stdout, `waiting: ${why}`);
     },

@@ -1,6 +1,6 @@
 /**
  * Activates the environment of a module's `packages`. Modules share it, so what one installs with
- * pip, npm or R goes into a layer: a directory of its own that is searched first.
+ * pip, Poetry, npm or R goes into a layer: a directory of its own that is searched first.
  */
 import { delimiter, join } from 'node:path';
 import type { JobHead } from '../shared/messages.ts';

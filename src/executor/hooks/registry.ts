@@ -8,6 +8,7 @@ import { packagesHook } from './packages.ts';
 import { programHook } from './program.ts';
 import { sourceHook } from './source.ts';
 import { tempHook } from './temp.ts';
+import { sharedEnvironmentHook } from './shared-environment.ts';
 
 /**
  * All hooks, in the order in which they are called.
@@ -22,6 +23,7 @@ export const hookFactories: readonly HookFactory[] = [
   cachesHook,
   checkpointHook,
   packagesHook,
+  sharedEnvironmentHook,
   installsHook,
   programHook,
   outputsHook,

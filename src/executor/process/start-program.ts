@@ -31,6 +31,9 @@ const numbers = {
   setresuid: [117, 147],
   capset: [126, 91],
   closeRange: [436, 436],
+  unshare: [272, 97],
+  setns: [308, 268],
+  mount: [165, 40],
 } as const;
 
 export type SystemCalls = Readonly<Record<keyof typeof numbers, number>>;

@@ -74,6 +74,9 @@ export const runProgressSchema = z
         module: z.string(),
         fraction: z.number().nullable(),
         message: z.string(),
+        isPreparing: z.boolean().exactOptional().meta({
+          description: "Set while the node resolves or installs the module's packages",
+        }),
         etaMs: z.number().nullable(),
         filesAt: time.exactOptional().meta({
           description: 'When the input files were available on the node',

@@ -527,6 +527,8 @@ export interface RunProgress {
     /** The progress reported by the module, from 0 to 1; null if it reports none. */
     readonly fraction: number | null;
     readonly message: string;
+    /** Set while the node resolves or installs the module's packages, which `message` describes. */
+    readonly isPreparing?: boolean;
     readonly etaMs: number | null;
     /**
      * When the input files arrived (`filesAt`) and when the module started (`beganAt`), in Unix

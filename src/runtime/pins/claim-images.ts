@@ -19,6 +19,7 @@ import type { PackageFailure, PackageRequest } from '../../ports/packages.ts';
 import { containersOf } from '../../records/container.ts';
 import { LOCKS_PER_RUN_BYTES_MAX } from '../../records/packages.ts';
 import { ClaimPackages } from './claim-packages.ts';
+import type { ShowPreparation } from '../progress/reporter.ts';
 
 interface Wanted {
   readonly names: readonly ImageName[];
@@ -56,11 +57,11 @@ export class ClaimImages {
   readonly #client: PinClient;
   readonly #packages: ClaimPackages;
 
-  constructor(context: NodeContext, images: Images, client: PinClient) {
+  constructor(context: NodeContext, images: Images, client: PinClient, show: ShowPreparation) {
     this.#context = context;
     this.#images = images;
     this.#client = client;
-    this.#packages = new ClaimPackages(context);
+    this.#packages = new ClaimPackages(context, show);
   }
 
   /**

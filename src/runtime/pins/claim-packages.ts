@@ -11,6 +11,7 @@ import type { ImagePin } from '../../records/image-pin.ts';
 import { LOCK_BYTES_MAX } from '../../records/packages.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
+import type { ShowPreparation } from '../progress/reporter.ts';
 
 /** For how long the other modules of a run get a failure without another try. */
 const FAILURE_KEPT_MS = { failed: 600_000, unavailable: 30_000 };
@@ -25,9 +26,11 @@ interface Failures {
 /** The node must have the port `packages`. */
 export class ClaimPackages {
   readonly #context: NodeContext;
+  readonly #show: ShowPreparation;
   readonly #failures = new Map<string, Failures>();
 
-  constructor(context: NodeContext) {
+  constructor(context: NodeContext, show: ShowPreparation) {
+    this.#show = show;
     this.#context = context;
   }
 
@@ -35,7 +38,8 @@ export class ClaimPackages {
   *resolve(execution: Execution, request: PackageRequest): Flow<ImagePin | PackageFailure> {
     const packages = this.#context.ports.packages!;
     const name = packagePinName(request);
-    const found = yield* this.#attempt<ResolvedPackages>(execution, name, (done) =>
+    const describe = (): string => 'resolving packages';
+    const found = yield* this.#attempt<ResolvedPackages>(execution, name, describe, (done) =>
       packages.resolve(request, (result) => done(withinLimit(result))),
     );
     if (found.type !== 'resolved') return found;
@@ -57,8 +61,10 @@ export class ClaimPackages {
         'the packages changed during a partition, and the versions that the run used are no longer known; continue with `skein run --resume`';
       return { type: 'failed', reason };
     }
-    return yield* this.#attempt<LocalPackages>(execution, pin.id, (done) =>
-      this.#context.ports.packages!.ensure({ id: pin.id, text: whole.lock! }, (local) => {
+    const packages = this.#context.ports.packages!;
+    const describe = (): string | undefined => packages.progressOf?.(pin.id);
+    return yield* this.#attempt<LocalPackages>(execution, pin.id, describe, (done) =>
+      packages.ensure({ id: pin.id, text: whole.lock! }, (local) => {
         if (local.type === 'ready') hold(local.release);
         done(local);
       }),
@@ -66,8 +72,9 @@ export class ClaimPackages {
   }
 
   *#attempt<Result extends ResolvedPackages | LocalPackages>(
-    { runId, spec }: Execution,
+    { runId, spec, fence }: Execution,
     subject: string,
+    describe: () => string | undefined,
     start: (done: (result: Result) => void) => void,
   ): Flow<Result | PackageFailure> {
     const key = `${runId} ${subject}`;
@@ -75,7 +82,14 @@ export class ClaimPackages {
     const count = (known?.counts.get(spec.name) ?? 0) + 1;
     known?.counts.set(spec.name, count);
     if (known !== undefined && count <= known.tries) return known.latest;
-    const result = yield* wait<Result>(start);
+    const hide = this.#show(fence, describe);
+    const result = yield* wait<Result>((done) =>
+      start((outcome) => {
+        // The flow is not resumed if its execution has ended meanwhile.
+        hide();
+        done(outcome);
+      }),
+    );
     if ('reason' in result) this.#remember(key, result, spec.name, count);
     else this.#failures.delete(key);
     return result;

@@ -25,7 +25,7 @@ export class ProgressBoard {
     const record = state.sessions.get(session);
     if (record?.nodeId !== from) return;
     if (this.#known.size + items.length > PROGRESS_KEPT_MAX) this.#forgetEnded(state);
-    for (const { fence, fraction, message, awaitedService } of items) {
+    for (const { fence, fraction, message, awaitedService, isPreparing } of items) {
       if (
         record.claims.has(fence) &&
         (this.#known.has(fence) || this.#known.size < PROGRESS_KEPT_MAX)
@@ -34,6 +34,7 @@ export class ProgressBoard {
           fraction,
           message,
           ...(awaitedService === undefined ? {} : { awaitedService }),
+          ...(isPreparing === true && { isPreparing }),
         });
     }
   }

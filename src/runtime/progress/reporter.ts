@@ -14,11 +14,24 @@ export interface ProgressReporterHooks {
   leader(): { readonly cell: CellId | ''; readonly node: NodeId | ''; readonly session: SessionId };
 }
 
+/**
+ * Shows what the node is doing for an execution that has not started.
+ * @param describe Is called for each report, and returns undefined if there is nothing to show.
+ * @returns The function to call when that work has ended.
+ */
+export type ShowPreparation = (fence: Fence, describe: () => string | undefined) => () => void;
+
+const NO_PROGRESS: Progress = { fraction: null, message: '' };
+
 export class ProgressReporter {
   readonly #context: NodeContext;
   readonly #hooks: ProgressReporterHooks;
   readonly #routine: Routine;
   #told = new Map<Fence, Progress>();
+  readonly #preparing = new Map<Fence, () => string | undefined>();
+  /** The executions whose preparation was reported. The leader shows that until it is replaced. */
+  readonly #prepared = new Set<Fence>();
+  #fetching = (): readonly Fence[] => [];
   #toldTo = '';
   #rounds = 0;
 
@@ -36,6 +49,7 @@ export class ProgressReporter {
    * reporting.
    */
   around(gate: WorkerHooks['inputs']): WorkerHooks['inputs'] {
+    this.#fetching = () => gate.fetching();
     return {
       start: (...execution) => {
         this.#routine.wake();
@@ -48,9 +62,31 @@ export class ProgressReporter {
     };
   }
 
+  readonly showPreparation: ShowPreparation = (fence, describe) => {
+    this.#preparing.set(fence, describe);
+    this.#routine.wake();
+    return () => void this.#preparing.delete(fence);
+  };
+
+  /** Returns the executions that may have progress, and forgets those that have ended. */
+  #reportable(): Fence[] {
+    const waiting = this.#fetching().filter(
+      (fence) => this.#preparing.has(fence) || this.#prepared.has(fence),
+    );
+    const fences = new Set([...this.#context.ports.executor.running(), ...waiting]);
+    for (const fence of this.#prepared) if (!fences.has(fence)) this.#prepared.delete(fence);
+    return [...fences];
+  }
+
+  #progressOf(fence: Fence): Progress | undefined {
+    const message = this.#preparing.get(fence)?.();
+    if (message !== undefined) return { fraction: null, message, isPreparing: true };
+    const own = this.#context.ports.executor.progress(fence);
+    return own ?? (this.#prepared.has(fence) ? NO_PROGRESS : undefined);
+  }
+
   #tell(): boolean {
-    const { executor } = this.#context.ports;
-    const running = executor.running();
+    const running = this.#reportable();
     const { cell, node, session } = this.#hooks.leader();
     const to = `${cell} ${node} ${session}`;
     // A new leader or session has none of the earlier reports, so send everything.
@@ -62,8 +98,9 @@ export class ProgressReporter {
     this.#told = new Map();
     const items: (Progress & { readonly fence: Fence })[] = [];
     for (const fence of running) {
-      const now = executor.progress(fence);
+      const now = this.#progressOf(fence);
       if (now === undefined) continue;
+      if (now.isPreparing === true) this.#prepared.add(fence);
       const before = told.get(fence);
       if (before === now || items.length >= PROGRESS_ITEMS_MAX) {
         if (before !== undefined) this.#told.set(fence, before);

@@ -31,11 +31,12 @@ export function runProgress(
         ? null
         : whole(runEtaMs(state, run, now, fractionOf)),
     modules: running.map((module) => {
-      const { fraction = null, message = '' } = progressOf(module.fence) ?? {};
+      const { fraction = null, message = '', isPreparing } = progressOf(module.fence) ?? {};
       return {
         module: moduleName(module),
         fraction,
         message,
+        ...(isPreparing === true && { isPreparing }),
         etaMs: whole(moduleEtaMs(state, module, now, fraction)),
         ...begun(module, module.fence),
       };

@@ -11,7 +11,7 @@ test('a pin without its lock is installed only if a new solve gives the same bui
   const fake = new FakeContext();
   const host = new PackageHost();
   Object.assign(fake.context.ports, { packages: host.port(fake.process) });
-  const packages = new ClaimPackages(fake.context);
+  const packages = new ClaimPackages(fake.context, () => () => undefined);
   const resultOf = <T>(flow: Flow<T>): T => {
     const results: T[] = [];
     run(flow, { done: (result) => void results.push(result) });

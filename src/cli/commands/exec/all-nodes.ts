@@ -16,7 +16,7 @@ import { labelledStdout } from './stdout.ts';
 /** Returns the exit code. */
 export async function followAllNodes(
   { io, client, signal, delivery }: Session,
-  { invocation, flags }: Job,
+  { invocation, flags, plan }: Job,
   spec: RunSpec,
   runId: string,
 ): Promise<number> {
@@ -29,6 +29,7 @@ export async function followAllNodes(
     ...invocation,
     runId,
     tasks,
+    hasPackages: plan.packages !== undefined,
     isLocal: flags.local === true,
     signal,
     // A merge can give the nodes other positions, so results are taken only from the last view.

@@ -130,6 +130,7 @@ export class Session {
         runId,
         tasks: job.plan.tasks,
         isLocal: job.flags.local === true,
+        hasPackages: job.plan.packages !== undefined,
         signal: this.signal,
         onEnded: (module) => this.delivery.offer(module),
       });

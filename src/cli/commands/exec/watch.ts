@@ -14,6 +14,7 @@ import { line, type CliIo } from '../../io.ts';
 import { LogLines } from '../../output/log-lines.ts';
 import type { Task } from './compile.ts';
 import type { Announced } from './results.ts';
+import { PreparationLines } from '../../output/preparation-lines.ts';
 
 /** The log of an item is followed once it has run for this long. Shorter items need no request. */
 const ITEM_LOG_DELAY_MS = 500;
@@ -24,6 +25,7 @@ export interface Watched {
   /** Whether the logs hold only standard error. */
   readonly capturesStdout: boolean;
   readonly isLocal: boolean;
+  readonly hasPackages: boolean;
   readonly signal: AbortSignal;
   /** Called for each module that succeeds or fails, possibly more than once. */
   readonly onEnded: (module: Announced) => void;
@@ -63,7 +65,18 @@ export async function watchRun(
     else if (key !== shownKey) line(io.stderr, `skein: waiting: ${text}`);
     shownKey = key;
   };
-  const timer = setInterval(() => void checkStall().catch(() => undefined), PLACEMENT_CHECK_MS);
+  const preparation = new PreparationLines();
+  const showPreparation = async (): Promise<void> => {
+    if (!watched.hasPackages || tracker.counts.running === 0) return;
+    const call = { run: runId, signal, isOptional: true };
+    const report = await client.call('GET /api/v1/runs/{run}/progress', call);
+    const text = preparation.next(report, io.now());
+    if (text !== undefined) line(io.stderr, `skein: ${text}`);
+  };
+  const timer = setInterval(
+    () => void Promise.allSettled([checkStall(), showPreparation()]),
+    PLACEMENT_CHECK_MS,
+  );
   outages.start();
   try {
     for await (const { event, data } of client.runEvents(runId, signal, true)) {

@@ -116,6 +116,7 @@
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
+ *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  */
 export const LEVEL = 7;
 

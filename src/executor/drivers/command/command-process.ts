@@ -30,6 +30,8 @@ import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import type { SummaryFile } from './summary.ts';
 import { withTemporaryHome } from './temporary-home.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { OVERLAY_VARIABLE } from '../../hooks/shared-environment.ts';
+import { inOverlay } from '../../process/overlay/program.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
@@ -142,8 +144,10 @@ function directStartOf(init: CommandInit): Start | undefined {
   const { shell, isSandboxed, hasTemporaryHome } = tools;
   if (program === undefined || shell === undefined) return undefined;
   if (isSandboxed === true || hasTemporaryHome === true) return undefined;
+  const env = environmentOf(init);
+  if (OVERLAY_VARIABLE in env) return undefined;
   const { openFiles } = tools.init;
-  return directStart(program, folder, environmentOf(init), { shell, openFiles });
+  return directStart(program, folder, env, { shell, openFiles });
 }
 
 function environmentOf({ folder, env, mark, tools }: CommandInit): CommandInit['env'] {
@@ -161,6 +165,14 @@ function environmentOf({ folder, env, mark, tools }: CommandInit): CommandInit['
 }
 
 function startOnNode(init: CommandInit): Start {
+  const start = startWithHome(init);
+  if (!(OVERLAY_VARIABLE in start.env)) return start;
+  const { [OVERLAY_VARIABLE]: namespaces = '', ...env } = start.env;
+  return inOverlay({ ...start, env }, namespaces);
+}
+
+/** Builds a start with the node's home directory, a temporary one, or that of a sandbox. */
+function startWithHome(init: CommandInit): Start {
   const { folder, tools } = init;
   const startWith = (env: CommandInit['env']): Start =>
     startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });

@@ -29,6 +29,8 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ChildWaits, WAIT_FILE_VARIABLE } from './child-waits.ts';
 import { makeModuleDirectory, removeModuleTree } from '../../workdir/isolation/hand-over.ts';
+import { isOverlayChanged } from '../../process/overlay/changes.ts';
+import { inNewOverlay, type OverlayPlan } from '../../process/overlay/program.ts';
 
 /** The minimum interval between two progress reports to the node. */
 const PROGRESS_GAP_MS = 100;
@@ -54,6 +56,8 @@ export class PooledHost implements JobHost {
   readonly #language: Language;
   readonly #events: HostEvents;
   readonly #folder: string;
+  /** The process's private view of its `packages`. */
+  #overlay: OverlayPlan | undefined;
   readonly #childWaits: ChildWaits;
   #writer: LineWriter | undefined;
   #channel: Socket | undefined;
@@ -148,6 +152,8 @@ export class PooledHost implements JobHost {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
     this.gpus = gpuKeysOf(head.gpus);
     makeModuleDirectory(this.#folder, 0o700);
+    const { overlay: kind, prefix: shared = '' } = head.environment ?? {};
+    this.#overlay = kind && { kind, shared, directory: `${this.#folder}.overlay` };
     this.#childWaits.open();
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
@@ -157,9 +163,8 @@ export class PooledHost implements JobHost {
     let child: ChildProcess | undefined;
     try {
       this.#cgroup = this.#tools.cgroups?.create(head);
-      child = this.#tools.spawner.spawn({
+      const start = {
         argv: [program.file, ...program.args],
-        cgroup: this.#cgroup,
         cwd: this.#folder,
         env: {
           ...withGpus(program.env, head.gpus),
@@ -167,6 +172,10 @@ export class PooledHost implements JobHost {
           [MARKER_VARIABLE]: this.#mark,
           [WAIT_FILE_VARIABLE]: this.#childWaits.path,
         },
+      };
+      child = this.#tools.spawner.spawn({
+        ...(this.#overlay === undefined ? start : inNewOverlay(start, this.#overlay)),
+        cgroup: this.#cgroup,
         stdio: ['ignore', this.#pipe.target, this.#pipe.target, program.channel],
       });
     } finally {
@@ -347,7 +356,8 @@ export class PooledHost implements JobHost {
     this.#job = undefined;
     this.#childWaits.stop();
     this.#meter?.end(false);
-    if (this.#spent || !job.isPooled) {
+    const hasInstalled = this.#overlay !== undefined && isOverlayChanged(this.#overlay);
+    if (this.#spent || !job.isPooled || hasInstalled) {
       // The job ends only when its processes are gone, because they may hold a GPU.
       this.kill();
       const end = (): void => job.returned(line.head, line.body);
@@ -399,6 +409,7 @@ export class PooledHost implements JobHost {
       this.#cgroup?.remove();
       // The directory may hold a copy of the source files, so it is deleted in the background.
       removeModuleTree(this.#folder).catch(() => {});
+      if (this.#overlay !== undefined) removeModuleTree(this.#overlay.directory).catch(() => {});
     });
     this.#job = undefined;
     this.#events.gone(this);

@@ -1,6 +1,6 @@
 /** The real `Packages` port, which resolves and installs conda packages with micromamba. */
 import { lstatSync, mkdirSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { packagePinName } from '../../../core/cell/images/package-pins.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { errorMessage } from '../../../errors.ts';
@@ -11,6 +11,8 @@ import { MARKER_VARIABLE } from '../../../executor/shared/messages.ts';
 import type { Observer } from '../../../ports/observer.ts';
 import type {
   LocalPackages,
+  OverlayKind,
+  OverlaySetting,
   PackageEnvironment,
   PackageFailure,
   PackageLock,
@@ -24,9 +26,11 @@ import { removeTree } from '../../../io/disk/remove-tree.ts';
 import { lockOf, readLock, withoutCredentials, withWarning, type PackageRecord } from './lock.ts';
 import { Micromamba, Unsolvable } from './micromamba.ts';
 import { nodeSettings } from './node-settings.ts';
-import { LAYER_SETUP_ARGUMENTS } from './python-layer.ts';
-import { PackageStore, type Lease } from './store.ts';
+import { LAYER_SETUP_ARGUMENTS, LAYER_VERSION } from './python-layer.ts';
+import { PackageStore } from './store.ts';
 import { seal } from './trees.ts';
+import { watchInstallation } from './install-progress.ts';
+import { chooseOverlay } from './overlay-probe.ts';
 
 const PLATFORMS: Readonly<Record<string, string>> = {
   'linux-x64': 'linux-64',
@@ -58,6 +62,11 @@ const WARNING_LENGTH_MAX = 400;
 const DEFAULTS_ADVICE =
   "The channel `defaults` is Anaconda's. If the nodes cannot use it, replace it with `conda-forge`.";
 const KEY_DIGITS = 32;
+const PREFIX_NAME = 'env';
+const DOWNLOADS_NAME = 'pkgs';
+/** Renews stale bytecode, and ignores the files that do not compile. */
+const COMPILE_ALL =
+  'import compileall, os; compileall.compile_dir(os.path.dirname(os.__file__), quiet=2)';
 
 export interface CondaPackagesInit {
   /** The executor's directory, which modules and sandboxes can read. */
@@ -66,8 +75,15 @@ export interface CondaPackagesInit {
   readonly user: ModuleUser | undefined;
   /** The value of `--module-nice`, which also applies to solves and builds. */
   readonly nice?: number;
+  /** The value of `--package-overlays`. */
+  readonly overlays?: OverlaySetting;
   readonly observer: Observer;
   readonly stopped: AbortSignal;
+}
+
+interface Built {
+  readonly about: string;
+  readonly environment: PackageEnvironment;
 }
 
 /** Call it after the executor has killed the processes of an earlier node. */
@@ -85,6 +101,9 @@ class CondaPackages implements Packages {
   readonly #solves = new Map<string, Promise<ResolvedPackages>>();
   /** Solves take turns, because each may need a gigabyte of memory and download the same index. */
   #lastSolve: Promise<unknown> = Promise.resolve();
+  #overlay: Promise<OverlayKind | undefined> | undefined;
+  /** The progress of each build, by the ID of its lock. */
+  readonly #progress = new Map<string, string>();
 
   constructor(init: CondaPackagesInit) {
     this.#init = init;
@@ -113,17 +132,67 @@ class CondaPackages implements Packages {
 
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void {
     const key = `packages-${lock.id.replace('sha256:', '').slice(0, KEY_DIGITS)}`;
-    const acquire = async (): Promise<Lease> => {
+    const build = (directory: string): Promise<Built> => this.#buildWithProgress(lock, directory);
+    const apply = (environment: PackageEnvironment): Promise<void> => this.#renewLayer(environment);
+    const acquire = async (): Promise<LocalPackages> => {
       const request = packagePinName(readLock(lock).request);
-      const lease = await this.storage.acquire(key, (directory) => this.#build(lock, directory));
+      const overlay = await this.#overlayKind();
+      const lease = await this.storage.acquire(key, build, { version: LAYER_VERSION, apply });
       this.storage.remember(key, request, lock);
-      return lease;
+      const isExposed = overlay === undefined && this.#init.user === undefined;
+      const environment = {
+        ...lease.environment!,
+        ...(overlay !== undefined && { overlay }),
+        ...(isExposed && { exposed: lease.installTargets }),
+      };
+      return { type: 'ready', environment, release: lease.release };
     };
     acquire().then(
-      ({ environment, release }) => done({ type: 'ready', environment: environment!, release }),
+      done,
       // The solver has accepted this lock before, so another node may be able to install it.
       (error) => done({ ...failure(error, 'install the packages'), type: 'unavailable' }),
     );
+  }
+
+  progressOf(lockId: string): string | undefined {
+    return this.#progress.get(lockId);
+  }
+
+  async #overlayKind(): Promise<OverlayKind | undefined> {
+    const { overlays = 'auto', user, workDir } = this.#init;
+    // A module user can only read an environment.
+    if (user !== undefined) return undefined;
+    try {
+      return await (this.#overlay ??= chooseOverlay(overlays, join(workDir, 'packages')));
+    } catch (cause) {
+      this.#overlay = undefined;
+      throw new Error(
+        `--package-overlays always does not work on this node: ${errorMessage(cause)}`,
+        { cause },
+      );
+    }
+  }
+
+  async #renewLayer({ prefix, hasPython }: PackageEnvironment): Promise<void> {
+    // The module user may no longer write there, and the node must not run that user's Python.
+    if (hasPython !== true || this.#init.user !== undefined) return;
+    const mamba = await this.#micromamba(join(dirname(prefix), DOWNLOADS_NAME));
+    await mamba.output([join(prefix, 'bin', 'python'), ...LAYER_SETUP_ARGUMENTS]);
+  }
+
+  async #buildWithProgress(lock: PackageLock, directory: string): Promise<Built> {
+    const installation = {
+      builds: new Set(readLock(lock).builds),
+      prefix: join(directory, PREFIX_NAME),
+      downloads: join(directory, DOWNLOADS_NAME),
+    };
+    const stop = watchInstallation(installation, (text) => this.#progress.set(lock.id, text));
+    try {
+      return await this.#build(lock, directory);
+    } finally {
+      stop();
+      this.#progress.delete(lock.id);
+    }
   }
 
   /** An installed environment stays usable while its channels cannot be reached. */
@@ -157,15 +226,12 @@ class CondaPackages implements Packages {
    * The downloads of a build are its own, and are deleted afterwards. Environments therefore share
    * no hard links, through which a change would spread.
    */
-  async #build(
-    lock: PackageLock,
-    directory: string,
-  ): Promise<{ about: string; environment: PackageEnvironment }> {
+  async #build(lock: PackageLock, directory: string): Promise<Built> {
     const { request, exactSpecs, origins } = readLock(lock);
     const about = `${this.platform}: ${request.specs.join(', ')}`;
     const message = `installing packages for ${about}`;
     this.#init.observer.notify({ level: 'info', event: 'packages-installing', message });
-    const [prefix, downloads] = [join(directory, 'env'), join(directory, 'pkgs')];
+    const [prefix, downloads] = [join(directory, PREFIX_NAME), join(directory, DOWNLOADS_NAME)];
     const mamba = await this.#micromamba(downloads);
     // Copies get new times, which makes Python's bytecode stale, so links are preferred.
     const copy = (await mamba.hasSharedCache()) ? ['--always-copy'] : [];
@@ -188,6 +254,9 @@ class CondaPackages implements Packages {
     const python = join(prefix, 'bin', 'python');
     const hasPython = lstatSync(python, { throwIfNoEntry: false }) !== undefined;
     if (hasPython) await mamba.output([python, ...LAYER_SETUP_ARGUMENTS]);
+    // What a module compiles is deleted with its overlay, so every module would compile it again.
+    if (hasPython && copy.length > 0 && (await this.#overlayKind()) !== undefined)
+      await mamba.output([python, '-E', '-s', '-c', COMPILE_ALL]);
     const activation = await mamba.activation(prefix);
     await mamba.output(['sh', '-c', 'echo "$0" > "$1/conda-meta/pinned"', REFUSING_PIN, prefix]);
     await seal(directory, this.#init.user);

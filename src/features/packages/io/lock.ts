@@ -15,6 +15,8 @@ export interface LockContent {
   readonly request: PackageRequest;
   /** For each package, a specification that only its locked build matches. */
   readonly exactSpecs: readonly string[];
+  /** `NAME-VERSION-BUILD` of each package, after which micromamba names its files. */
+  readonly builds: readonly string[];
   /** The channels in which the solving node found the packages. */
   readonly origins: readonly string[];
 }
@@ -60,12 +62,14 @@ export function readLock({ text }: PackageLock): LockContent {
   const after = (start: string): string[] =>
     lines.filter((line) => line.startsWith(start)).map((line) => line.slice(start.length));
   const origins = new Set<string>();
+  const builds: string[] = [];
   const exactSpecs = lines
     .filter((line) => !line.startsWith('#'))
     .map((line) => {
       const [, channel, name, version, build, sum] = PACKAGE_LINE.exec(line) ?? [];
       if (sum === undefined) throw new Error(`the lock has an invalid line: ${line}`);
       origins.add(channel!);
+      builds.push(`${name}-${version}-${build}`);
       return `${name}==${version}=${build}[${sum.length === MD5_LENGTH ? 'md5' : 'sha256'}=${sum}]`;
     });
   const request = {
@@ -73,5 +77,5 @@ export function readLock({ text }: PackageLock): LockContent {
     channels: after('# channel '),
     usesGpus: lines.includes(GPU_LINE),
   };
-  return { request, exactSpecs, origins: [...origins] };
+  return { request, exactSpecs, builds, origins: [...origins] };
 }

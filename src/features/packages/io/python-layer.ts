@@ -1,5 +1,5 @@
 /**
- * Makes an environment's pip install into the layer of the module that runs it (see
+ * Makes an environment's pip, and Poetry, install into the layer of the module that runs them (see
  * `executor/hooks/packages.ts`). Only pip sees the layer as a virtual environment, because conda
  * packages find their libraries and data through `sys.prefix`.
  */
@@ -32,6 +32,19 @@ class PipRedirect:
             file.write("home = %s/bin\ninclude-system-site-packages = true\n" % sys.prefix)
         os.execv(python, [python, sys.prefix + "/bin/pip"] + sys.argv[1:])
 
+def redirect_poetry():
+    import sysconfig
+    shared_paths = sysconfig.get_paths
+    def get_paths(*args, **options):
+        paths = shared_paths(*args, **options)
+        if not args and not options:
+            for name in ("purelib", "platlib", "scripts", "data", "include"):
+                below = os.path.relpath(paths[name], sys.prefix)
+                paths[name] = os.path.normpath(os.path.join(layer, below))
+                make(os.makedirs, paths[name])
+        return paths
+    sysconfig.get_paths = get_paths
+
 if layer and sys.prefix == getattr(sys, "base_prefix", None):
     shared = os.path.dirname(__file__)
     own = os.path.join(layer, os.path.relpath(shared, sys.prefix))
@@ -40,6 +53,9 @@ if layer and sys.prefix == getattr(sys, "base_prefix", None):
         sys.path.insert(sys.path.index(shared), own)
         site.addsitedir(own)
     sys.meta_path.insert(0, PipRedirect)
+    # Poetry may be installed anywhere. It finds its target by running "python -I -W ignore".
+    if getattr(sys.flags, "isolated", 0) and sys.warnoptions == ["ignore"]:
+        redirect_poetry()
 `;
 
 /** Installers that are not redirected, such as uv, refuse with this message (PEP 668). */
@@ -58,6 +74,9 @@ py_compile.compile(write("purelib", "_skein_layer.py", sys.argv[1]))
 write("purelib", "skein-layer.pth", "import _skein_layer\n")
 write("stdlib", "EXTERNALLY-MANAGED", sys.argv[2])
 `;
+
+/** Raise this when the files above change, so that existing environments get them too. */
+export const LAYER_VERSION = 1;
 
 /** The arguments with which the interpreter of a new environment sets this up. */
 export const LAYER_SETUP_ARGUMENTS = ['-E', '-s', '-c', INSTALL, STARTUP, MARKER] as const;

@@ -27,7 +27,9 @@ interface StoredRecord {
   readonly about: string;
   readonly directory: string;
   readonly keptAt: number;
-  readonly digest: string;
+  digest: string;
+  /** The version of the files that Skein has added to the environment. */
+  version?: number | undefined;
   /** The index has none, and may change. */
   readonly environment: PackageEnvironment | undefined;
   /** The requests that have resolved to this environment. */
@@ -46,7 +48,15 @@ interface Entry {
 }
 
 export interface Lease extends Pick<StoredRecord, 'directory' | 'environment'> {
+  /** The directories to which installers add entries. */
+  readonly installTargets: readonly string[];
   readonly release: () => void;
+}
+
+/** Renews the files that another version of Skein has added to an environment. */
+interface Upgrade {
+  readonly version: number;
+  readonly apply: (environment: PackageEnvironment) => Promise<void>;
 }
 
 /** Fills a new directory, which belongs to the module user if there is one. */
@@ -107,11 +117,11 @@ export class PackageStore implements PackageStorage {
   }
 
   /** Returns an intact entry, which is built if necessary and stays until it is released. */
-  async acquire(key: string, build: Build): Promise<Lease> {
+  async acquire(key: string, build: Build, upgrade?: Upgrade): Promise<Lease> {
     const entry = await getOrCreate(this.#pending, key, () =>
-      this.#obtain(key, build).finally(() => this.#pending.delete(key)),
+      this.#obtain(key, build, upgrade).finally(() => this.#pending.delete(key)),
     );
-    if (!this.#isListed(entry)) return this.acquire(key, build);
+    if (!this.#isListed(entry)) return this.acquire(key, build, upgrade);
     entry.users++;
     entry.record.usedAt = Date.now();
     let isHeld = true;
@@ -119,7 +129,8 @@ export class PackageStore implements PackageStorage {
       if (isHeld) this.#release(entry);
       isHeld = false;
     };
-    return { ...entry.record, release };
+    const installTargets = Array.from(entry.survey!.sentinels.keys(), String);
+    return { ...entry.record, installTargets, release };
   }
 
   /** Records that a request has resolved to the environment with this key. */
@@ -142,11 +153,12 @@ export class PackageStore implements PackageStorage {
     return this.#entries.get(entry.record.key) === entry;
   }
 
-  async #obtain(key: string, build: Build): Promise<Entry> {
+  async #obtain(key: string, build: Build, upgrade: Upgrade | undefined): Promise<Entry> {
     const known = this.#entries.get(key);
     if (known !== undefined) {
       if (!known.record.environment || !known.survey || !looksUnchanged(known.survey))
         await this.#check(known);
+      if (this.#isListed(known) && upgrade !== undefined) await this.#upgrade(known, upgrade);
       if (this.#isListed(known)) return known;
     }
     const directory = join(this.#root, randomBytes(5).toString('hex'));
@@ -158,7 +170,8 @@ export class PackageStore implements PackageStorage {
       const built = await build(directory);
       const found = await survey(directory);
       const [{ size, digest }, now] = [found, Date.now()];
-      const record = { ...built, key, directory, size, digest, keptAt: now, usedAt: now };
+      const version = upgrade?.version;
+      const record = { ...built, key, version, directory, size, digest, keptAt: now, usedAt: now };
       save(record);
       const entry = { record, users: 0, survey: found };
       this.#entries.set(key, entry);
@@ -168,6 +181,16 @@ export class PackageStore implements PackageStorage {
       await this.#delete(directory);
       throw error;
     }
+  }
+
+  async #upgrade(entry: Entry, { version, apply }: Upgrade): Promise<void> {
+    const { record } = entry;
+    if (record.version === version) return;
+    await apply(record.environment!);
+    entry.survey = await survey(record.directory);
+    record.digest = entry.survey.digest;
+    record.version = version;
+    save(record);
   }
 
   #release(entry: Entry): void {

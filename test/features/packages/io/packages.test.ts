@@ -8,10 +8,12 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { pinnedPackages } from '../../../../src/core/cell/images/package-pins.ts';
 import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
-import type { ModuleUser } from '../../../../src/executor/shared/confinement.ts';
 import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts';
 import { findMicromamba } from '../../../../src/executor/capabilities/micromamba.ts';
-import { openPackages } from '../../../../src/features/packages/io/conda-packages.ts';
+import {
+  openPackages,
+  type CondaPackagesInit,
+} from '../../../../src/features/packages/io/conda-packages.ts';
 import { lockOf } from '../../../../src/features/packages/io/lock.ts';
 import { nodeSettings } from '../../../../src/features/packages/io/node-settings.ts';
 import type {
@@ -40,16 +42,21 @@ function mirror(t: TestContext, packages: readonly TestPackage[]): string {
   return home;
 }
 
-function node(t: TestContext, home: string, env: NodeJS.ProcessEnv = {}, user?: ModuleUser) {
+function node(
+  t: TestContext,
+  home: string,
+  env: NodeJS.ProcessEnv = {},
+  more: Partial<CondaPackagesInit> = {},
+) {
   const workDir = join(home, 'work');
   fs.mkdirSync(workDir, { recursive: true });
   const events: string[] = [];
   const packages = openPackages({
     workDir,
     env: { PATH: process.env['PATH'], MAMBA_EXE: findMicromamba(process.env), HOME: home, ...env },
-    user,
     observer: { notify: ({ event }) => events.push(event) },
     stopped: t.signal,
+    ...more,
   });
   const resolve = (specs: string[], more?: Partial<PackageRequest>) =>
     new Promise<ResolvedPackages>((done) =>
@@ -221,7 +228,7 @@ test(
       t,
       home,
       {},
-      { name: 'nobody', ...ids, groups: [ids.gid], home: '/nonexistent' },
+      { user: { name: 'nobody', ...ids, groups: [ids.gid], home: '/nonexistent' } },
     );
     const { prefix: cwd } = (await a.ready(await a.lock(['tool']))).environment;
     const script = 'cat uid; bin/tool; find .. -writable';
@@ -307,6 +314,11 @@ def main(ctx):
     import wheel
     assert (wheel.__version__ == "999") == ctx.params["installs"]
 `;
+const WRITER = `
+import sys
+def main(ctx):
+    open(sys.prefix + "/added", "x").close()
+`;
 
 test("a module's pip changes only that module's packages [full]", { skip }, async (t) => {
   const { run } = bench(t);
@@ -332,6 +344,113 @@ test("a module's pip changes only that module's packages [full]", { skip }, asyn
   await succeeds(run(steps(script, { environment, env })));
   for (const installs of [true, false])
     await succeeds(run(python(FUNCTION, 'main', { environment, env, params: { installs } })));
+  if (environment.overlay !== undefined)
+    for (let call = 0; call < 2; call++)
+      await succeeds(run(python(WRITER, 'main', { environment })));
   // A node that has just started compares every file.
   assert.deepEqual((await node(t, home).ready(resolved.lock)).environment, environment);
 });
+
+const poetry = process.env['TEST_POETRY'];
+const PYPROJECT = `[tool.poetry]
+name = "app"
+version = "1"
+scripts = { app = "app:main" }
+dependencies = { python = "*" }`;
+
+test(
+  'Poetry installs for one module only, also without an overlay [full]',
+  { skip: skip || (poetry === undefined && 'needs TEST_POETRY') },
+  async (t) => {
+    const { run } = bench(t);
+    const home = temporaryFolder(t);
+    const open = () =>
+      node(t, home, { ...process.env, MAMBA_COMPILE_PYC: 'false' }, { overlays: 'never' });
+    const a = open();
+    const resolved = await a.resolve(['python=3.12']);
+    if (resolved.type === 'unavailable') return t.skip('needs conda-forge');
+    assert.ok(resolved.type === 'resolved');
+    const { environment } = await a.ready(resolved.lock);
+    const script = [
+      `echo "$PYPROJECT" > pyproject.toml; echo 'def main(): print("own")' > app.py`,
+      `${poetry} install`,
+      `test "$(${poetry} run app) $(cd /; app; python -c 'import app')" = "own own"`,
+    ];
+    await succeeds(run(steps(script, { environment, env: { PYPROJECT, HOME: home } })));
+    assert.deepEqual((await open().ready(resolved.lock)).environment, environment);
+  },
+);
+
+test(
+  'an environment of an earlier version gets the current layer, without a new build [full]',
+  { skip },
+  async (t) => {
+    const home = mirror(t, [
+      { ...tool, files: { 'bin/python': '#!/bin/sh\necho set up >> "$0.log"' } },
+    ]);
+    const a = node(t, home);
+    const lock = await a.lock(['tool']);
+    const { prefix } = (await a.ready(lock)).environment;
+    const record = `${dirname(prefix)}.json`;
+    fs.writeFileSync(record, fs.readFileSync(record, 'utf8').replace(/"version":\d+,/, ''));
+    for (let restart = 0; restart < 2; restart++)
+      assert.equal((await node(t, home).ready(lock)).environment.prefix, prefix);
+    assert.equal(fs.readFileSync(join(prefix, 'bin/python.log'), 'utf8'), 'set up\nset up\n');
+  },
+);
+
+test(
+  'with an overlay, only its own steps see what a module writes into the environment [full]',
+  { skip },
+  async (t) => {
+    const { run } = bench(t);
+    const a = node(t, mirror(t, [tool]));
+    const lock = await a.lock(['tool']);
+    const shared = (await a.ready(lock)).environment;
+    if (
+      process.getuid?.() !== 0 ||
+      spawnSync('unshare', ['-m', 'unshare', '-U', 'true']).status !== 0
+    )
+      return t.skip('needs root and namespaces');
+    assert.equal(shared.overlay, 'privileged');
+    const script = [
+      'echo "echo changed" > "$CONDA_PREFIX/bin/tool"; rm -r "$CONDA_PREFIX/conda-meta"',
+      'test "$(tool) $PERL5OPT $SKEIN_PACKAGES_OVERLAY" = "changed -Mmissing "',
+    ];
+    for (const overlay of ['privileged', 'unprivileged'] as const) {
+      const environment = { ...shared, overlay };
+      await succeeds(run(steps(script, { environment, env: { PERL5OPT: '-Mmissing' } })));
+      await succeeds(run(command('test "$(tool)" = "tool 1.0"', { environment })));
+    }
+    assert.equal((await a.ready(lock)).environment.prefix, shared.prefix);
+  },
+);
+
+test(
+  'without an overlay, a module is warned of an installation into its environment [full]',
+  { skip },
+  async (t) => {
+    const { run } = bench(t);
+    const a = node(t, mirror(t, [tool]), {}, { overlays: 'never' });
+    const { environment } = await a.ready(await a.lock(['tool']));
+    assert.equal((await run(command('tool', { environment }))).remark, undefined);
+    const { remark } = await run(command('touch "$CONDA_PREFIX/bin/rake"', { environment }));
+    assert.match(remark!, /rake was added to the packages that it shares/);
+  },
+);
+
+const oldest = process.env['TEST_MICROMAMBA_OLDEST'];
+
+test(
+  'an old micromamba installs packages, and names those that it cannot resolve [full]',
+  { skip: oldest === undefined && 'needs TEST_MICROMAMBA_OLDEST' },
+  async (t) => {
+    const needy = { name: 'needy', version: '1', depends: ['tool >=2'] };
+    const a = node(t, mirror(t, [tool, { ...tool, version: '2.0' }, needy]), { MAMBA_EXE: oldest });
+    const unknown = JSON.stringify(await a.resolve(['tool', 'torhc']));
+    assert.match(unknown, /"failed".*torhc.* does not exist/);
+    assert.doesNotMatch(unknown, /libmamba/);
+    assert.match(JSON.stringify(await a.resolve(['needy', 'tool=1'])), /"failed".*needy.*tool >=2/);
+    await a.ready(await a.lock(['needy']));
+  },
+);

@@ -1,0 +1,54 @@
+/** An overlay that several programs share, such as the steps and services of one execution. */
+import { close, openSync } from 'node:fs';
+import { failureText, runProgram } from '../../../process/run-program.ts';
+import { inNewOverlay, type OverlayPlan } from './program.ts';
+
+const MOUNT_MS_MAX = 60_000;
+/** Reports that the overlay is mounted, and lives until its standard input ends. */
+const FIRST_PROCESS = { argv: ['/bin/sh', '-c', 'echo; read -r line; exit 0'], env: {}, cwd: '/' };
+
+export interface HeldOverlay {
+  /** The argument for `inOverlay`. */
+  readonly namespaces: string;
+  /** Lets the kernel unmount the overlay once its last process has ended. */
+  readonly release: () => void;
+}
+
+/** Mounts an overlay, and keeps it through open descriptors, so that a crash leaves no mount behind. */
+export async function holdOverlay(plan: OverlayPlan): Promise<HeldOverlay> {
+  const names = plan.kind === 'unprivileged' ? ['user', 'mnt'] : ['mnt'];
+  const descriptors: number[] = [];
+  const release = (): void => {
+    for (const descriptor of descriptors.splice(0)) close(descriptor, () => undefined);
+  };
+  const { argv, env, cwd } = inNewOverlay(FIRST_PROCESS, plan);
+  const settled = Promise.withResolvers<void>();
+  let pid = 0;
+  try {
+    const result = await runProgram({
+      argv: [argv[0]!, ...argv.slice(1)],
+      env,
+      cwd,
+      timeoutMs: MOUNT_MS_MAX,
+      onSpawn: (spawned) => (pid = spawned),
+      output(stdout) {
+        stdout.on('data', () => settled.resolve()).on('close', () => settled.resolve());
+        return settled.promise;
+      },
+      async input(stdin) {
+        await settled.promise;
+        try {
+          for (const name of names) descriptors.push(openSync(`/proc/${pid}/ns/${name}`, 'r'));
+        } finally {
+          stdin.end();
+        }
+      },
+    });
+    if (!result.ok) throw new Error(failureText(result));
+  } catch (error) {
+    release();
+    throw error;
+  }
+  const paths = descriptors.map((descriptor) => `/proc/${process.pid}/fd/${descriptor}`);
+  return { namespaces: paths.join(':'), release };
+}

@@ -1,0 +1,55 @@
+/** Finds out which kind of overlay this node can put over its environments. */
+import { mkdir, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { holdOverlay } from '../../../executor/process/overlay/held-overlay.ts';
+import { inOverlay } from '../../../executor/process/overlay/program.ts';
+import { removeTree } from '../../../io/disk/remove-tree.ts';
+import type { OverlayKind, OverlaySetting } from '../../../ports/packages.ts';
+import { failureText, runProgram } from '../../../process/run-program.ts';
+
+const PROBE_MS_MAX = 60_000;
+/** Some file systems accept the mount, but cannot record that a directory was replaced. */
+const REPLACE_DIRECTORY = ['/bin/sh', '-c', 'rm -r old && mkdir old && test ! -e old/entry'];
+
+/**
+ * A user namespace is not the default, because `sudo` fails in it.
+ * @param parent A directory on the file system of the environments and executions.
+ * @throws If the setting is `always`, and no kind works.
+ */
+export async function chooseOverlay(
+  setting: OverlaySetting,
+  parent: string,
+): Promise<OverlayKind | undefined> {
+  if (setting === 'never') return undefined;
+  try {
+    return await tryOverlay('privileged', parent);
+  } catch {
+    return setting === 'always' ? tryOverlay('unprivileged', parent) : undefined;
+  }
+}
+
+async function tryOverlay(kind: OverlayKind, parent: string): Promise<OverlayKind> {
+  await mkdir(parent, { recursive: true });
+  const root = await mkdtemp(join(parent, 'probe-'));
+  try {
+    const shared = join(root, 'shared');
+    await mkdir(join(shared, 'old', 'entry'), { recursive: true });
+    const overlay = await holdOverlay({ kind, shared, directory: join(root, 'overlay') });
+    const start = {
+      argv: REPLACE_DIRECTORY,
+      env: { PATH: process.env['PATH'] ?? '' },
+      cwd: shared,
+    };
+    const { argv, env } = inOverlay(start, overlay.namespaces);
+    const result = await runProgram({
+      argv: [argv[0]!, ...argv.slice(1)],
+      env,
+      timeoutMs: PROBE_MS_MAX,
+    });
+    overlay.release();
+    if (!result.ok) throw new Error(failureText(result));
+    return kind;
+  } finally {
+    await removeTree(root);
+  }
+}
