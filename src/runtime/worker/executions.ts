@@ -265,6 +265,14 @@ export class Executions {
     this.forgetWaiting();
   }
 
+  /**
+   * Declines from now on the claims whose results have been delivered. After a takeover, the new
+   * cell's log may lack such a result, and its claim would stay open if it were ignored.
+   */
+  declineDelivered(): void {
+    this.#done.moveTo(this.#declined);
+  }
+
   /** Returns the results that no cell has recorded yet. */
   unrecorded(): ResultItem[] {
     return [...this.#init.results.items(), ...this.#carried.results()];

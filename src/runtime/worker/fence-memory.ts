@@ -19,6 +19,11 @@ export class FenceMemory {
     trimOldest(this.#fences, FENCES_REMEMBERED_MAX);
   }
 
+  moveTo(other: FenceMemory): void {
+    for (const fence of this.#fences) other.add(fence);
+    this.clear();
+  }
+
   clear(): void {
     this.#fences.clear();
   }

@@ -214,6 +214,7 @@ export class Worker {
   /** Switches to the cell's new ID after a takeover. Running executions continue. */
   renamed(cell: CellId): void {
     this.#executions.forgetSpecs();
+    this.#executions.declineDelivered();
     this.#cell = cell;
     this.#leader = '';
     this.#session = { state: 'none' };
@@ -342,6 +343,8 @@ export class Worker {
         return;
       case 'resultsReply':
         if (from !== this.#context.self) this.#hooks.hinted(message.hint);
+        // After a takeover, the new cell needs the result whatever the old one has made of it.
+        if (message.hint.cell !== this.#cell) return;
         this.results.answered(message, (fence) => this.#executions.recorded(fence));
         return;
       default:

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
   nodeId,
+  type CellId,
   type Cid,
   type Fence,
   type NodeId,
@@ -113,6 +114,8 @@ class Fixture {
   readonly worker: Worker;
 
   hasRoom = true;
+  /** The cell that assigns the claims. */
+  cell: CellId = cellName;
 
   constructor() {
     this.fake.connected.add(leader);
@@ -195,7 +198,7 @@ class Fixture {
       item: null,
     };
     const ahead = isAhead ? [fence] : [];
-    this.receive({ type: 'assign', cell: cellName, session, items: [item], ahead });
+    this.receive({ type: 'assign', cell: this.cell, session, items: [item], ahead });
   }
 
   /** Replies to the newest keepalive as the leader. */
@@ -896,4 +899,41 @@ test('a worker offers whole slots while a module that holds half of one is slow 
   fixture.fake.pass(2000);
   const { slots } = fixture.fake.context.capabilities;
   assert.equal(fixture.take('keepalive').at(-1)!.slots, slots - 1);
+});
+
+/** Returns a worker that has sent the result of fence 1, and the steps that can follow. */
+function beforeTakeover(): { fixture: Fixture; answer: () => void; takeOver: () => void } {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  end(fixture, 1);
+  const { id } = fixture.take('results')[0]!;
+  return {
+    fixture,
+    answer: () =>
+      fixture.receive({ type: 'resultsReply', id, verdicts: ['accepted'], nodes: [], hint }),
+    takeOver: () => {
+      fixture.cell = 'successor' as CellId;
+      fixture.worker.renamed(fixture.cell);
+      fixture.worker.follow(fixture.cell, leader);
+    },
+  };
+}
+
+test('after a takeover, a worker declines a claim whose result only the old cell has', () => {
+  const { fixture, answer, takeOver } = beforeTakeover();
+  answer();
+  takeOver();
+  fixture.open();
+  fixture.assign(1, 0);
+  assert.deepEqual(declinedBy(fixture), [1]);
+});
+
+test('after a takeover, a late reply of the old cell does not keep a result from the new one', () => {
+  const { fixture, answer, takeOver } = beforeTakeover();
+  takeOver();
+  answer();
+  fixture.open();
+  const sent = fixture.take('results').map(({ cell, items }) => [cell, items[0]!.fence]);
+  assert.deepEqual(sent, [[fixture.cell, 1]]);
 });
