@@ -4,6 +4,7 @@
  * demand everything that was acknowledged.
  */
 import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
+import { supports } from '../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -96,7 +97,8 @@ export function attendToLosses(cluster: Cluster): void {
         if (off.isGone && absent.includes(off.id)) confirmOff(cluster, node, off);
     }
     const stuck = cluster.up().find((node) => hasLostQuorum(cluster, node));
-    if (stuck !== undefined && cluster.leader() === undefined) recoverCluster(cluster, stuck);
+    if (stuck !== undefined && (cluster.leader() === undefined || cannotTakeOver(cluster, stuck)))
+      recoverCluster(cluster, stuck);
     attendToLosses(cluster);
   });
 }
@@ -107,4 +109,19 @@ function hasLostQuorum({ nodes }: Cluster, { runtime, replica }: SimNode): boole
     const lost = voters.filter((voter) => nodes.some(({ lostMembers }) => lostMembers.has(voter)));
     return lost.length > 0 && 2 * lost.length >= voters.length;
   });
+}
+
+/**
+ * Whether a log from before takeovers has neither a voter nor a successor left. The leader of an
+ * unrelated cell is of no help to it.
+ */
+function cannotTakeOver(cluster: Cluster, { replica }: SimNode): boolean {
+  const { cell, config, levelInLog } = replica!;
+  const areVotersGone = [...config.voters, ...config.outgoing].every((voter) =>
+    cluster.nodes.some(({ isGone, lostMembers }) => isGone && lostMembers.has(voter)),
+  );
+  const hasSuccessor = cluster
+    .up()
+    .some((node) => node.replica?.state.lineage.former.some(({ id }) => id === cell));
+  return !supports(levelInLog, 'merges') && areVotersGone && !hasSuccessor;
 }
