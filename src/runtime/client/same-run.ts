@@ -13,13 +13,35 @@ import { withoutScriptFile } from '../../records/script-file.ts';
 import { decodeServices, encodeServices } from '../../records/stored-services.ts';
 import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 
-export function* isSameRun(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, boolean> {
-  if (!hasSameNumberTypes(a, b)) return false;
-  if (yield* isEqual(a, b, slice)) return true;
-  // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. The user could
-  // also have added that key, so the specs count as equal only if the pipeline's text is the same.
-  if (a.origin === undefined || a.origin.bundle !== b.origin?.bundle) return false;
-  return yield* isEqual(withScriptsAsWritten(a), withScriptsAsWritten(b), slice);
+/** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
+const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;
+
+type Rewrite = (command: string) => string;
+
+/** @param stored The run that the request key has created. */
+export function* isSameRun(
+  asked: RunSpec,
+  stored: RunSpec,
+  slice: Slice,
+): Generator<undefined, boolean> {
+  if (!hasSameNumberTypes(asked, stored)) return false;
+  if (yield* isEqual(asked, stored, slice)) return true;
+  // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. If the text is
+  // the same, either spec may be the older one. Otherwise only the stored one may have that form.
+  const hasSameText = asked.origin !== undefined && asked.origin.bundle === stored.origin?.bundle;
+  if (!hasSameText && mayOverruleShellLines(stored)) return false;
+  const earlier = withCommands(stored, hasSameText ? asWritten : asWrittenIfIgnored);
+  return yield* isEqual(withCommands(asked, asWritten), earlier, slice);
+}
+
+/**
+ * Whether a run shows that its author, and not an older version, may have had `#!` lines ignored.
+ * Any other run is compared as at level 5, where `shell: bash` made no difference.
+ */
+function mayOverruleShellLines({ origin, bundles, given, keepsTypes }: RunSpec): boolean {
+  const isFromNewerCompiler = given !== undefined || keepsTypes === true;
+  const text = origin && bundles[origin.bundle];
+  return isFromNewerCompiler || (typeof text === 'string' && SHELL_BASH.test(text));
 }
 
 /** A run that an older version has compiled or stored does not tell `1.0` from `1`. */
@@ -59,27 +81,35 @@ function withoutDerived(given: RunSpec): RunSpec {
   return { ...spec, modules, bundles: Object.fromEntries(bundles) };
 }
 
-/** Removes the shell code that makes commands, steps and services obey their `#!` lines. */
-function withScriptsAsWritten(spec: RunSpec): RunSpec {
-  return { ...spec, modules: spec.modules.map(moduleAsWritten) };
+/** Rewrites the commands of all modules, steps and services. */
+function withCommands(spec: RunSpec, rewrite: Rewrite): RunSpec {
+  return { ...spec, modules: spec.modules.map((module) => rewrittenModule(module, rewrite)) };
 }
 
-function moduleAsWritten(module: ModuleSpec): ModuleSpec {
+function rewrittenModule(module: ModuleSpec, rewrite: Rewrite): ModuleSpec {
   const { action } = module;
   if (action.type !== 'run' && action.type !== 'steps') return module;
   const stored = action.type === 'run' ? action.command : action.services;
   const own = decodeServices({ command: stored, env: module.env });
   const services = encodeServices(
-    own.services.map((one) => ({ ...one, run: asWritten(one.run), ready: asWritten(one.ready) })),
+    own.services.map((one) => ({ ...one, run: rewrite(one.run), ready: rewrite(one.ready) })),
   );
-  const command = services.command + asWritten(own.command);
+  const command = services.command + rewrite(own.command);
   const env = { ...own.env, ...services.env };
   if (action.type === 'run') return { ...module, env, action: { ...action, command } };
-  const steps = action.steps.map((step) => ({ ...step, command: asWritten(step.command) }));
+  const steps = action.steps.map((step) => ({ ...step, command: rewrite(step.command) }));
   return { ...module, env, action: { ...action, steps, services: command } };
 }
 
+/** Removes the shell code that makes a command obey its `#!` line. */
 function asWritten(command: string): string {
   const script = shellScriptOf(withoutScriptFile(command));
   return script === undefined ? command : script.prefix + script.text.trim();
+}
+
+/** Works like `asWritten`, but leaves a command that obeys its `#!` line as it is. */
+function asWrittenIfIgnored(command: string): string {
+  const script = shellScriptOf(command);
+  const isIgnored = script !== undefined && script.start === undefined && script.options === '';
+  return isIgnored ? asWritten(command) : command;
 }

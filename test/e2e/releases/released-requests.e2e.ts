@@ -54,6 +54,17 @@ else
         assert.ok(problems.length === 0, problems.join('\n'));
       });
 
+    await t.test('a key finds a run whose pipeline text is not stored', () => {
+      const refused = RECORDED_RELEASES.flatMap(({ commit }) => storedSpecs(commit)).filter(
+        ([name, { origin: _origin, ...stored }]) =>
+          !submissions.get(name)!.specs.some((asked) => isSameRequest(asked, stored)),
+      );
+      assert.deepEqual(
+        refused.map(([name]) => name),
+        [],
+      );
+    });
+
     await t.test('every request has been recorded', () => {
       const known = new Map(RECORDED_RELEASES.flatMap(({ commit }) => storedSpecs(commit)));
       const missing = [...submissions].filter(

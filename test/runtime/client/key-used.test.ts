@@ -84,7 +84,7 @@ test('a run with an `env-file` or a reusable pipeline is the same at every level
     assert.ok(!isSame(await specWith(changes), reducedTo(5, spec)), JSON.stringify(changes));
 });
 
-test('a script whose `#!` line an older version ignored is the same only in the same pipeline', async () => {
+test('a script whose `#!` line an older version ignored is the same in the same pipeline', async () => {
   const textOf = (module: object): string => JSON.stringify({ modules: { a: module } });
   for (const run of ['#!/bin/bash -u\nmake\n', '#!/bin/zsh\nmake\n']) {
     const spec = await specOf(textOf({ run }));
@@ -96,6 +96,22 @@ test('a script whose `#!` line an older version ignored is the same only in the 
     const edited = await specOf(textOf({ run: run.replace('make', 'test') }));
     assert.ok(!isSame({ ...spec, modules: edited.modules }, older));
   }
+});
+
+test('a script whose `#!` line an older version ignored is the same in an edited or TypeScript pipeline', async () => {
+  const textOf = (module: object): string => JSON.stringify({ modules: { a: module } });
+  for (const hasText of [true, false])
+    for (const run of ['#!/bin/bash -u\nmake\n', '#!/bin/zsh\nmake\n']) {
+      const edited = (module: object) => specOf(`# A comment\n${textOf(module)}`, hasText);
+      const spec = await specOf(textOf({ run }), hasText);
+      const overruled = await edited({ run, shell: 'bash' });
+      const older = { ...spec, modules: overruled.modules };
+      assert.ok(isSame(await edited({ run }), older));
+      assert.ok(!isSame(await edited({ run: run.replace('make', 'test') }), older));
+      assert.ok(!isSame(await edited({ run: '#!/bin/bash -x\nmake\n' }), older));
+      assert.ok(!isSame(overruled, spec), '`shell: bash` has been added');
+      assert.ok(!isSame(spec, { ...overruled, given: [] }), '`shell: bash` has been removed');
+    }
 });
 
 test('a cached module over a long list of files is the same without their digests', async () => {
