@@ -52,6 +52,8 @@ export interface FollowOptions {
    * cancels it, and no later commands are suggested.
    */
   readonly isLocal?: boolean;
+  /** Is awaited before anything is printed. The events that happen meanwhile are still shown. */
+  readonly beforeOutput?: () => Promise<void>;
   /** Receives the artifacts of each module that finishes, if the node sends them with its events. */
   readonly onArtifacts?: ((module: string, files: ModuleJson['files']) => void) | undefined;
 }
@@ -104,6 +106,7 @@ export async function followRun(
   options: FollowOptions,
 ): Promise<ExitCode> {
   const view = await client.call('GET /api/v1/runs/{run}', { run });
+  await options.beforeOutput?.();
   const follower = new Follower(client, io, view, options);
   return follower.follow(printsLines(io, options) ? await loopsOf(client, view, options.spec) : []);
 }

@@ -23,6 +23,7 @@ import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../client/remote-blobs.ts';
 import { olderNodeWarnings } from '../client/older-nodes.ts';
 import { RunUpload } from '../client/run-upload.ts';
+import { sameWorkWarnings } from '../client/same-work.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
@@ -157,12 +158,18 @@ async function submitAndFollow(
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
     return printDetached(io, accepted, flags.output, waits);
   }
+  const warnOfSameWork = async (): Promise<void> => {
+    if (isLocal || accepted.duplicate) return;
+    const warn = warnerOf(io);
+    for (const warning of await sameWorkWarnings(client, spec.name, accepted.runId)) warn(warning);
+  };
   return prefetching(io, client, folder, async (prefetch) => {
     const ending = await followRun(client, io, accepted.runId, {
       ...followOptionsOf(flags),
       spec,
       file: file === '-' ? undefined : file,
       isLocal,
+      beforeOutput: warnOfSameWork,
       onArtifacts: prefetch?.listener(spec),
     }).finally(() => upload.finish(accepted.runId));
     const download = isLocal ? downloadBeforeExit : downloadAfter;
