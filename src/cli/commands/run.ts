@@ -194,7 +194,7 @@ async function submit(
   readonly upload: RunUpload;
 }> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
-  const prepare = await preparer(client, io, file, flags);
+  const { prepare, resumption } = await preparer(client, io, file, flags);
   // These options rely on the files being there once the run is accepted.
   const needsFilesFirst = [flags.detach, flags.requestKey, flags.timeout, flags.placeTimeout].some(
     (option) => option !== undefined,
@@ -205,7 +205,12 @@ async function submit(
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     await upload.begin(spec, requestKey);
     try {
-      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
+      const check = ({ resumes }: RunSpec): void => {
+        if (resumes?.repeated === undefined)
+          resumption?.checkForOlderNode(spec, flags.requestKey !== undefined);
+      };
+      const send = (known: RunSpec): Promise<AcceptedJson> =>
+        postRun(client, known, requestKey, check);
       const warn = warnerOf(io);
       const { warnings = [], ...accepted } = await upload.submit(() =>
         sendWithFallback(spec, send, warn),
@@ -227,7 +232,7 @@ async function submit(
 
 async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
   const { dryRunOf, printDryRun } = await import('./resume/dry-run.ts');
-  const prepare = await preparer(client, io, file, flags);
+  const { prepare } = await preparer(client, io, file, flags);
   const spec = await prepare(new RunUpload(io, client, false));
   for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
   const predicted = await sendWithFallback(spec, (known) => dryRunOf(client, known), warnerOf(io));
@@ -239,16 +244,18 @@ function warnerOf(io: CliIo): (warning: string) => void {
   return (warning) => line(io.stderr, `warning: ${oneLine(warning)}`);
 }
 
-/**
- * Returns a function that compiles the run and, except in a dry run, uploads its files. It may be
- * called repeatedly.
- */
+interface Preparer {
+  /** Compiles the run and, except in a dry run, uploads its files. It may be called repeatedly. */
+  readonly prepare: (upload: RunUpload) => Promise<RunSpec>;
+  readonly resumption: Resumption | undefined;
+}
+
 async function preparer(
   client: Client,
   io: CliIo,
   file: string,
   flags: RunFlags,
-): Promise<(upload: RunUpload) => Promise<RunSpec>> {
+): Promise<Preparer> {
   // Standard input can be read only once.
   const source = await pipelineSource(io, file, flags);
   const given = await givenParams(flags, io);
@@ -256,7 +263,7 @@ async function preparer(
     flags.resume === undefined
       ? undefined
       : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
-  return async ({ meter, place: uploads }) => {
+  const prepare: Preparer['prepare'] = async ({ meter, place: uploads }) => {
     const [node, hashes] = [remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files')];
     const unsent = flags.dryRun === true ? new HashedFiles(node, hashes) : undefined;
     const place = unsent ?? uploads;
@@ -271,6 +278,7 @@ async function preparer(
       flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
     return (await resumption?.link(placeable, unsent)) ?? placeable;
   };
+  return { prepare, resumption };
 }
 
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
@@ -282,8 +290,15 @@ async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
   return placeable;
 }
 
-export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
+/** @param check Receives each form of the run before it is sent, and may throw. */
+export function postRun(
+  client: Client,
+  spec: RunSpec,
+  requestKey: string,
+  check?: (form: RunSpec) => void,
+): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
+    check?.(known);
     const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
     const accepted = await client.call('POST /api/v1/runs', { body, requestKey });
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;

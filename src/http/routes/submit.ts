@@ -5,6 +5,7 @@
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { submitWithFallback } from '../../io/submissions/fallback.ts';
+import { olderResumeWarnings } from '../submissions/older-resume.ts';
 import { readSubmission } from '../submissions/read.ts';
 import { refuseOldListing } from '../../io/submissions/share-listings.ts';
 import { inSlices } from '../../io/in-slices.ts';
@@ -47,11 +48,13 @@ export const submitOperations = [
             shares: services.blobs.shares,
             requestKey: write.requestKey,
           });
-        return submitWithFallback(
+        const answer = await submitWithFallback(
           run,
           (spec) => services.api.submit(spec, options),
           (warning) => void warnings.push(warning),
         );
+        warnings.push(...(await olderResumeWarnings(services.api, run, answer)));
+        return answer;
       });
       return { ...accepted(reply, submitted), ...(warnings.length > 0 && { warnings }) };
     },

@@ -7,6 +7,7 @@ import { own } from '../../../core/lib/own.ts';
 import { sendToAnyNode } from '../../../pipeline/compile/fallback.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
+import { oldApprovalText, repeatsOnOldApproval } from '../../../pipeline/compile/old-approvals.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
@@ -189,6 +190,20 @@ export class Resumption {
     const warning = cancelledEffectsWarning(this.#view, this.#spec, spec);
     if (warning !== undefined) this.#print(warning);
     return linked;
+  }
+
+  /**
+   * Checks a linked run in place of the leader, before it is sent without `resumes.repeated`.
+   * @param mayExist Whether the request key may have a run already, which must still be found.
+   * @throws SkeinError RUN_OUTDATED
+   */
+  checkForOlderNode(spec: RunSpec, mayExist: boolean): void {
+    const names = repeatsOnOldApproval(spec, this.#view.moduleList);
+    if (names.length === 0) return;
+    const text = oldApprovalText(names, this.#view.shortId);
+    const hint = 'Add `--reuse MODULE` to keep a result, or `--rerun MODULE` to repeat it.';
+    if (!mayExist) throw new SkeinError('RUN_OUTDATED', `--resume: ${text}`, { hint });
+    this.#print(`warning: ${text}. ${hint}`);
   }
 
   /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */

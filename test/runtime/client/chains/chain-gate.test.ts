@@ -400,6 +400,15 @@ test('a run that never expanded a list neither hides nor adds an item', () => {
   assert.deepEqual(chain.finish(chain.resume(third, after('b'), [])), ['prep', ...items(0)]);
 });
 
+test('an older client learns that the advised `--rerun` may need an upgrade', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'c');
+  const other = apart(chain);
+  assert.throws(() => other.resume(first, effects, [0, 1]), /--rerun c`$/);
+  other.isOldClient = true;
+  assert.throws(() => other.resume(first, effects, [0, 1]), /--rerun c` .*upgraded command line/);
+});
+
 test('an older client repeats a module by leaving out its entry', () => {
   for (const level of [6, 7]) {
     const chain = new Chain(level);
