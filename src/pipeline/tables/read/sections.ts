@@ -5,10 +5,14 @@ import { columnKey, declaredColumn, knownNames } from './columns.ts';
 import { TOP_ROWS } from './header.ts';
 import { readRecords } from './records.ts';
 import { quoteRows, valuesOf } from './row-text.ts';
-import { TableProblem, type GridRow, type SheetText, type TableRequest } from './table.ts';
+import {
+  TABLE_SECTIONS_MAX,
+  TableProblem,
+  type GridRow,
+  type SheetText,
+  type TableRequest,
+} from './table.ts';
 
-/** Sections of a table file. @limit pipeline */
-const TABLE_SECTIONS_MAX = 100;
 const TITLE = String.raw`\[([\p{L}\d][^\[\]\n",;\t]{0,99})\]`;
 const TITLE_CELL = new RegExp(`^${TITLE}$`, 'u');
 /** The sections in which Illumina's sheets have settings instead of samples. */

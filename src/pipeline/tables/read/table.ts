@@ -7,6 +7,8 @@ export const TABLE_BYTES_MAX = 32 * 1024 ** 2;
 export const TABLE_COLUMNS_MAX = 1000;
 /** Cells of a table, including empty ones. @limit pipeline */
 export const TABLE_CELLS_MAX = 5_000_000;
+/** Sections of a table file. @limit pipeline */
+export const TABLE_SECTIONS_MAX = 100;
 
 export interface TableRequest extends TableFormat {
   readonly fileName: string;
