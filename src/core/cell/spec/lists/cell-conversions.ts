@@ -69,9 +69,7 @@ export function withoutConversions(module: ModuleSpec): ModuleSpec {
   if (module.rows === undefined) return module;
   // These fields grow with the table, and contain no expressions.
   const { foreach: _foreach, itemNames: _itemNames, ...definition } = module;
-  const restored = mapStrings(definition as unknown as Json, (text) =>
-    text.replaceAll(CONVERSIONS, '$<reference>'),
-  );
+  const restored = mapStrings(definition, (text) => text.replaceAll(CONVERSIONS, '$<reference>'));
   const result: ModuleSpec = { ...module, ...(restored as object) };
   if (result.condition === undefined) return result;
   const { written, ...condition } = result.condition;
