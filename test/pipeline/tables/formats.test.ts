@@ -124,7 +124,7 @@ test('refuses a workbook that is cut off or too large, whatever size it states [
     /cannot be read as/,
   );
   const bytes = Buffer.from(withCells(`${' '.repeat(WORKBOOK_BYTES_MAX)}<c r="A1"><v>1</v></c>`));
-  await assert.rejects(readTableFile(bytes, REQUEST), /larger than 32 MiB when unpacked/);
+  await assert.rejects(readTableFile(bytes, REQUEST), /larger than 16 MiB when unpacked/);
   // In the archive's directory, the unpacked size starts 22 bytes before the name.
   bytes.writeUInt32LE(1000, bytes.lastIndexOf(SECOND_SHEET) - 22);
   await assert.rejects(readTableFile(bytes, REQUEST), /cannot be read as/);

@@ -187,10 +187,21 @@ test('refuses data above the header, as sorting leaves it', () => {
     assert.throws(() => read(text, { used: ['sample', 'n'] }), /has data in row 1/);
 });
 
+test('refuses a first batch whose columns have other names', () => {
+  const second = 'sample,well,note\ns3,A01,x';
+  assert.throws(() => read(`id,position\n1,A01\n2,A02\n${second}`), /has data in row 2/);
+  assert.throws(() => read(`sample,organ\n1,liver\n2,lung\n${second}`), /second header in row 4/);
+});
+
+test('asks for a section if the next one may continue the table', () => {
+  assert.throws(() => read(`[Plate 1]\n${FIRST}[Plate 2]\ns3,A01,2`), /choose one/);
+});
+
 test('keeps titles and values that only mention columns', () => {
   for (const text of [
     'Sample,Liver\nDate,2024-03-05\n\nsample,n,date\na,1,x\nb,2,y',
     'Date,2024-03-05,N,2\nOperator,Ada\nsample,n,date\na,1,x\nb,2,y',
+    'Date\n2024-03-05\n\nsample,n,date\na,1,2024-03-01\nb,2,2024-03-02',
     'Run,7\nsample,n\na,1\nb,2',
     'Project,Liver\nOperator,Ada\nsample,n\nControl,Low\nTreated,High',
     '# sample,n\n# s0,0\nsample,n\ns1,1\ns2,2',

@@ -88,12 +88,13 @@ export function refuseTableAbove(
   header: GridRow,
   body: readonly GridRow[],
 ): void {
+  if (above.length === 0) return;
   const sample = body.slice(0, COMPARED_ROWS_MAX);
   const positions = positionsOf(header);
   const uncommented = above.filter((row) => !startsWithHash(row));
   for (const row of above) {
-    const next = uncommented.find(({ number }) => number > row.number);
-    if (next !== undefined && isEarlierHeader(row, next, { header, positions, sample }))
+    const following = uncommented.filter(({ number }) => number > row.number);
+    if (isEarlierHeader(row, following, { header, positions, sample }))
       throw secondHeaderProblem(row, header);
   }
   const data = findData(uncommented, header, sample);
@@ -109,12 +110,13 @@ interface TableTop {
   readonly sample: readonly GridRow[];
 }
 
-/** @param next The row below, which is data if `row` is a header. */
+/** Whether `row` is a header, with the given rows as its data. */
 function isEarlierHeader(
   row: GridRow,
-  next: GridRow,
+  [next, third]: readonly GridRow[],
   { header, positions, sample }: TableTop,
 ): boolean {
+  if (next === undefined) return false;
   const cells = splitCells(row);
   const below = splitCells(next);
   const sharesSeveral = sharedNames(cells, positions).size > 1;
@@ -122,6 +124,11 @@ function isEarlierHeader(
   // In a title such as "Date,2024-03-05,Plate,7", each label is followed by its value.
   const hasOnlyNames = cells.every((cell) => !/^\d/.test(cell) || header.cells.includes(cell));
   if (sharesSeveral && hasValues && hasOnlyNames) return true;
+  const [firstName] = valuesOf(header);
+  const hasUniformRows = third !== undefined && shapeOfRow(next) === shapeOfRow(third);
+  if (cells.includes(firstName!) && hasOnlyNames && hasUniformRows) return true;
+  // A label above its value, such as "Date", is a title unless it names the first column.
+  if (!hasValues && !sharedNames(cells, positions).has(looseKey(firstName!))) return false;
   return cells.some((name, at) => {
     const column = positions.get(looseKey(name));
     const value = below[at] ?? '';
@@ -138,15 +145,21 @@ function findData(
   header: GridRow,
   sample: readonly GridRow[],
 ): GridRow | undefined {
-  const shapeOfRow = (row: GridRow): string => valuesOf(row).map(shapeOf).join('\n');
   const width = valuesOf(header).length;
   const idOf = (row: GridRow): string => valuesOf(row)[0]!;
-  const hasNumberedId = (row: GridRow): boolean =>
-    DIGIT.test(idOf(row)) && /\p{L}/u.test(idOf(row));
+  const hasNumberedId = (row: GridRow): boolean => isNumberedId(idOf(row));
   const formOf = (row: GridRow): string => `${valuesOf(row).length} ${seriesOf(idOf(row))}`;
   const forms = new Set(sample.filter(hasNumberedId).map(formOf));
   const numbered = above.find((row) => forms.has(formOf(row)));
   if (numbered !== undefined) return numbered;
+
+  // Two rows in succession have values such as `A01` in a column in which the table has them too.
+  const seriesIn = ({ cells }: GridRow): string[] =>
+    cells.flatMap((cell, column) => (isNumberedId(cell) ? [`${column} ${seriesOf(cell)}`] : []));
+  const series = new Set(sample.flatMap(seriesIn));
+  const fits = above.map((row) => seriesIn(row).some((each) => series.has(each)));
+  const paired = above.find((_, at) => fits[at] && fits[at + 1]);
+  if (paired !== undefined) return paired;
 
   const lastTwo = above.filter(({ number }) => number >= header.number - 2);
   if (lastTwo.length < 2 || lastTwo.some((row) => valuesOf(row).length !== width)) return undefined;
@@ -156,6 +169,14 @@ function findData(
   const isTelling = (row: GridRow): boolean => width > 2 || DIGIT.test(shapeOfRow(row));
   const isAlike = (row: GridRow): boolean => isTelling(row) && shapes.has(shapeOfRow(row));
   return lastTwo.every(isAlike) ? above.find(isAlike) : undefined;
+}
+
+function isNumberedId(value: string): boolean {
+  return DIGIT.test(value) && /\p{L}/u.test(value);
+}
+
+function shapeOfRow(row: GridRow): string {
+  return valuesOf(row).map(shapeOf).join('\n');
 }
 
 /** Returns the same text for IDs that differ only in their numbers, such as `s1` and `s12`. */

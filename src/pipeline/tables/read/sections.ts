@@ -103,16 +103,13 @@ function startsWithSections(
   delimiters: readonly string[],
   request: TableRequest,
 ): boolean {
-  const known = knownNames(request);
   const isWide = (row: GridRow): boolean => valuesOf(row).length > 1;
-  const namesColumn = ({ cells }: GridRow): boolean =>
-    cells.some((cell) => known.has(columnKey(cell)));
   const end = title.index + title[0].length;
   const before = topRows(text.slice(0, end), delimiters);
-  if (before.some(namesColumn)) return false;
+  if (namesColumn(before, request)) return false;
   if (requiredKeys(request).length > 0) return true;
   const after = topRows(text.slice(end), delimiters);
-  return after.some(namesColumn) || (!before.some(isWide) && after.some(isWide));
+  return namesColumn(after, request) || (!before.some(isWide) && after.some(isWide));
 }
 
 function splitSections(text: string, titles: readonly RegExpExecArray[]): Section[] {
@@ -157,7 +154,13 @@ function byColumns(
     const preferred = candidates.filter(isPreferred);
     if (preferred.length > 0) candidates = preferred;
   }
-  if (candidates.length === 1) return candidates[0]!;
+  // Rows without a header of their own may continue the table, as they do below `[Plate 2]`.
+  const next = sections[sections.indexOf(candidates[0]!) + 1];
+  const mayContinue =
+    next !== undefined &&
+    !SETTINGS.test(next.name) &&
+    !namesColumn(topRows(next.text, delimiters), request);
+  if (candidates.length === 1 && !mayContinue) return candidates[0]!;
   refuseRepeated(candidates[0]!, candidates);
   throw new TableProblem(
     `has the sections ${listOf(sections)}; choose one, for example with ${quote(`section: ${candidates[0]!.name}`)}`,
@@ -170,6 +173,11 @@ function refuseRepeated(chosen: Section, sections: readonly Section[]): void {
     throw new TableProblem(
       `has the section ${listOf([chosen])} in row ${first!.number} and again in row ${second.number}; put all its rows under one header`,
     );
+}
+
+function namesColumn(rows: readonly GridRow[], request: TableRequest): boolean {
+  const known = knownNames(request);
+  return rows.some(({ cells }) => cells.some((cell) => known.has(columnKey(cell))));
 }
 
 function requiredKeys(request: TableRequest): string[] {
