@@ -3,11 +3,13 @@
  * which a `foreach` iterates as over any list.
  */
 import { readFile } from 'node:fs/promises';
-import { VALUE_BYTES_MAX } from '../../core/cell/spec/limits.ts';
+import { NOTE_LENGTH_MAX, VALUE_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { FilesRef, Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { rowsName } from '../../core/lib/value-types.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { excerpt } from '../../core/text/phrase.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { errorMessage } from '../../errors.ts';
 import { quote } from '../text/problems.ts';
@@ -26,13 +28,13 @@ export async function withOutputRows(
   pathOf: (cid: Cid) => string,
 ): Promise<Outcome> {
   const values = { ...outcome.values };
-  const remarks = [outcome.remark ?? []].flat();
+  const warnings: string[] = [];
   for (const { name, table } of outputs) {
     if (table === undefined) continue;
     const subject = `the table in output ${quote(name)}`;
     try {
       values[rowsName(name)] = await rowsOf(outcome.files![name]!, table, pathOf, (warning) =>
-        remarks.push(sentence('warning', { warning: `${subject} ${warning}` })),
+        warnings.push(sentence('warning', { warning: `${subject} ${warning}` })),
       );
     } catch (error) {
       const why = `${error instanceof TableProblem ? '' : 'cannot be read: '}${errorMessage(error)}`;
@@ -46,8 +48,16 @@ export async function withOutputRows(
   return {
     ...outcome,
     values: heldValues(values),
-    ...(remarks.length > 0 && { remark: remarks.join('; ') }),
+    ...(warnings.length > 0 && { remark: remarkWith(outcome.remark, warnings) }),
   };
+}
+
+/** A note has a limited length, so one that must be cut says how to see the rest. */
+function remarkWith(earlier: string | undefined, warnings: readonly string[]): string {
+  const whole = [earlier ?? [], warnings].flat().join('; ');
+  if (whole.length <= NOTE_LENGTH_MAX) return whole;
+  const ending = ` (${formatCount(warnings.length, 'warning')}; to see more, validate the table as a parameter)`;
+  return excerpt(whole, NOTE_LENGTH_MAX - ending.length - 1) + ending;
 }
 
 /** Returns JSON text, because a stored map does not keep the order of the columns. */

@@ -34,7 +34,7 @@ scenario(
       writeFileSync(file, JSON.stringify(definition));
       const cli = await runCli(cluster, [...args, file, '--data-dir', node.dataDir]);
       assert.equal(cli.code, 0, cli.stdout + cli.stderr);
-      return cli.stderr;
+      return cli.stdout + cli.stderr;
     };
     const expectRows = async (): Promise<void> => {
       const rows = (): string[] => readFileSync(ledger, 'utf8').trim().split('\n');
@@ -77,7 +77,9 @@ scenario(
         outputs: { out: { path: 'out.xlsx', ...table } },
       };
       const each = { needs: 'list', foreach: '${{ needs.list.outputs.out }}', run };
-      assert.match(await skein({ modules: { list, each } }, 'run'), WARNING);
+      const output = await skein({ modules: { list, each } }, 'run');
+      assert.match(output, WARNING);
+      assert.match(output, /… \(2 warnings; to see more, .*\)/);
       await expectRows();
     });
 

@@ -62,10 +62,10 @@ test('reads the same rows from UTF-8, Windows-1252 and .xlsx', async () => {
   });
   const western = await readTableFile(fixture('windows-1252.csv'), REQUEST);
   assert.deepEqual(western.rows, rows);
-  assert.match(western.warnings[0]!, /Windows-1252, which gives `5 µl`; set `encoding`/);
+  assert.match(western.warnings.join(), /Windows-1252, which gives `5 µl`; set `encoding`/);
   const workbook = await readTableFile(fixture('xlsx'), REQUEST);
   assert.deepEqual(workbook.rows, rows);
-  assert.match(workbook.warnings[0]!, /shows 3.14159 as `3.14` in cell H5/);
+  assert.match(workbook.warnings.join(), /shows 3.14159 as `3.14` in cell H5/);
 });
 
 test('refuses text that is evidently not Windows-1252', async () => {

@@ -56,8 +56,8 @@ export function readTable(bytes: Uint8Array, request: TableRequest): Table {
 /** @param notices The warnings from decoding the file. */
 function tableOf(grid: Grid, request: TableRequest, notices: readonly string[]): Table {
   const warnings = [
-    ...notices,
     ...grid.warnings,
+    ...notices,
     ...(grid.rows.length === 0 ? ['has no rows'] : []),
   ];
   const known = knownNames(request);
