@@ -6,12 +6,13 @@ import io
 import os
 import unicodedata
 import uuid
+import warnings
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from ._blobs import download_blob, wait_for_blob
-from ._errors import ResultError
+from ._errors import ResultError, list_files
 from ._transport import Transport, api_path
 
 
@@ -50,9 +51,11 @@ class Artifact:
     def download(self, directory: str | os.PathLike[str]) -> Path:
         """Saves its files in a directory, and returns the file, or for a tree the directory.
 
-        A file appears, or replaces an existing one, only once it is complete and verified.
+        A file appears, or replaces an existing one, only once it is complete and verified. If a
+        tree is saved over an earlier one, a warning names the other files that remain.
         """
         listing = self._listing()
+        others = _other_files(directory, listing) if self.is_tree else []
         Path(directory).mkdir(parents=True, exist_ok=True)
         for folder in listing.get("folders", []):
             _path_below(directory, folder["path"]).mkdir(parents=True, exist_ok=True)
@@ -72,6 +75,13 @@ class Artifact:
                     )
             self._save(file, target)
             similar.append(file["path"])
+        if others:
+            text = (
+                f"{directory} also has files that are not part of the artifact {self.name}:"
+                f" {list_files(others, len(others))}. Download into an empty directory to get only"
+                " this result"
+            )
+            warnings.warn(text, RuntimeWarning, stacklevel=2)
         return Path(directory) if self.is_tree else Path(directory, self._ref["name"])
 
     def _listing(self) -> Any:
@@ -100,6 +110,22 @@ class Artifact:
             os.replace(partial, target)
         finally:
             partial.unlink(missing_ok=True)
+
+
+def _other_files(directory: str | os.PathLike[str], listing: Any) -> list[str]:
+    """Returns the existing files among which those of a tree would be saved."""
+    targets = {_path_below(directory, file["path"]) for file in listing["files"]}
+    parents = {target.parent for target in targets}
+    root = Path(directory)
+    found: set[Path] = set()
+    # The directory itself may hold anything, so its files count only if the download is a repeat.
+    if any(target.parent == root and target.exists() for target in targets):
+        found.update(root.iterdir())
+    common = Path(os.path.commonpath(list(parents))) if parents else root
+    tops = {root / parent.relative_to(root).parts[0] for parent in parents - {root}}
+    for top in tops if common == root else [common]:
+        found.update(top.rglob("*"))
+    return sorted(path.relative_to(root).as_posix() for path in found - targets if path.is_file())
 
 
 def _folded_path(path: str) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+_NAMED_FILES_MAX = 10
+
 
 class SkeinError(Exception):
     """The base class of all errors of this client."""
@@ -84,6 +86,14 @@ class NotFoundError(ApiError):
 
 class UnauthorizedError(ApiError):
     """The token is missing or wrong, or its role is too low."""
+
+
+def list_files(files: Sequence[str], count: int) -> str:
+    """Names the first of `count` files. Control characters are escaped."""
+    names = list(dict.fromkeys(files))
+    listed = ", ".join(map(repr, names[:_NAMED_FILES_MAX]))
+    others = len(names[_NAMED_FILES_MAX:]) + count - len(files)
+    return f"{listed} and {others} more" if others else listed
 
 
 def error_of_problem(status: int, problem: Mapping[str, Any]) -> ApiError:

@@ -124,11 +124,12 @@ class Submission:
                 **options,
                 **fields,
             }
-            return str(
-                self._transport.request("POST", api_path("runs"), body, request_key=request_key)[
-                    "runId"
-                ]
+            accepted = self._transport.request(
+                "POST", api_path("runs"), body, request_key=request_key
             )
+            for text in accepted.get("warnings", ()):
+                _warn_of_started_run(text)
+            return str(accepted["runId"])
 
         # Most pipelines need no files, and nodes of earlier versions refuse the key `local`.
         refusal = None
@@ -219,3 +220,11 @@ class Submission:
             )
         except LocalFileError as error:
             raise LocalFileError(f"Parameter {param['name']!r}: {error}") from error.__cause__
+
+
+def _warn_of_started_run(text: str) -> None:
+    """Never raises, because the caller would take that for a refusal and submit again."""
+    try:
+        warnings.warn(text, stacklevel=5)
+    except UserWarning as warning:
+        warnings.showwarning(warning, UserWarning, "skein", 0)

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import unittest
+import warnings
 
 import skein
 from support import ClientTest, cli
@@ -86,6 +87,28 @@ class Files(ClientTest):
             pipeline = {"source": ".", "modules": {"a": module}}
             run = self.client.submit(pipeline, directory=self.root).wait()
         self.assertEqual([row["values"]["at"] for row in run.results("a")], ["0", "1"])
+
+    def test_a_download_names_the_files_that_remain_of_an_earlier_one(self):
+        def frames(names):
+            module = {"run": f"mkdir f; cd f; touch {names}", "outputs": {"frames": "f/"}}
+            return self.client.submit({"modules": {"a": module}}).wait().artifact("a", "frames")
+
+        self.write({"notes.md": ""})
+        four = frames("1 2 3 4")
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", RuntimeWarning)
+            four.download(self.root)
+            four.download(self.root)
+        with self.assertWarnsRegex(RuntimeWarning, r"frames: 'f/3', 'f/4'\. Download"):
+            frames("1 2").download(self.root)
+
+    def test_the_warnings_of_a_submission_reach_the_caller(self):
+        self.write({"sheet.csv": "sample,unit\na,µl\n".encode("cp1252")})
+        module = {"foreach": "${{ params.sheet }}", "run": "true"}
+        pipeline = {"params": {"sheet": {"type": "table"}}, "modules": {"a": module}}
+        with self.assertWarnsRegex(UserWarning, "1252") as seen:
+            self.client.submit(pipeline, params={"sheet": str(self.root / "sheet.csv")}).wait()
+        self.assertEqual(seen.filename, __file__)
 
     def test_refusals(self):
         self.write({"steps.py": "def train(ctx): pass", "f.ts": "", "part.yaml": "", "vars": ""})
