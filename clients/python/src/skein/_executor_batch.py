@@ -50,6 +50,8 @@ class TaskFuture(concurrent.futures.Future[CallResult]):
         #: Whether a thread waits for it without a timeout, and when one last asked about it.
         self._is_awaited = False
         self._asked_at = 0.0
+        #: The first of the files that its task left in the working directory.
+        self._discarded_files: Sequence[str] = ()
 
 
 @dataclass(eq=False)

@@ -21,9 +21,11 @@ from ._errors import ApiError, NotFoundError, SkeinError
 from ._executor_batch import BATCH_FILES_MAX, BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
 from ._executor_nested import NestedCalls
 from ._executor_nodes import ExecutorNodes
+from ._executor_observer import Observations
 from ._executor_outcomes import CallCounts, error_of_module
 from ._executor_pickling import CallError, CrashError, InitializerError, load_outcome
 from ._executor_runs import BatchRuns, inline_outcome
+from ._executor_warnings import CallWarnings
 
 #: Further tasks wait in the client, so that one executor cannot exhaust the cluster's limits.
 _OPEN_RUNS_MAX = 1000
@@ -76,6 +78,7 @@ class Dispatcher:
         self._cancels = 0
         self._paused_until = 0.0
         self._warned = ""
+        self._call_warnings = CallWarnings()
         #: Ends the current threads. It is set while there are none.
         self._stop = threading.Event()
         self._stop.set()
@@ -444,9 +447,13 @@ class Dispatcher:
             self._complete(task, batch, [], error_of_module(module, where))
 
     def _load(self, task: Task, batch: Batch, module: str, node: str, outcome: bytes) -> None:
+        def report(seen: Observations) -> None:
+            task.future._discarded_files = seen.files
+            self._call_warnings.issue(task.function_name, seen)
+
         where = f"module {module} of run {batch.run_id}"
         try:
-            results, raised = load_outcome(outcome, f"{where}, on {node}")
+            results, raised = load_outcome(outcome, f"{where}, on {node}", report)
         except (Exception, SystemExit) as reason:
             results, raised = [], CrashError(f"The result of {where} cannot be unpickled")
             raised.__cause__ = reason

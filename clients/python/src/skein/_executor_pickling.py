@@ -27,9 +27,11 @@ from ._executor_objects import (
     definition_key,
     module_variables,
 )
+from ._executor_observer import CallObserver, Observations
 from ._executor_payloads import Payload, PieceWriter, Reference
 from ._executor_process import WorkerProcess
 from ._executor_variables import PickleUses, Project, Reducer, SendingPickler, sent_classes
+from ._executor_warnings import explain_missing_file
 from ._executor_worker import PROJECT_FILE, CallSetup, run_calls
 
 WORKER_FILE = "skein_executor.py"
@@ -37,7 +39,7 @@ _WORKER_HEADER = (
     "from __future__ import annotations\n"
     "import base64, contextlib, functools, hashlib, importlib.machinery, importlib.util, io\n"
     "import itertools, json, marshal, operator, os, pickle, shutil, sys, time, traceback\n"
-    "import re, types, weakref, zlib\n"
+    "import glob, pathlib, re, types, warnings, weakref, zlib\n"
     "from typing import NamedTuple, TypeVar\n"
 )
 #: A module can have 64 input files, and a task has two envelopes, which may be files themselves.
@@ -292,7 +294,12 @@ def _needs_loky(function: Any) -> bool:
 @functools.cache
 def worker_source() -> str:
     """Returns the text of the file that the nodes run."""
-    parts = {"objects": definition_key, "process": WorkerProcess, "worker": run_calls}
+    parts = {
+        "objects": definition_key,
+        "process": WorkerProcess,
+        "observer": CallObserver,
+        "worker": run_calls,
+    }
     texts = [_WORKER_HEADER]
     for part, member in parts.items():
         text = inspect.getsource(sys.modules[member.__module__])
@@ -327,14 +334,23 @@ def _fill_new_class(target: type, state: Any) -> None:
         _skein_class_state(target, state)
 
 
-def load_outcome(outcome: bytes, where: str) -> tuple[list[Any], BaseException | None]:
+def load_outcome(
+    outcome: bytes, where: str, report: Callable[[Observations], None]
+) -> tuple[list[Any], BaseException | None]:
     """Returns the results of a task's calls, and the exception that ended them, if any."""
     content = pickle.loads(outcome)
     if isinstance(content, bytes):
         content = pickle.loads(zlib.decompress(content))
-    units, failure, notices = content
+    units, failure, notices, observations = content
     results: list[Any] = []
     error: Any
+    try:
+        if observations:
+            report(Observations(*observations))
+    except RuntimeWarning as refusal:
+        # A call's own exception matters more than the files that it left.
+        if failure is None:
+            return [], refusal
     try:
         for notice in notices:
             warnings.warn(notice, RuntimeWarning, stacklevel=1)
@@ -358,5 +374,6 @@ def load_outcome(outcome: bytes, where: str) -> tuple[list[Any], BaseException |
         error = InitializerError(f"The executor's initializer failed: {summary}")
     elif not isinstance(error, BaseException):
         error = CallError(summary)
+    explain_missing_file(error)
     error.__cause__ = RemoteTraceback(f"in {where}\n{text.rstrip()}")
     return results, error

@@ -30,6 +30,7 @@ from ._executor_objects import (
     module_variables,
     track_class,
 )
+from ._executor_observer import call_observer
 from ._executor_process import NodeUnpickler, this_process
 
 #: The key of the pickle format. Code objects can be loaded only by the same minor version.
@@ -72,8 +73,9 @@ def payload_variable(digest: bytes) -> str:
 def run_calls(ctx: Any) -> dict[str, str]:
     """Runs the calls of a task.
 
-    The outcome is a pickle of the results before the first failure, that failure, and warnings. A
-    small, successful outcome is returned as output values, and any other is written to a file.
+    The outcome is a pickle of the results before the first failure, that failure, warnings and
+    observations. A small, successful outcome is returned as output values, and any other is written
+    to a file.
     """
     wanted, found = ctx.params["python"], sys.implementation.cache_tag
     if wanted != found:
@@ -96,7 +98,8 @@ def run_calls(ctx: Any) -> dict[str, str]:
     except _CALL_ERRORS as raised:
         task.fail(raised)
     error = task.error
-    outcome = pickle.dumps((task.results, task.failure, this_process.take_warnings()))
+    notices, observations = this_process.take_warnings(), call_observer.take()
+    outcome = pickle.dumps((task.results, task.failure, notices, observations))
     if error is None and len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
         is_tiny = len(outcome) <= _PLAIN_OUTCOME_BYTES_MAX
         inline = outcome if is_tiny else pickle.dumps(zlib.compress(outcome, 1))
@@ -127,6 +130,7 @@ def _prepare_process(pickler: str) -> None:
     sys.modules["__skein_runner__"] = sys.modules["__main__"]
     sys.modules["__main__"] = types.ModuleType("__main__")
     vars(sys.modules["__main__"])["__builtins__"] = sys.modules["builtins"]
+    call_observer.install()
 
 
 class _TaskRun:
@@ -152,8 +156,10 @@ class _TaskRun:
                 del this_process.values[number]
         if setup.sources:
             this_process.add_sources(this_process.load_compressed(setup.sources))
-        directory, given = (os.getcwd(), set(os.listdir())) if self._units[1:] else ("", set())
+        directory, given = os.getcwd(), set(os.listdir())
         this_process.synchronize(setup.manifest)
+        # What the imports have searched for or looked up is replaced by the caller's variables.
+        call_observer.directory = directory
         _initialize_process(setup.initializer)
         for position, unit in enumerate(self._units):
             if position > 0:
@@ -167,6 +173,7 @@ class _TaskRun:
             except _CALL_ERRORS as error:
                 # The later calls still run, as they would in tasks of their own.
                 self.fail(error)
+            call_observer.note_files(directory, given)
 
     def fail(self, error: BaseException) -> None:
         if self.error is None:
