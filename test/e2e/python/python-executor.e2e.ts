@@ -17,11 +17,15 @@ import { until } from '../support/until.ts';
 const python = process.env['TEST_PYTHON_ML'] ?? '';
 const skip =
   python === ''
-    ? 'TEST_PYTHON_ML does not name a Python with scikit-learn, pandas, pyarrow, Dask and IPython'
+    ? 'TEST_PYTHON_ML does not name a Python with scikit-learn, pandas, pyarrow, Dask, Zarr and IPython'
     : undefined;
 const repository = join(import.meta.dirname, '../../..');
 const cases = join(import.meta.dirname, 'python-executor/cases.py');
 const integrations = join(import.meta.dirname, 'python-executor/integrations.py');
+const daskCases = join(import.meta.dirname, 'python-executor/dask_cases.py');
+const oldDask = process.env['TEST_PYTHON_OLD_DASK'] ?? '';
+const skipOldDask =
+  oldDask === '' ? 'TEST_PYTHON_OLD_DASK does not name a Python with Dask 2024.8' : undefined;
 
 function launch(cluster: Cluster, name: string): Promise<TestNode> {
   return cluster.launch(name, {
@@ -32,6 +36,8 @@ function launch(cluster: Cluster, name: string): Promise<TestNode> {
 }
 
 interface Script {
+  /** The interpreter. Default: TEST_PYTHON_ML. */
+  readonly python?: string;
   /** Environment variables besides those with which the client finds the cluster's nodes. */
   readonly env?: Readonly<Record<string, string>>;
   /** Handles a line that the script prints. The script then receives the line `done`. */
@@ -40,7 +46,7 @@ interface Script {
 
 /** Runs a Python script, asserts that it succeeds, and returns the lines that it printed. */
 async function runScript(cluster: Cluster, args: string[], script: Script = {}): Promise<string[]> {
-  const child = spawn(python, ['-B', ...args], {
+  const child = spawn(script.python ?? python, ['-B', ...args], {
     env: {
       ...cluster.environmentOf('python'),
       PYTHONPATH: join(repository, 'clients/python/src'),
@@ -97,6 +103,14 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
 
   await step('it works with joblib, Dask and IPython', async () => {
     await runScript(cluster, [integrations, 'Joblib', 'Dask', 'Notebook']);
+  });
+
+  await step('it reports warnings and lost files to the caller', async () => {
+    await runScript(cluster, [join(import.meta.dirname, 'python-executor/reports.py')]);
+  });
+
+  await step('Dask loses no rows or writes', async () => {
+    await runScript(cluster, [daskCases]);
   });
 
   await step(
@@ -162,3 +176,18 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     assert.equal(requests.length, 2);
   });
 });
+
+scenario(
+  'SkeinExecutor with older Dask',
+  { skip: skipOldDask, profile: 'default' },
+  async (cluster, step) => {
+    mkdirSync(join(cluster.root, 'bin'));
+    symlinkSync(oldDask, join(cluster.root, 'bin/python3'));
+    await launch(cluster, 'n0');
+    await cluster.ready();
+
+    await step('Dask loses no rows or writes', async () => {
+      await runScript(cluster, [daskCases], { python: oldDask });
+    });
+  },
+);

@@ -165,65 +165,11 @@ class Joblib(Case):
 
 
 class Dask(Case):
-    @classmethod
-    def setUpClass(cls):
-        cls.executor = cls.enterClassContext(skein.SkeinExecutor(labels=ONE_NODE))
-
     def test_dask_sees_the_capacity(self):
         from dask.base import get_scheduler
 
         with skein.SkeinExecutor() as executor:
             self.assertEqual(get_scheduler(scheduler=executor).args[1], SLOTS)
-
-    def test_a_merge_needs_no_directory_that_the_tasks_share(self):
-        import dask.dataframe
-        import pandas
-
-        # Each call has its own working directory, so this path stands for a node's own disk.
-        self.enterContext(contextlib.chdir(self.directory))
-        self.enterContext(dask.config.set(temporary_directory="."))
-        frame = dask.dataframe.from_pandas(pandas.DataFrame({"key": range(40), "a": 1}), 2)
-        merged = frame.merge(frame.rename(columns={"a": "b"}), on="key")
-        for chunksize in (1, 3):
-            found = merged.compute(scheduler=self.executor, chunksize=chunksize)
-            self.assertEqual(sorted(found.values.tolist()), [[key, 1, 1] for key in range(40)])
-
-    def test_a_bag_is_grouped_on_the_nodes_without_a_shared_directory(self):
-        import dask.bag
-
-        self.enterContext(contextlib.chdir(self.directory))
-        self.enterContext(dask.config.set(temporary_directory="."))
-        client = os.getpid()
-        pool = {"scheduler": "processes", "pool": self.executor}
-        for partitions, options in ((1, pool), (2, {})):
-            groups = dask.bag.range(10, partitions).groupby(
-                lambda n: os.getpid() != client and n % 2
-            )
-            sums = groups.map(lambda pair: sum(pair[1]))
-            found = sums.compute(**{"scheduler": self.executor, **options})
-            self.assertEqual(sorted(found), [20, 25])
-
-    def test_writes_that_would_be_lost_are_refused(self):
-        import dask.array
-        import partd
-
-        for size, chunks in ((4, 2), (4, 4), (LARGE, LARGE // 2), (LARGE, LARGE)):
-            source = dask.array.ones(size, chunks=chunks) + 1
-            with self.assertRaisesRegex(skein.ConfigurationError, "dask.array.store"):
-                source.store(numpy.zeros(size), lock=False, scheduler=self.executor)
-        write = dask.delayed(partd.Dict)().append({"key": b"row"})
-        with self.assertRaisesRegex(skein.ConfigurationError, "dataframe.shuffle.method"):
-            write.compute(scheduler=self.executor)
-
-    def test_a_store_that_returns_its_values_warns_of_the_unchanged_target(self):
-        import dask.array
-
-        source = dask.array.arange(4, chunks=2)
-        options = {"lock": False, "return_stored": True, "scheduler": self.executor}
-        for compute in (True, False):
-            with self.assertWarnsRegex(RuntimeWarning, "Only the returned array"):
-                stored = source.store(numpy.zeros(4), compute=compute, **options)
-                self.assertEqual(stored.compute(scheduler=self.executor).tolist(), [0, 1, 2, 3])
 
 
 class Notebook(Case):
