@@ -56,6 +56,7 @@ export async function withOutputRows(
 function remarkWith(earlier: string | undefined, warnings: readonly string[]): string {
   const whole = [earlier ?? [], warnings].flat().join('; ');
   if (whole.length <= NOTE_LENGTH_MAX) return whole;
+  if (warnings.length === 1) return excerpt(whole, NOTE_LENGTH_MAX - 1);
   const ending = ` (${formatCount(warnings.length, 'warning')}; to see more, validate the table as a parameter)`;
   return excerpt(whole, NOTE_LENGTH_MAX - ending.length - 1) + ending;
 }
