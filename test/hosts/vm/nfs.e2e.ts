@@ -33,8 +33,11 @@ async function startNode(machine: VirtualMachine): Promise<void> {
     /skein/test/hosts/vm/guest/serve-nfs
     mkdir ${MOUNT}/clips
     export SKEIN_PROFILE=wifi SKEIN_NO_MDNS=1
-    skein --data-dir /root/data --share lab=${MOUNT} > /root/node.log 2>&1 &
-    until ${CURL}/readyz > /dev/null 2>&1; do
+    # A node asks the programs on its PATH for their versions, which is slow under emulation.
+    mkdir /root/bin
+    ln -s /opt/bin/skein /usr/bin/{bash,cat,mkdir,seq,sh} /root/bin
+    PATH=/root/bin skein --data-dir /root/data --share lab=${MOUNT} > /root/node.log 2>&1 &
+    until [ -e /root/data/log ] && ${CURL}/readyz > /dev/null 2>&1; do
       kill -0 $! || { cat /root/node.log; exit 1; }
       sleep 2
     done`);

@@ -11,13 +11,14 @@ import { writePublication } from '../../../../src/features/shares/io/publisher/w
 import type { Publication } from '../../../../src/ports/executor.ts';
 import { cidOf } from '../../../../src/protocol/cid.ts';
 import { publicationNote } from '../../../../src/runtime/worker/publication-note.ts';
+import { foldingDirectory, NO_FOLDING_DISK } from '../../../support/folding-disk.ts';
 
 const skip = process.platform === 'win32' && 'needs symlinks';
 const CONTENT = 'frame';
 const CID = cidOf('raw', hash('sha256', CONTENT, 'buffer'));
 
-function fixture(t: TestContext) {
-  const base = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'skein-leftovers-')));
+function fixture(t: TestContext, disk = tmpdir()) {
+  const base = fs.realpathSync(fs.mkdtempSync(join(disk, 'skein-leftovers-')));
   const [root, cwd] = [join(base, 'share'), process.cwd()];
   t.after(() => {
     process.chdir(cwd);
@@ -99,6 +100,15 @@ test('the leftovers of an older node are named, but not removed', async (t) => {
       'b: there is no record that this module wrote it',
     ]);
   assert.deepEqual(list(), ['a', 'b', 'other']);
+});
+
+test('a new spelling of a name is not removed from a disk that ignores case [full]', async (t) => {
+  const disk = foldingDirectory();
+  if (disk === undefined) return t.skip(NO_FOLDING_DISK);
+  const { at, publish } = fixture(t, disk);
+  await publish(1, ['Frames/a', 'b']);
+  assert.deepEqual(await publish(2, ['frames/a', 'B']), []);
+  for (const path of ['frames/a', 'B']) assert.ok(fs.existsSync(at(path)), path);
 });
 
 test('a note has space for a leftover and the remedy, however long the paths are', () => {
