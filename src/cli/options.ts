@@ -1,5 +1,5 @@
 /** The options that several commands share, and the parsers of option values. */
-import { leftoverActions } from '../core/cell/spec/result-identity.ts';
+import { leftoverActions } from '../core/cell/spec/shares/result-identity.ts';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';

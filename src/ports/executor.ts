@@ -2,7 +2,7 @@
  * The port that runs modules. The real executor starts processes through a supervisor, and the
  * simulated one derives outcomes from the seed.
  */
-import type { LeftoverAction, SavedResult } from '../core/cell/spec/result-identity.ts';
+import type { LeftoverAction, SavedResult } from '../core/cell/spec/shares/result-identity.ts';
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Cid, Fence, RunId, RunNumber } from '../core/lib/ids.ts';
 import type {

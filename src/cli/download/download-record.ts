@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { SavedResult } from '../../core/cell/spec/result-identity.ts';
+import type { SavedResult } from '../../core/cell/spec/shares/result-identity.ts';
 import { tryOr } from '../../errors.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { isResultRecord } from '../../io/results/leftovers/result-record.ts';

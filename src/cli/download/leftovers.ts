@@ -7,7 +7,7 @@ import {
   type LeftoverAction,
   type ResultIdentity,
   type SavedResult,
-} from '../../core/cell/spec/result-identity.ts';
+} from '../../core/cell/spec/shares/result-identity.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { formatCount } from '../../core/text/count.ts';

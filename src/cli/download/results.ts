@@ -2,7 +2,7 @@
 import { renameSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
-import type { LeftoverAction } from '../../core/cell/spec/result-identity.ts';
+import type { LeftoverAction } from '../../core/cell/spec/shares/result-identity.ts';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';

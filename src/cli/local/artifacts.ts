@@ -1,5 +1,5 @@
 /** Saves the final artifacts of `skein run --local`, which would be deleted with the private node. */
-import type { LeftoverAction } from '../../core/cell/spec/result-identity.ts';
+import type { LeftoverAction } from '../../core/cell/spec/shares/result-identity.ts';
 import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';

@@ -17,7 +17,7 @@ import type {
   ModuleSpec,
 } from '../../core/cell/spec/types.ts';
 import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
-import { resultIdentities, type SavedResult } from '../../core/cell/spec/result-identity.ts';
+import { resultIdentities, type SavedResult } from '../../core/cell/spec/shares/result-identity.ts';
 import { PUBLISHED_VARIABLE, type Execution } from '../../ports/executor.ts';
 import type { Stamps } from '../../ports/shares.ts';
 import type { NodeContext } from '../context.ts';

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { resultIdentities, type SavedResult } from '../../../src/core/cell/spec/result-identity.ts';
+import {
+  resultIdentities,
+  type SavedResult,
+} from '../../../src/core/cell/spec/shares/result-identity.ts';
 import type { ForeachSpec } from '../../../src/core/cell/spec/types.ts';
 import { isResultRecord, updateRecord } from '../../../src/io/results/leftovers/result-record.ts';
 

@@ -2,7 +2,7 @@
 import { createWriteStream } from 'node:fs';
 import path from 'node:path';
 import { finished } from 'node:stream/promises';
-import type { LeftoverAction } from '../../../core/cell/spec/result-identity.ts';
+import type { LeftoverAction } from '../../../core/cell/spec/shares/result-identity.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import type { RunJson } from '../../../http/views/runs.ts';

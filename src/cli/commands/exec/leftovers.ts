@@ -4,7 +4,10 @@
  */
 import { hash } from 'node:crypto';
 import path from 'node:path';
-import type { LeftoverAction, ResultIdentity } from '../../../core/cell/spec/result-identity.ts';
+import type {
+  LeftoverAction,
+  ResultIdentity,
+} from '../../../core/cell/spec/shares/result-identity.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { DownloadLeftovers } from '../../download/leftovers.ts';
 import { isBytecode, type PlacerInit } from './placer.ts';

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import type { LeftoverAction } from '../../../core/cell/spec/result-identity.ts';
+import type { LeftoverAction } from '../../../core/cell/spec/shares/result-identity.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import { TerminalOutput } from '../../../terminal/output.ts';

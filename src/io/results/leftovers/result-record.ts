@@ -2,7 +2,7 @@
  * Records which result has put each file into a destination, and decides which files are left over
  * when a module saves its results there again. Publishing and downloading share these rules.
  */
-import type { SavedResult } from '../../../core/cell/spec/result-identity.ts';
+import type { SavedResult } from '../../../core/cell/spec/shares/result-identity.ts';
 import { parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 

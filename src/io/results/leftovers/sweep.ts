@@ -1,7 +1,7 @@
 /** Looks which leftovers are still in a destination, and removes those that are safe to remove. */
 import { lstatSync, readdirSync, readlinkSync, rmdirSync, unlinkSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
-import type { LeftoverAction } from '../../../core/cell/spec/result-identity.ts';
+import type { LeftoverAction } from '../../../core/cell/spec/shares/result-identity.ts';
 import { foldedPath, parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { errorMessage, tryOr } from '../../../errors.ts';

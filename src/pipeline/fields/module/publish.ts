@@ -1,6 +1,6 @@
 /** Reads `publish`, which names the directories on shares that receive a module's outputs. */
 import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { leftoverActions } from '../../../core/cell/spec/result-identity.ts';
+import { leftoverActions } from '../../../core/cell/spec/shares/result-identity.ts';
 import { readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { isVariable } from '../../../core/lib/paths/output-pattern.ts';
 import { namesOf, renamedTemplate } from '../../expressions/renaming.ts';

@@ -1,6 +1,6 @@
 /** Finds what remains of a module's earlier results in a destination, from the ledgers. */
 import { joinPath, pathBelow } from '../../../../core/cell/spec/shares/publishing.ts';
-import type { SavedResult } from '../../../../core/cell/spec/result-identity.ts';
+import type { SavedResult } from '../../../../core/cell/spec/shares/result-identity.ts';
 import { tryOr } from '../../../../errors.ts';
 import {
   pathsOf,

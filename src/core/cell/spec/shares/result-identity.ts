@@ -1,6 +1,6 @@
 /** Identifies the files of one output across runs, so that those of an earlier result can be found. */
-import { isComputed, isVariable } from '../../lib/paths/output-pattern.ts';
-import type { ModuleSpec } from './types.ts';
+import { isComputed, isVariable } from '../../../lib/paths/output-pattern.ts';
+import type { ModuleSpec } from '../types.ts';
 
 /** What happens to the files that an earlier result had, and the new one lacks. */
 export const leftoverActions = ['warn', 'remove', 'keep'] as const;
