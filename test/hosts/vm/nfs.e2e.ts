@@ -10,7 +10,7 @@ import { skipWithoutVirtualMachine as skip, VirtualMachine } from './virtual-mac
 /** Changes in the server's own directory bypass the client's caches, like those of another client. */
 const SERVER = '/srv/lab';
 const MOUNT = '/mnt/lab';
-const CURL = 'curl -sS --fail-with-body --unix-socket /root/data/node.sock http://localhost';
+const CURL = 'curl -sS --fail-with-body --unix-socket /srv/data/node.sock http://localhost';
 
 /** Each clip holds the number of its frames. */
 const PIPELINE = `name: frames
@@ -34,11 +34,11 @@ async function startNode(machine: VirtualMachine): Promise<void> {
     mkdir ${MOUNT}/clips
     export SKEIN_PROFILE=wifi SKEIN_NO_MDNS=1
     # A node asks the programs on its PATH for their versions, which is slow under emulation.
-    mkdir /root/bin
-    ln -s /opt/bin/skein /usr/bin/{bash,cat,mkdir,seq,sh} /root/bin
-    PATH=/root/bin skein --data-dir /root/data --share lab=${MOUNT} > /root/node.log 2>&1 &
-    until [ -e /root/data/log ] && ${CURL}/readyz > /dev/null 2>&1; do
-      kill -0 $! || { cat /root/node.log; exit 1; }
+    mkdir /srv/bin
+    ln -s /opt/bin/skein /usr/bin/{bash,cat,mkdir,seq,sh} /srv/bin
+    PATH=/srv/bin skein --data-dir /srv/data --share lab=${MOUNT} > /srv/node.log 2>&1 &
+    until [ -e /srv/data/log ] && ${CURL}/readyz > /dev/null 2>&1; do
+      kill -0 $! || { cat /srv/node.log; exit 1; }
       sleep 2
     done`);
 }
