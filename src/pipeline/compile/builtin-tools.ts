@@ -36,7 +36,7 @@ import { filesOfParam } from '../../core/cell/spec/files.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
 import { textsIn } from '../../core/cell/cache/released/scope.ts';
-import { CPUS_VARIABLE } from '../../core/cell/spec/cpu-count.ts';
+import { CPUS_VARIABLE } from '../../core/cell/cache/cpu-count.ts';
 import { scriptOf } from '../../records/actions.ts';
 
 /**

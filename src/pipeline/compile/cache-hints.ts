@@ -22,7 +22,7 @@ import { listParamsOf } from './list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
 import { filesIn } from '../files/selected-files.ts';
 import { createReadStream } from '../disk.ts';
-import { CPUS_VARIABLE } from '../../core/cell/spec/cpu-count.ts';
+import { CPUS_VARIABLE } from '../../core/cell/cache/cpu-count.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;

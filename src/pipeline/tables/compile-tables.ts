@@ -4,15 +4,16 @@ import { sharesOfRow, submittedRows } from '../../core/cell/spec/lists/rows.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import type { CompileContext } from '../fields/module/field.ts';
+import type { CompileContext, TableItems } from '../fields/module/field.ts';
 import { tableParam } from '../fields/module/items/foreach.ts';
 import type { Pipeline } from '../model.ts';
 import type { Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
 import type { LoadedTable, TableSources } from './load-tables.ts';
 import { usedColumns } from './used-columns.ts';
+import { groupRows } from './groups/group-rows.ts';
 
-type Tables = Pick<CompileContext, 'tables' | 'tableOutputs' | 'standIns'>;
+type Tables = Pick<CompileContext, 'tables' | 'groupedTables' | 'tableOutputs' | 'standIns'>;
 
 /** Reads the run's tables. One that a preview does not have is added to the `standIns`. */
 export async function tablesOf(
@@ -21,6 +22,7 @@ export async function tablesOf(
 ): Promise<Tables & { readonly rowFiles: Params }> {
   const { modules, params } = pipeline;
   const tables = new Map<string, LoadedTable>();
+  const groupedTables = new Map<string, TableItems>();
   const standIns = { ...from.standIns };
   const rowFiles = {};
   for (const [param, readers] of Map.groupBy(modules, ({ foreach }) =>
@@ -28,12 +30,24 @@ export async function tablesOf(
   )) {
     if (param === undefined) continue;
     const { loadTable } = await import('./load-tables.ts');
-    const table = await loadTable(param, params[param]!.table!, readers, from);
+    const spec = params[param]!.table!;
+    const table = await loadTable(param, spec, readers, from);
     if (table === undefined) standIns[param] = from.params[param]!;
     tables.set(param, table ?? { values: [null], columns: [], sources: {} });
     Object.assign(rowFiles, table?.sources);
+    for (const { name, foreach } of readers) {
+      const { groupBy } = foreach!;
+      if (table !== undefined && groupBy !== undefined)
+        groupedTables.set(name, groupRows(table, { module: name, param, groupBy, spec }));
+    }
   }
-  return { tables, tableOutputs: tableOutputsOf(pipeline, from), standIns, rowFiles };
+  return {
+    tables,
+    groupedTables,
+    tableOutputs: tableOutputsOf(pipeline, from),
+    standIns,
+    rowFiles,
+  };
 }
 
 function tableOutputsOf({ modules }: Pipeline, { params }: TableSources): Tables['tableOutputs'] {

@@ -14,7 +14,7 @@ import { level5Fields } from './released/scope.ts';
 import { cacheScope, withheldFile } from './scope.ts';
 import { getsTypes, typeOfParam } from '../spec/python/number-types.ts';
 import { CPUS_TOOL } from '../spec/builtin-tools.ts';
-import { wholeCpus } from '../spec/cpu-count.ts';
+import { wholeCpus } from './cpu-count.ts';
 
 /** The kinds of part. They are hashed, so renaming one invalidates stored keys. */
 export const cachePartKinds = [

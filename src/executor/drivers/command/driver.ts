@@ -17,7 +17,7 @@ import { findPerl } from '../../process/start-program.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { programPath } from '../../../programs.ts';
-import { CPUS_VARIABLE, wholeCpus } from '../../../core/cell/spec/cpu-count.ts';
+import { CPUS_VARIABLE, wholeCpus } from '../../../core/cell/cache/cpu-count.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({

@@ -150,10 +150,9 @@ export interface CompileContext extends GivenParams {
   /** The file names in each parameter that a `foreach` iterates over. */
   readonly fileNames: ReadonlyMap<string, string>;
   /** The rows of each table parameter that a `foreach` iterates over. */
-  readonly tables: ReadonlyMap<
-    string,
-    { readonly values: readonly Json[]; readonly columns: readonly string[] }
-  >;
+  readonly tables: ReadonlyMap<string, TableItems>;
+  /** The groups of each module with `group-by`, by its name. A preview may have none. */
+  readonly groupedTables: ReadonlyMap<string, TableItems>;
   /** The compiled `table` of each output that is one, by `MODULE OUTPUT`. */
   readonly tableOutputs: ReadonlyMap<string, string>;
   /**
@@ -168,3 +167,9 @@ export const dependencyKeys = ['needs', 'dependsOn', 'after', 'together', 'if', 
 
 /** The keys that expand a module into items and control how those run. */
 export const itemKeys = ['foreach', 'strategy', 'fail-fast', 'max-parallel'];
+
+/** The rows of a table, or their groups. */
+export interface TableItems extends Pick<ModuleSpec, 'groups'> {
+  readonly values: readonly Json[];
+  readonly columns: readonly string[];
+}

@@ -5,7 +5,7 @@
  */
 import { GROUP_ROWS_MAX } from '../../../core/cell/spec/limits.ts';
 import { cellsOf, filesOfRow, ROW_FILES } from '../../../core/cell/spec/lists/rows.ts';
-import type { Json, ModuleSpec } from '../../../core/cell/spec/types.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { own } from '../../../core/lib/own.ts';
 import { grouped } from '../../../core/text/count.ts';
@@ -13,7 +13,7 @@ import { SkeinError } from '../../../errors.ts';
 import { GROUP_FILES_MAX } from '../../limits.ts';
 import { fileColumnsOf, type TableSpec } from '../../params/table-spec.ts';
 import { quote } from '../../text/problems.ts';
-import type { LoadedTable } from '../load-tables.ts';
+import type { TableItems } from '../../fields/module/field.ts';
 import { columnKey } from '../read/columns.ts';
 
 type Row = Readonly<Record<string, Json>>;
@@ -26,13 +26,11 @@ export interface Grouping {
   readonly groupBy: readonly string[];
 }
 
-export type GroupedTable = Pick<LoadedTable, 'values' | 'columns'> & Pick<ModuleSpec, 'groups'>;
-
 /**
  * Returns the groups in the order of their first rows.
  * @throws SkeinError PARAM_INVALID
  */
-export function groupRows(table: LoadedTable, grouping: Grouping): GroupedTable {
+export function groupRows(table: TableItems, grouping: Grouping): TableItems {
   const { spec, groupBy } = grouping;
   const known = [...table.columns, ...Object.keys(spec.columns)];
   const spelled = (name: string): string =>

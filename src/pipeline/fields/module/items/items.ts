@@ -35,7 +35,6 @@ import { checkEveryNode, EVERY_NODE, offlineKey } from './every-node.ts';
 import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { checkShareLiteral, literalToJson, shareLiteralType } from '../../share-literal.ts';
-import { groupRows, type GroupedTable } from '../../../tables/groups/group-rows.ts';
 import { groupByKey, readGroupBy } from './group-by.ts';
 
 export interface Items {
@@ -129,9 +128,9 @@ function compileForeach(
 function rowSource(
   module: string,
   foreach: PipelineForeach,
-  { paramSpecs, tables, tableOutputs, positions }: CompileContext,
+  { paramSpecs, tables, groupedTables, tableOutputs, positions }: CompileContext,
 ): Pick<ModuleSpec, 'rows' | 'groups'> & { readonly source?: ForeachSource } {
-  const { source, groupBy } = foreach;
+  const { source } = foreach;
   if (source.type === 'need' && tableOutputs.has(`${source.module} ${source.output}`)) {
     const module = positions.get(source.module)!;
     return {
@@ -141,12 +140,7 @@ function rowSource(
   }
   const param = tableParam(foreach, paramSpecs);
   if (param === undefined) return {};
-  const table = tables.get(param)!;
-  // A preview that does not have the table has null in place of its rows.
-  const { values, columns, groups }: GroupedTable =
-    groupBy === undefined || table.values[0] === null
-      ? table
-      : groupRows(table, { module, param, groupBy, spec: paramSpecs[param]!.table! });
+  const { values, columns, groups } = groupedTables.get(module) ?? tables.get(param)!;
   const fields = columns.filter(
     (name) => name !== '' && name.length <= NAME_LENGTH_MAX && name.isWellFormed(),
   );
