@@ -161,19 +161,22 @@ class _TaskRun:
         # What the imports have searched for or looked up is replaced by the caller's variables.
         call_observer.directory = directory
         _initialize_process(setup.initializer)
+        created: set[str] = set()
         for position, unit in enumerate(self._units):
             if position > 0:
                 if timeout and time.monotonic() > last_start:
                     # The client submits the other calls again, with a timeout of their own.
                     return
-                _clear_directory(directory, given)
+                _clear_directory(directory, created)
             try:
                 with this_process.keeping_main() if setup.resets_main else contextlib.nullcontext():
                     self._run_unit(unit)
             except _CALL_ERRORS as error:
                 # The later calls still run, as they would in tasks of their own.
                 self.fail(error)
-            call_observer.note_files(directory, given)
+            created = _entries_of(directory) - given
+            if created:
+                call_observer.note_files(directory, given)
 
     def fail(self, error: BaseException) -> None:
         if self.error is None:
@@ -305,9 +308,17 @@ def _initialize_process(initializer: bytes) -> None:
         raise this_process.initializer_error
 
 
-def _clear_directory(directory: str, kept: set[str]) -> None:
+def _entries_of(directory: str) -> set[str]:
+    try:
+        return set(os.listdir(directory))
+    except OSError:
+        # The call has removed its working directory.
+        return set()
+
+
+def _clear_directory(directory: str, created: set[str]) -> None:
     os.chdir(directory)
-    for name in set(os.listdir()) - kept:
+    for name in created:
         shutil.rmtree(name, ignore_errors=True)
         with contextlib.suppress(OSError):
             os.unlink(name)
