@@ -3,7 +3,6 @@ import type { ReadOption } from './elastic.ts';
 import type { OptionFlag } from './definitions.ts';
 import { MODULE_NICE_DEFAULT, MODULE_NICE_MAX } from './module-nice.ts';
 import { invalid, parseInteger, parseSwitch } from './values.ts';
-import type { OverlaySetting } from '../ports/packages.ts';
 
 export interface IsolationOptions {
   /**
@@ -27,7 +26,7 @@ export interface IsolationOptions {
    * When each module gets a private overlay of its `packages`. See `--package-overlays`.
    * @default 'auto'
    */
-  readonly packageOverlays?: OverlaySetting;
+  readonly packageOverlays?: 'auto' | 'always' | 'never';
   /**
    * Whether programs of the node's user and of root need no token over TCP. With `moduleUser`, they
    * always need one.

@@ -14,9 +14,8 @@ import { formatCount } from '../../core/text/count.ts';
 import { commaList, firstLines } from '../../core/text/list.ts';
 import { errorMessage, tryOr } from '../../errors.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
-import { updateRecord, withoutPaths } from '../../io/results/leftovers/result-record.ts';
+import { canRecord, updateRecord, withoutPaths } from '../../io/results/leftovers/result-record.ts';
 import { linkVersion, sweepLeftovers, type Sweep } from '../../io/results/leftovers/sweep.ts';
-import { isSafePath } from '../../protocol/tree-codec.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
 import { isBackupName, type Replaced } from './backup-file.ts';
@@ -65,7 +64,7 @@ export class DownloadLeftovers {
       const isLink = tryOr(() => fs.lstatSync(file).isSymbolicLink(), false);
       const version = isLink ? linkVersion(file) : cid;
       const below = this.#below(file);
-      if (version !== undefined && isSafePath(below)) files.push([below, version]);
+      if (version !== undefined && canRecord(below)) files.push([below, version]);
     }
     this.#saved.push({ ...identity, files });
     for (const folder of folders) this.#directories.add(folder.path);
@@ -101,7 +100,7 @@ export class DownloadLeftovers {
   #withBackups(result: SavedResult): SavedResult {
     const backups = result.files.flatMap(([file, version]) => {
       const backup = this.#backups.get(file);
-      return backup !== undefined && isSafePath(backup) ? [[backup, version] as const] : [];
+      return backup !== undefined && canRecord(backup) ? [[backup, version] as const] : [];
     });
     return { ...result, files: [...result.files, ...backups] };
   }

@@ -19,7 +19,7 @@ import type { PackageFailure, PackageRequest } from '../../ports/packages.ts';
 import { containersOf } from '../../records/container.ts';
 import { LOCKS_PER_RUN_BYTES_MAX } from '../../records/packages.ts';
 import { ClaimPackages } from './claim-packages.ts';
-import type { ShowPreparation } from '../progress/reporter.ts';
+import type { ShowPreparation } from '../progress/preparation.ts';
 
 interface Wanted {
   readonly names: readonly ImageName[];

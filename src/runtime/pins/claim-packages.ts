@@ -11,7 +11,7 @@ import type { ImagePin } from '../../records/image-pin.ts';
 import { LOCK_BYTES_MAX } from '../../records/packages.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
-import type { ShowPreparation } from '../progress/reporter.ts';
+import type { ShowPreparation } from '../progress/preparation.ts';
 
 /** For how long the other modules of a run get a failure without another try. */
 const FAILURE_KEPT_MS = { failed: 600_000, unavailable: 30_000 };

@@ -8,18 +8,12 @@ import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { WorkerHooks } from '../worker/worker.ts';
 import { PROGRESS_AGAIN_ROUNDS, PROGRESS_EVERY_MS, PROGRESS_ITEMS_MAX } from './limits.ts';
+import type { ShowPreparation } from './preparation.ts';
 
 export interface ProgressReporterHooks {
   /** Returns where to send reports. Session 0 or node '' means that none can be sent now. */
   leader(): { readonly cell: CellId | ''; readonly node: NodeId | ''; readonly session: SessionId };
 }
-
-/**
- * Shows what the node is doing for an execution that has not started.
- * @param describe Is called for each report, and returns undefined if there is nothing to show.
- * @returns The function to call when that work has ended.
- */
-export type ShowPreparation = (fence: Fence, describe: () => string | undefined) => () => void;
 
 const NO_PROGRESS: Progress = { fraction: null, message: '' };
 

@@ -25,6 +25,11 @@ export interface RecordUpdate {
   readonly leftovers: readonly Leftover[];
 }
 
+/** A record holds only paths below its destination, so that no other file can be removed. */
+export function canRecord(path: string): boolean {
+  return isSafePath(path);
+}
+
 /**
  * @param found The paths that already had the right content, and so were not written.
  * @param scope Another result of the module is reported if it shares this with a new one.
