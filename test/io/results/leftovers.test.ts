@@ -4,7 +4,7 @@ import {
   resultIdentities,
   type SavedResult,
 } from '../../../src/core/cell/spec/shares/result-identity.ts';
-import type { ForeachSpec } from '../../../src/core/cell/spec/types.ts';
+import type { ForeachSpec } from '../../../src/core/cell/spec/foreach-spec.ts';
 import { isResultRecord, updateRecord } from '../../../src/io/results/leftovers/result-record.ts';
 
 /** The paths of each item's files, separated by spaces. A module without items has only ''. */

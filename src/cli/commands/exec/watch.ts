@@ -68,7 +68,7 @@ export async function watchRun(
   const preparation = new PreparationLines();
   const showPreparation = async (): Promise<void> => {
     if (!watched.hasPackages || tracker.counts.running === 0) return;
-    const call = { run: runId, signal, isOptional: true };
+    const call = { run: runId, signal, isOptional: true } as const;
     const report = await client.call('GET /api/v1/runs/{run}/progress', call);
     const text = preparation.next(report, io.now());
     if (text !== undefined) line(io.stderr, `skein: ${text}`);

@@ -31,7 +31,7 @@ export const publishStep: PreparationStep = {
 };
 
 /** Turns the report of the publishing process into the module's note. */
-function withNote(
+export function withNote(
   outcome: Outcome,
   { publication, spec, needEnds }: Execution,
   { run }: ClaimFiles,

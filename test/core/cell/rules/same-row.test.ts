@@ -17,7 +17,7 @@ import {
 import { Conditions, decisionOf } from '../../../../src/runtime/leader/conditions.ts';
 import { Slice } from '../../../../src/core/lib/slice.ts';
 import { FakeContext } from '../../../runtime/fake-context.ts';
-import { publicationRemarks } from '../../../../src/runtime/worker/publication.ts';
+import { withNote } from '../../../../src/runtime/worker/preparation/publish.ts';
 import { ordinaryModule } from '../../../../src/core/cell/spec/policy.ts';
 import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 
@@ -227,11 +227,13 @@ test('a publisher warns about a row that failed in an earlier stage, but not abo
       files: [],
       intact: 1,
       intactFiles: [],
+      results: [],
     };
-    const remarks = publicationRemarks(
+    const outcome = withNote(
+      left('o'),
       { ...executionOf(claim, record.run.runId, record.run.spec), publication },
       filesOfClaim(claim, record.run.spec),
     );
-    assert.equal(remarks[0]!.includes('missing or from an earlier run'), fails);
+    assert.equal(outcome.remark?.includes('missing or from an earlier run'), fails);
   }
 });
