@@ -109,7 +109,7 @@ function linePrinter(io: CliIo): FollowPrinter {
     copy: (event) => known !== undefined && line(io.stdout, hedgeLine(known, event, paint)),
     progress(report) {
       const text = preparation.next(report, io.now());
-      if (text !== undefined) line(io.stdout, text);
+      if (text !== undefined) line(io.stderr, text);
     },
     waits(why, isNews) {
       if (why !== '' && isNews) line(io.stdout, `waiting: ${why}`);

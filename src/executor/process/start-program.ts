@@ -34,6 +34,7 @@ const numbers = {
   unshare: [272, 97],
   setns: [308, 268],
   mount: [165, 40],
+  moveMount: [429, 429],
 } as const;
 
 export type SystemCalls = Readonly<Record<keyof typeof numbers, number>>;

@@ -10,6 +10,7 @@ import {
   type StartRequest,
   type SystemCalls,
 } from '../start-program.ts';
+import { CLONE_NEWNS, isolateDirectoryCode } from './mount-namespace.ts';
 
 type Start = Pick<StartRequest, 'argv' | 'env' | 'cwd'>;
 
@@ -27,10 +28,7 @@ export const CHANGES_NAME = 'upper';
 /** A module's settings for its own Perl pass through these programs under this prefix. */
 const HIDDEN = 'SKEIN_HIDDEN_';
 
-const CLONE_NEWNS = 0x2_0000;
 const CLONE_NEWUSER = 0x1000_0000;
-const MS_REC = 0x4000;
-const MS_SLAVE = 0x8_0000;
 
 /** Makes a program start in a new overlay, which lasts as long as its processes. */
 export function inNewOverlay(start: Start, { kind, shared, directory }: OverlayPlan): Start {
@@ -43,22 +41,21 @@ export function inOverlay(start: Start, namespaces: string): Start {
 }
 
 function mountCode(system: SystemCalls): string {
-  return String.raw`
+  return String.raw`${isolateDirectoryCode(system)}
 my ($kind, $shared, $directory) = splice(@ARGV, 0, 3);
 my ($upper, $work) = ("$directory/${CHANGES_NAME}", "$directory/work");
 mkdir($_) or give_up("create $_") for ($directory, $upper, $work);
 if ($kind eq 'unprivileged') {
   my ($uid, $gid) = ($> + 0, $) + 0);
-  syscall(${system.unshare}, ${CLONE_NEWUSER}) == 0
+  # The kernel lets no mount of a user namespace reach the host.
+  syscall(${system.unshare}, ${CLONE_NEWUSER | CLONE_NEWNS}) == 0
     && write_file('/proc/self/setgroups', 'deny')
     && write_file('/proc/self/uid_map', "$uid $uid 1")
     && write_file('/proc/self/gid_map', "$gid $gid 1")
     or give_up('create a user namespace');
+} else {
+  isolate_directory($shared);
 }
-# The host's later mounts still arrive here, but the overlay does not reach the host.
-syscall(${system.unshare}, ${CLONE_NEWNS}) == 0
-  && syscall(${system.mount}, 0, my $root = '/', 0, ${MS_REC | MS_SLAVE}, 0) == 0
-  or give_up('create a mount namespace');
 my @paths = map { s/([\\,:])/\\$1/gr } ($shared, $upper, $work);
 # Without "volatile", unmounting would sync the whole file system.
 my $options = sprintf('lowerdir=%s,upperdir=%s,workdir=%s,volatile', @paths);

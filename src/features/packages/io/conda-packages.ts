@@ -1,6 +1,6 @@
 /** The real `Packages` port, which resolves and installs conda packages with micromamba. */
 import { lstatSync, mkdirSync, realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { packagePinName } from '../../../core/cell/images/package-pins.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { errorMessage } from '../../../errors.ts';
@@ -26,7 +26,7 @@ import { removeTree } from '../../../io/disk/remove-tree.ts';
 import { lockOf, readLock, withoutCredentials, withWarning, type PackageRecord } from './lock.ts';
 import { Micromamba, Unsolvable } from './micromamba.ts';
 import { nodeSettings } from './node-settings.ts';
-import { LAYER_SETUP_ARGUMENTS, LAYER_VERSION } from './python-layer.ts';
+import { LAYER_SETUP_ARGUMENTS, LAYER_VERSION, renewLayer } from './python-layer.ts';
 import { PackageStore } from './store.ts';
 import { seal } from './trees.ts';
 import { watchInstallation } from './install-progress.ts';
@@ -133,7 +133,7 @@ class CondaPackages implements Packages {
   ensure(lock: PackageLock, done: (result: LocalPackages) => void): void {
     const key = `packages-${lock.id.replace('sha256:', '').slice(0, KEY_DIGITS)}`;
     const build = (directory: string): Promise<Built> => this.#buildWithProgress(lock, directory);
-    const apply = (environment: PackageEnvironment): Promise<void> => this.#renewLayer(environment);
+    const apply = ({ prefix }: PackageEnvironment): Promise<void> => renewLayer(prefix);
     const acquire = async (): Promise<LocalPackages> => {
       const request = packagePinName(readLock(lock).request);
       const overlay = await this.#overlayKind();
@@ -171,13 +171,6 @@ class CondaPackages implements Packages {
         { cause },
       );
     }
-  }
-
-  async #renewLayer({ prefix, hasPython }: PackageEnvironment): Promise<void> {
-    // The module user may no longer write there, and the node must not run that user's Python.
-    if (hasPython !== true || this.#init.user !== undefined) return;
-    const mamba = await this.#micromamba(join(dirname(prefix), DOWNLOADS_NAME));
-    await mamba.output([join(prefix, 'bin', 'python'), ...LAYER_SETUP_ARGUMENTS]);
   }
 
   async #buildWithProgress(lock: PackageLock, directory: string): Promise<Built> {

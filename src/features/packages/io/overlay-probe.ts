@@ -1,5 +1,5 @@
 /** Finds out which kind of overlay this node can put over its environments. */
-import { mkdir, mkdtemp } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { holdOverlay } from '../../../executor/process/overlay/held-overlay.ts';
 import { inOverlay } from '../../../executor/process/overlay/program.ts';
@@ -8,6 +8,7 @@ import type { OverlayKind, OverlaySetting } from '../../../ports/packages.ts';
 import { failureText, runProgram } from '../../../process/run-program.ts';
 
 const PROBE_MS_MAX = 60_000;
+const ROOT_OR_AUTOMOUNTER = /^(?:\S+ ){4}\/ | - autofs /;
 /** Some file systems accept the mount, but cannot record that a directory was replaced. */
 const REPLACE_DIRECTORY = ['/bin/sh', '-c', 'rm -r old && mkdir old && test ! -e old/entry'];
 
@@ -21,11 +22,22 @@ export async function chooseOverlay(
   parent: string,
 ): Promise<OverlayKind | undefined> {
   if (setting === 'never') return undefined;
+  if (setting === 'auto' && !(await hasSharedMounts())) return undefined;
   try {
     return await tryOverlay('privileged', parent);
   } catch {
     return setting === 'always' ? tryOverlay('unprivileged', parent) : undefined;
   }
+}
+
+/**
+ * Whether the root and the automounters propagate mounts, as under systemd. Otherwise, a module with
+ * an overlay and the host would not see each other's new mounts.
+ */
+async function hasSharedMounts(): Promise<boolean> {
+  const table = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
+  const mounts = table.split('\n').filter((line) => ROOT_OR_AUTOMOUNTER.test(line));
+  return mounts.length > 0 && mounts.every((line) => line.includes(' shared:'));
 }
 
 async function tryOverlay(kind: OverlayKind, parent: string): Promise<OverlayKind> {

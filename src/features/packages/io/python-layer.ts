@@ -3,7 +3,11 @@
  * `executor/hooks/packages.ts`). Only pip sees the layer as a virtual environment, because conda
  * packages find their libraries and data through `sys.prefix`.
  */
+import { chmod, readdir, realpath, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { LAYER_VARIABLE } from '../../../executor/hooks/packages.ts';
+
+const STARTUP_NAME = '_skein_layer.py';
 
 /** Every interpreter of the environment imports this at startup, so it also suits old versions. */
 const STARTUP = String.raw`
@@ -70,13 +74,30 @@ def write(place, name, text):
     with open(path, "w") as file:
         file.write(text)
     return path
-py_compile.compile(write("purelib", "_skein_layer.py", sys.argv[1]))
+py_compile.compile(write("purelib", "${STARTUP_NAME}", sys.argv[1]))
 write("purelib", "skein-layer.pth", "import _skein_layer\n")
 write("stdlib", "EXTERNALLY-MANAGED", sys.argv[2])
 `;
 
-/** Raise this when the files above change, so that existing environments get them too. */
+/** Raise this when `STARTUP` changes, so that existing environments get it too. */
 export const LAYER_VERSION = 1;
 
 /** The arguments with which the interpreter of a new environment sets this up. */
 export const LAYER_SETUP_ARGUMENTS = ['-E', '-s', '-c', INSTALL, STARTUP, MARKER] as const;
+
+/**
+ * Replaces the startup code of an existing environment. The node writes it itself, because a module
+ * user may no longer write there, and the node must not run that user's Python.
+ */
+export async function renewLayer(prefix: string): Promise<void> {
+  const libraries = join(await realpath(prefix), 'lib');
+  const names = await readdir(libraries).catch(() => []);
+  for (const name of names.filter((one) => one.startsWith('py'))) {
+    const file = join(libraries, name, 'site-packages', STARTUP_NAME);
+    // A package's symlinks and hard links may lead out of the environment.
+    if ((await realpath(file).catch(() => undefined)) !== file) continue;
+    await rm(file);
+    await writeFile(file, STARTUP, { flag: 'wx' });
+    await chmod(file, 0o644);
+  }
+}

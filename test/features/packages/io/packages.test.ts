@@ -25,7 +25,10 @@ import type {
 import { python } from '../../../executor/drivers/python/support.ts';
 import { bench, command, lives, steps, temporaryFolder, until } from '../../../executor/harness.ts';
 import { writeChannel, type TestPackage } from './channel.ts';
+import { inNewOverlay } from '../../../../src/executor/process/overlay/program.ts';
 
+const canMount =
+  process.getuid?.() === 0 && spawnSync('unshare', ['-m', 'unshare', '-U', 'true']).status === 0;
 const skip = findMicromamba(process.env) === undefined && 'needs micromamba';
 const tool = { name: 'tool', version: '1.0' };
 const withScript = (script: string): TestPackage => ({
@@ -54,6 +57,7 @@ function node(
   const packages = openPackages({
     workDir,
     env: { PATH: process.env['PATH'], MAMBA_EXE: findMicromamba(process.env), HOME: home, ...env },
+    user: undefined,
     observer: { notify: ({ event }) => events.push(event) },
     stopped: t.signal,
     ...more,
@@ -344,9 +348,11 @@ test("a module's pip changes only that module's packages [full]", { skip }, asyn
   await succeeds(run(steps(script, { environment, env })));
   for (const installs of [true, false])
     await succeeds(run(python(FUNCTION, 'main', { environment, env, params: { installs } })));
-  if (environment.overlay !== undefined)
-    for (let call = 0; call < 2; call++)
-      await succeeds(run(python(WRITER, 'main', { environment })));
+  if (canMount) {
+    const pool = bench(t);
+    const options = { environment: { ...environment, overlay: 'privileged' as const } };
+    for (let call = 0; call < 2; call++) await succeeds(pool.run(python(WRITER, 'main', options)));
+  }
   // A node that has just started compares every file.
   assert.deepEqual((await node(t, home).ready(resolved.lock)).environment, environment);
 });
@@ -385,33 +391,29 @@ test(
   'an environment of an earlier version gets the current layer, without a new build [full]',
   { skip },
   async (t) => {
-    const home = mirror(t, [
-      { ...tool, files: { 'bin/python': '#!/bin/sh\necho set up >> "$0.log"' } },
-    ]);
-    const a = node(t, home);
+    const startup = 'lib/python3.12/site-packages/_skein_layer.py';
+    const home = mirror(t, [{ ...tool, files: { [startup]: 'old' } }]);
+    const nobody = { name: 'nobody', uid: 65534, gid: 65534, groups: [], home: '/nonexistent' };
+    const open = () => node(t, home, {}, { user: process.getuid?.() === 0 ? nobody : undefined });
+    const a = open();
     const lock = await a.lock(['tool']);
     const { prefix } = (await a.ready(lock)).environment;
     const record = `${dirname(prefix)}.json`;
     fs.writeFileSync(record, fs.readFileSync(record, 'utf8').replace(/"version":\d+,/, ''));
     for (let restart = 0; restart < 2; restart++)
-      assert.equal((await node(t, home).ready(lock)).environment.prefix, prefix);
-    assert.equal(fs.readFileSync(join(prefix, 'bin/python.log'), 'utf8'), 'set up\nset up\n');
+      assert.equal((await open().ready(lock)).environment.prefix, prefix);
+    assert.match(fs.readFileSync(join(prefix, startup), 'utf8'), /redirect_poetry/);
   },
 );
 
 test(
   'with an overlay, only its own steps see what a module writes into the environment [full]',
-  { skip },
+  { skip: skip || (!canMount && 'needs root and namespaces') },
   async (t) => {
     const { run } = bench(t);
-    const a = node(t, mirror(t, [tool]));
+    const a = node(t, mirror(t, [tool]), {}, { overlays: 'always' });
     const lock = await a.lock(['tool']);
     const shared = (await a.ready(lock)).environment;
-    if (
-      process.getuid?.() !== 0 ||
-      spawnSync('unshare', ['-m', 'unshare', '-U', 'true']).status !== 0
-    )
-      return t.skip('needs root and namespaces');
     assert.equal(shared.overlay, 'privileged');
     const script = [
       'echo "echo changed" > "$CONDA_PREFIX/bin/tool"; rm -r "$CONDA_PREFIX/conda-meta"',
@@ -436,6 +438,42 @@ test(
     assert.equal((await run(command('tool', { environment }))).remark, undefined);
     const { remark } = await run(command('touch "$CONDA_PREFIX/bin/rake"', { environment }));
     assert.match(remark!, /rake was added to the packages that it shares/);
+  },
+);
+
+test(
+  'an overlay is the only mount that a module and the host do not share [full]',
+  { skip: !canMount && 'needs root and namespaces' },
+  (t) => {
+    const cwd = join(temporaryFolder(t), 'a disk');
+    fs.mkdirSync(cwd);
+    const module = `touch env/added; mount -t tmpfs none own; touch own/of-module
+      echo > mounted; read line < answered; ls late`;
+    const host = `mount --make-rshared /; mount -t tmpfs none "$0"; cd "$0"
+      mkdir env own late; mkfifo mounted answered
+      "$@" &
+      read line < mounted; ls env; ls own
+      mount -t tmpfs none late; touch late/of-host; echo > answered; wait; ls own`;
+    const { argv } = inNewOverlay(
+      { argv: ['sh', '-c', module], env: {}, cwd },
+      { kind: 'privileged', shared: join(cwd, 'env'), directory: join(cwd, 'overlay') },
+    );
+    const options = { encoding: 'utf8', timeout: 60_000 } as const;
+    const result = spawnSync('unshare', ['-m', 'sh', '-ec', host, cwd, ...argv], options);
+    assert.equal(result.stdout + result.stderr, 'of-module\nof-host\nof-module\n');
+  },
+);
+
+test(
+  'by default, only a node with shared mounts uses overlays [full]',
+  { skip: !canMount && 'needs root and namespaces' },
+  (t) => {
+    const probe = import.meta.resolve('../../../../src/features/packages/io/overlay-probe.ts');
+    const choose = `console.log(await (await import("${probe}")).chooseOverlay("auto", process.cwd()))`;
+    const host = '"$@"; mount --make-rshared /; "$@"';
+    const args = ['-m', 'sh', '-ec', host, 'sh', process.execPath, '-e', choose];
+    const { stdout } = spawnSync('unshare', args, { cwd: temporaryFolder(t), encoding: 'utf8' });
+    assert.equal(stdout, 'undefined\nprivileged\n');
   },
 );
 
