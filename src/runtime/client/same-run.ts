@@ -16,6 +16,9 @@ import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.
 /** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
 const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;
 
+/** Matches the end of a script file that is run by the shell of its `#!` line. */
+const RUN_BY_SHELL_LINE = / -e (?:-o pipefail|\$\(.+ echo '-o pipefail'\)) "\$1"$/;
+
 type Rewrite = (command: string) => string;
 
 /** @param stored The run that the request key has created. */
@@ -31,7 +34,8 @@ export function* isSameRun(
   const hasSameText = asked.origin !== undefined && asked.origin.bundle === stored.origin?.bundle;
   if (!hasSameText && mayOverruleShellLines(stored)) return false;
   const earlier = withCommands(stored, hasSameText ? asWritten : asWrittenIfIgnored);
-  return yield* isEqual(withCommands(asked, asWritten), earlier, slice);
+  const later = withCommands(asked, hasSameText ? asWritten : asWrittenIfShellLine);
+  return yield* isEqual(later, earlier, slice);
 }
 
 /**
@@ -112,4 +116,10 @@ function asWrittenIfIgnored(command: string): string {
   const script = shellScriptOf(command);
   const isIgnored = script !== undefined && script.start === undefined && script.options === '';
   return isIgnored ? asWritten(command) : command;
+}
+
+/** Works like `asWritten`, but keeps a `shell` or another interpreter, which level 5 obeyed too. */
+function asWrittenIfShellLine(command: string): string {
+  const isScriptFile = withoutScriptFile(command) !== command;
+  return isScriptFile && !RUN_BY_SHELL_LINE.test(command) ? command : asWritten(command);
 }

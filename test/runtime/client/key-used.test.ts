@@ -123,3 +123,10 @@ test('a cached module over a long list of files is the same without their digest
   assert.notDeepEqual(digested.requires, module.requires);
   assert.ok(isSame({ ...spec, modules: [digested] }, spec));
 });
+
+test('a script with a `#!` line is different work under another interpreter', async () => {
+  const specWith = (module: object) => specOf(JSON.stringify({ modules: { a: module } }), false);
+  const run = '#!/bin/bash\nmake\n';
+  for (const shell of ['zsh {0}', 'bash -x {0}'])
+    assert.ok(!isSame(await specWith({ run, shell }), await specWith({ run })), shell);
+});
