@@ -6,11 +6,11 @@ import io
 import os
 import unicodedata
 import uuid
-import warnings
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from ._advice import advise
 from ._blobs import download_blob, wait_for_blob
 from ._errors import ResultError, list_files
 from ._transport import Transport, api_path
@@ -81,7 +81,7 @@ class Artifact:
                 f" {list_files(others, len(others))}. Download into an empty directory to get only"
                 " this result"
             )
-            warnings.warn(text, RuntimeWarning, stacklevel=2)
+            advise(text, stacklevel=2)
         return Path(directory) if self.is_tree else Path(directory, self._ref["name"])
 
     def _listing(self) -> Any:

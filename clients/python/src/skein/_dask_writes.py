@@ -11,11 +11,11 @@ import contextlib
 import os
 import sys
 import uuid
-import warnings
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from ._advice import advise
 from ._dask_steps import DaskStep, qualified_name
 from ._errors import ConfigurationError, list_files
 
@@ -86,7 +86,7 @@ class DaskWrite:
         if is_in_project or has_metadata_here:
             raise ConfigurationError(text)
         # The path may be that of a share which only the nodes have mounted.
-        warnings.warn(text, RuntimeWarning, stacklevel=1)
+        advise(text)
 
 
 def dask_writes(key: Any, steps: Iterable[DaskStep]) -> list[DaskWrite]:
@@ -119,7 +119,7 @@ def _check_array_target(step: DaskStep) -> None:
     if not arguments.get("return_stored"):
         raise ConfigurationError(f"{problem} {hint}")
     text = f"{problem} Only the returned array has the values. {hint}"
-    warnings.warn(text, RuntimeWarning, stacklevel=1)
+    advise(text)
 
 
 def _zarr_store(target: Any) -> Any:

@@ -98,9 +98,11 @@ class CallObserver:
         warnings.showwarning = show
 
     def _note_warning(self, text: str, category: type, file: str, line: int) -> None:
-        if len(self._seen.shown) >= _OBSERVATIONS_MAX:
-            this_process.warn("The calls issued further warnings, which are only in their logs")
+        if len(self._seen.shown) > _OBSERVATIONS_MAX:
             return
+        if len(self._seen.shown) == _OBSERVATIONS_MAX:
+            text = "The calls issued further warnings, which are only in their logs"
+            category = RuntimeWarning
         if len(text) > _WARNING_CHARACTERS_MAX:
             text = f"{text[:_WARNING_CHARACTERS_MAX]}... (the call's log has the rest)"
         classes = tuple((each.__module__, each.__name__) for each in category.__mro__)

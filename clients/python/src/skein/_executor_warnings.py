@@ -13,6 +13,7 @@ import warnings
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from ._advice import advise
 from ._errors import list_files
 from ._executor_observer import Observations, ShownWarning
 
@@ -71,7 +72,7 @@ class CallWarnings:
             return
         is_last = text not in issued and len(issued) == _TOPIC_WARNINGS_MAX - 1
         ending = ". Further warnings like this one are not shown" if is_last else ""
-        warnings.warn(text + ending, RuntimeWarning, stacklevel=1)
+        advise(text + ending)
         # A warning that raises is not counted, so it fails every call that it applies to.
         issued[text] += 1
 
@@ -120,7 +121,13 @@ def _matches_here(pattern: str) -> bool:
 def _stand_in_category(name: str, base: type) -> type[Warning]:
     """Returns a subclass that can be made from a text alone."""
     members = {"__new__": Warning.__new__, "__init__": Warning.__init__, "__str__": Warning.__str__}
-    return type(name, (base,), members)
+    try:
+        category = type(name, (base,), members)
+        category("")
+    except Exception:
+        # The class forbids subclasses, or is also an exception with its own layout, like OSError.
+        return type(name, (Warning,), {})
+    return category
 
 
 def _warning_category(classes: Sequence[tuple[str, str]]) -> type[Warning]:

@@ -96,7 +96,7 @@ class Files(ClientTest):
         self.write({"notes.md": ""})
         four = frames("1 2 3 4")
         with warnings.catch_warnings():
-            warnings.simplefilter("error", RuntimeWarning)
+            warnings.filterwarnings("error", ".* also has files")
             four.download(self.root)
             four.download(self.root)
         with self.assertWarnsRegex(RuntimeWarning, r"frames: 'f/3', 'f/4'\. Download"):

@@ -26,6 +26,14 @@ class RangeWarning(UserWarning):
         return f"above {self.limit}"
 
 
+class SealedWarning(UserWarning):
+    def __init_subclass__(cls):
+        raise TypeError
+
+    def __str__(self):
+        return "sealed"
+
+
 def warn_in_many_ways():
     class LocalWarning(FutureWarning):
         pass
@@ -117,8 +125,19 @@ class Reports(unittest.TestCase):
         self.executor.submit(lambda: save("other")).result()
         self.assertIn("'other'", self.take())
 
-    def test_an_error_filter_fails_every_call_that_loses_files(self):
+    def test_a_general_error_filter_fails_no_call(self):
         warnings.simplefilter("error", RuntimeWarning)
+        self.assertEqual(self.executor.submit(save, "scratch").result(), 1)
+        self.assertIn("'scratch'", self.take())
+        list(self.executor.map(warnings.warn, map(str, range(200)), chunksize=200))
+        self.assertIn("only in their logs", self.take())
+
+    def test_a_warning_whose_class_forbids_subclasses_is_shown(self):
+        self.executor.submit(lambda: warnings.warn(SealedWarning(), stacklevel=1)).result()
+        self.assertEqual(self.take(), "sealed")
+
+    def test_an_error_filter_for_its_message_fails_every_call_that_loses_files(self):
+        warnings.filterwarnings("error", "A call of .* wrote files")
         for future in [self.executor.submit(save, name) for name in "abcdefg"]:
             self.assertRaises(RuntimeWarning, future.result)
         self.assertRaises(ZeroDivisionError, self.executor.submit(save, "h", 0).result)
