@@ -5,7 +5,11 @@ import {
   type SavedResult,
 } from '../../../src/core/cell/spec/shares/result-identity.ts';
 import type { ForeachSpec } from '../../../src/core/cell/spec/foreach-spec.ts';
-import { isResultRecord, updateRecord } from '../../../src/io/results/leftovers/result-record.ts';
+import {
+  isResultRecord,
+  RECORDED_FILES_MAX,
+  updateRecord,
+} from '../../../src/io/results/leftovers/result-record.ts';
 
 /** The paths of each item's files, separated by spaces. A module without items has only ''. */
 type Files = Readonly<Record<string, string>>;
@@ -80,4 +84,11 @@ test('an incomplete result replaces nothing', () => {
 test('a record with a path outside its directory is invalid', () => {
   const isValid = (path: string): boolean => isResultRecord(resultsOf('out', { '': path }));
   assert.deepEqual(['a/b', '../b', '/b'].map(isValid), [true, false, false]);
+});
+
+test('a record of results that accumulate forgets the oldest files [full]', () => {
+  const paths = Array.from({ length: RECORDED_FILES_MAX }, (_, at) => at).join(' ');
+  const earlier = resultsOf('out', { '': `${paths} oldest` });
+  const { record } = updateRecord(earlier, resultsOf('out', { '': 'new' }), new Set());
+  assert.ok(record[0]!.files.map(([path]) => path).join(' ') === `new ${paths}`);
 });

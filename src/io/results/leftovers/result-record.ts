@@ -9,8 +9,8 @@ import { isSafePath } from '../../../protocol/tree-codec.ts';
 /** The version of a file that Skein is not known to have written. No file matches it. */
 export const UNKNOWN_VERSION = '';
 
-/** A record forgets its oldest results beyond this number of files, but keeps the new ones. */
-const RECORDED_FILES_MAX = 100_000;
+/** Besides the new files, a record keeps this many of their leftovers, and of other results. */
+export const RECORDED_FILES_MAX = 100_000;
 
 export interface Leftover {
   readonly path: string;
@@ -67,7 +67,7 @@ export function updateRecord(
   const held = pathsOf(others);
   const ofOtherModules = pathsOf(others.filter(({ owner }) => !owners.has(owner)));
   return {
-    record: [...results.map((result) => result.recorded()), ...newestOf(others)],
+    record: [...withNewestLeftovers(results), ...newestOf(others)],
     leftovers: [...missing]
       .filter(([path]) => !ofOtherModules.has(path))
       .map(([path, version]) => ({ path, version, isReplaced: !held.has(path) })),
@@ -99,9 +99,21 @@ class NewResult {
     for (const [path, version] of files) this.#inherited.set(path, version);
   }
 
-  recorded(): SavedResult {
-    return { ...this.saved, files: [...this.#files, ...this.#inherited] };
+  get inheritedCount(): number {
+    return this.#inherited.size;
   }
+
+  recorded(inheritedMax: number): SavedResult {
+    const inherited = [...this.#inherited].slice(0, inheritedMax);
+    return { ...this.saved, files: [...this.#files, ...inherited] };
+  }
+}
+
+/** Without a limit, the record of results that accumulate would grow with every run. */
+function withNewestLeftovers(results: readonly NewResult[]): SavedResult[] {
+  const total = results.reduce((sum, { inheritedCount }) => sum + inheritedCount, 0);
+  const fraction = Math.min(1, RECORDED_FILES_MAX / total);
+  return results.map((result) => result.recorded(Math.round(result.inheritedCount * fraction)));
 }
 
 /** Returns a test for whether a result is in, above or below a new directory of its module. */
