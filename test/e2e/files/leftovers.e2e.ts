@@ -79,5 +79,8 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
     assert.match(touch('1'), /still has 2 files.*\n {2}parts\/2\n {2}parts\/3\n/);
     touch('1', '--in', 'parts/2', ...REMOVE);
     assert.equal(list('parts'), '1 2 other');
+    touch('x y', '--out', 'parts/x');
+    touch('x y', '--out', 'parts/y', ...REMOVE);
+    assert.equal(list('parts'), '1 2 other x y');
   });
 });

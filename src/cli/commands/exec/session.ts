@@ -191,7 +191,7 @@ export class Session {
       result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
     }));
     await this.delivery.complete(ended.map(({ module, result }) => ({ ...result, name: module })));
-    const command = JSON.stringify([invocation.words, [...invocation.env]]);
+    const command = JSON.stringify([invocation.words, [...invocation.env], flags.out]);
     await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
     for (const warning of warningLines(final, (_colour, text) => text))

@@ -27,8 +27,8 @@ export function isExecSpec({ name, modules }: RunSpec): boolean {
 
 /** Returns a text that is equal for the runs of one command. */
 export function storedCommand({ modules }: RunSpec): string {
-  const { action, env } = modules[0]!;
-  return JSON.stringify([action, env]);
+  const module = modules[0]!;
+  return JSON.stringify([module.action, module.env, filesOf(module).outputs]);
 }
 
 /**
