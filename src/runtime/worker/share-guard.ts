@@ -68,7 +68,9 @@ export class ShareGuard {
   ): Flow<ShareCheck | ModuleError> {
     const { spec, inputs } = execution;
     if (spec.action.type === 'run') {
-      const message = replacedOriginalProblem(spec.action.command, sharedPathsOf(execution));
+      const variables = Object.keys({ ...execution.env, ...spec.env });
+      const paths = sharedPathsOf(execution);
+      const message = replacedOriginalProblem(spec.action.command, paths, variables);
       if (message !== '') return { code: 'MODULE_INPUT', message };
     }
     for (const { variable, files } of inputs) {

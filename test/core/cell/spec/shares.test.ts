@@ -92,6 +92,7 @@ test('recognises commands that are certain to delete an original on a share', ()
     'echo "then; gunzip $IN"',
   ];
   assert.deepEqual([...wrong, ...harmless].filter(deletes), wrong);
+  assert.equal(replacedOriginalProblem('xz "$PLAIN"', paths, ['XZ_OPT']), '');
 });
 
 test('recognises commands that would skip the symlinks of an input', () => {

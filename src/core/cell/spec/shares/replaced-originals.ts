@@ -17,11 +17,19 @@ const VARIABLE = /^\$(?:(\w+)|\{(\w+)\})$/;
 const UNCERTAIN =
   /[='`()\\#]|<<|\|\||\b(?:if|case|for|while|until|function|exit|exec|eval|read|source)\b|^\s*\. |\{\s*$/;
 
-/** @param paths The path in each environment variable that names a file on a share. */
+/** These environment variables hold further options, such as `--keep`. */
+const OPTIONS_VARIABLE = /^(?:GZIP|PIGZ|BZIP2?|XZ_OPT|XZ_DEFAULTS)$/;
+
+/**
+ * @param paths The path in each environment variable that names a file on a share.
+ * @param variables The names of the environment variables that the pipeline sets.
+ */
 export function replacedOriginalProblem(
   script: string,
   paths: ReadonlyMap<string, string>,
+  variables: readonly string[] = [],
 ): string {
+  if (variables.some((name) => OPTIONS_VARIABLE.test(name))) return '';
   for (const line of script.split('\n')) {
     if (line.trimStart().startsWith('#')) continue;
     for (const statement of line.split(';')) {
