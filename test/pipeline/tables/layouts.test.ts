@@ -173,6 +173,31 @@ test('finds a second header far down, and warns of one that shares no name', () 
   );
 });
 
+test('refuses a second header that shares one name, if the values around it confirm it', () => {
+  const files = (header: string): string => `sample,reads\nada,a.fq\nbob,b.fq\n${header}\ncy,c.fq`;
+  for (const text of [
+    `${FIRST}id,well,run\ns3,A01,2`,
+    'sample,depth\nada,1\nbob,2\nid,depth\ncy,3',
+    files('sample,fastq'),
+    files('id,reads'),
+  ])
+    assert.throws(() => read(text), /second header in row 4/, text);
+  assert.match(read(files('id,fastq')).warnings.join(), /`id, fastq` in row 4/);
+});
+
+test('names the repeated header of two joined sheets that have titles', () => {
+  assert.throws(() => read(`Run 42\n${FIRST}Run 43\n${FIRST}`), /repeats its header in row 6/);
+});
+
+test('keeps a row in which one value is the name of a column', () => {
+  for (const text of [
+    'sample,role\nStdA,std1\nliver,sample\nStdB,std2',
+    'sample,label\nid,ID\nsample,Sample\nage,Age',
+    'sample,control\ns1,c1\nmock,control\ns2,c1',
+  ])
+    assert.equal(read(text).rows.length, 3, text);
+});
+
 test('warns if a title may have been taken for the header', () => {
   const { warnings } = read('Operator,Ada\nsample,well\ns1,A01\ns2,A02', { used: [] });
   assert.match(warnings.join(), /row 2 looks like one too/);
@@ -202,6 +227,8 @@ test('keeps titles and values that only mention columns', () => {
     'Sample,Liver\nDate,2024-03-05\n\nsample,n,date\na,1,x\nb,2,y',
     'Date,2024-03-05,N,2\nOperator,Ada\nsample,n,date\na,1,x\nb,2,y',
     'Date\n2024-03-05\n\nsample,n,date\na,1,2024-03-01\nb,2,2024-03-02',
+    'Project,Date\nLiver,2024-03-05\n\nsample,n,date\na,1,2024-03-01\nb,2,2024-03-02',
+    'Start,2024-03-05T10:00\nEnd,2024-03-06T10:00\n\nsample,at,n\na,2024-03-05T11:00,1\nb,,2',
     'Run,7\nsample,n\na,1\nb,2',
     'Project,Liver\nOperator,Ada\nsample,n\nControl,Low\nTreated,High',
     '# sample,n\n# s0,0\nsample,n\ns1,1\ns2,2',

@@ -35,8 +35,8 @@ export function readDelimited(whole: string, request: TableRequest): Grid {
   const above = rows.filter((row) => row.number < number);
   const body = rows.filter((row) => row.number > number);
   checkSize(body.length, names.length);
-  refuseTableAbove(above, header.row, body);
   const doubts = [...checkLaterSection(header.row, body), ...checkSecondHeaders(header.row, body)];
+  refuseTableAbove(above, header.row, body);
   const cellsMin =
     names.findLastIndex(
       (name) => name !== '' && declaredColumn(request, name)?.required !== false,

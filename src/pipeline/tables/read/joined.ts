@@ -13,6 +13,9 @@ import { TABLE_COLUMNS_MAX, TableProblem, type GridRow } from './table.ts';
 /** The rows above the header are compared with this many rows of data. */
 const COMPARED_ROWS_MAX = 100;
 const DIGIT = /\d/;
+const FILE_NAME = /\w\.[a-z][a-z\d]{1,6}$/;
+/** A title often has a date, so a date does not show that its row belongs to the table. */
+const DATE = /^\d{1,4}[-./](?:\d\d?|\p{L}{3})[-./]\d{2,4}(?:$|[T ]\d)/u;
 
 /** The position of each column of the header, by `looseKey`. */
 type Positions = ReadonlyMap<string, number>;
@@ -59,7 +62,9 @@ function classify(
   };
   if (cells.some(isValue)) return 'data';
 
-  const namesOwnColumn = cells.some((cell, column) => positions.get(looseKey(cell)) === column);
+  const isOwnName = (cell: string, column: number): boolean =>
+    positions.get(looseKey(cell)) === column;
+  const namesOwnColumn = cells.some(isOwnName);
   const otherwise = namesOwnColumn || shared.size > 1 ? 'doubtful' : 'data';
   if (previous === undefined || next === undefined) return otherwise;
 
@@ -70,16 +75,28 @@ function classify(
     (cell, column) => isName(cell) && !neighbours(column).includes(cell),
   );
   const hasManyNames =
-    new Set(freshNames).size > 1 && (namesFirstColumn || shared.size * 2 >= width);
+    sharedNames(freshNames, positions).size > 1 && (namesFirstColumn || shared.size * 2 >= width);
   const narrowsTable = width === 1 && valuesOf(previous).length > 1 && valuesOf(next).length === 1;
   // A header stands out as words in the columns whose values have digits.
   const outliers = cells.filter(
     (cell, column) =>
       cell !== '' && !DIGIT.test(cell) && neighbours(column).every((other) => DIGIT.test(other)),
   );
-  const nameStandsOut = (namesFirstColumn || shared.size > 1) && outliers.some(isName);
+  const isAmongFiles = (column: number): boolean => neighbours(column).every(isFileName);
+  const cannotBeValue = (cell: string, column: number): boolean =>
+    isOwnName(cell, column) && (isAmongFiles(column) || neighbours(column).every(isNumber));
+  if (cells.some(cannotBeValue)) return 'header';
+
+  const lacksFile = cells.some((cell, column) => isAmongFiles(column) && /^\w+$/.test(cell));
+  const keepsFirstName = looseKey(cells[positions.get(firstName) ?? 0] ?? '') === firstName;
+  if (keepsFirstName && lacksFile) return 'header';
+
+  const isConfirmed =
+    keepsFirstName || shared.size > 1 || outliers.length > (namesFirstColumn ? 1 : 2);
+  const nameStandsOut = isConfirmed && outliers.some(isName);
   if (hasManyNames || nameStandsOut || (namesFirstColumn && narrowsTable)) return 'header';
-  return outliers.length > 1 ? 'doubtful' : otherwise;
+  const standsOut = outliers.length > 1 || outliers.some(isName);
+  return standsOut || (lacksFile && !cells.some(isFileName)) ? 'doubtful' : otherwise;
 }
 
 /** Refuses rows above the header that belong to the table, and so are no title. */
@@ -133,6 +150,7 @@ function isEarlierHeader(
     const column = positions.get(looseKey(name));
     const value = below[at] ?? '';
     if (column === undefined || value === '') return false;
+    if (DATE.test(value) && name !== firstName && !hasUniformRows) return false;
     // Any word resembles any other, so a word counts only below the exact name.
     const isTelling = DIGIT.test(value) || (hasOnlyNames && name === header.cells[column]);
     return isTelling && sample.some((data) => shapeOf(data.cells[column] ?? '') === shapeOf(value));
@@ -172,7 +190,11 @@ function findData(
 }
 
 function isNumberedId(value: string): boolean {
-  return DIGIT.test(value) && /\p{L}/u.test(value);
+  return DIGIT.test(value) && /\p{L}/u.test(value) && !DATE.test(value);
+}
+
+function isFileName(value: string): boolean {
+  return FILE_NAME.test(value);
 }
 
 function shapeOfRow(row: GridRow): string {
