@@ -3,10 +3,15 @@
  * libraries, and a workbook can neither block the node nor exhaust its memory.
  */
 import { once } from 'node:events';
+import { totalmem } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { programPath } from '../../../programs.ts';
 import { TableProblem, type SheetText, type TableRequest } from '../read/table.ts';
-import { WORKBOOK_HEAP_MIB_MAX, WORKBOOK_READ_MS_MAX } from './limits.ts';
+import {
+  WORKBOOK_HEAP_MIB_MAX,
+  WORKBOOK_MEMORY_SHARE_MAX,
+  WORKBOOK_READ_MS_MAX,
+} from './limits.ts';
 
 export interface WorkbookTask {
   readonly bytes: Uint8Array;
@@ -15,7 +20,7 @@ export interface WorkbookTask {
 
 export type WorkbookAnswer = SheetText | { readonly problem: string };
 
-/** Workbooks are read one at a time, so that the memory of their threads does not add up. */
+/** Each calling thread reads one workbook at a time, so that their memory does not add up. */
 let lastRead: Promise<unknown> = Promise.resolve();
 
 /** @throws TableProblem */
@@ -28,12 +33,18 @@ export function readWorkbook(task: WorkbookTask): Promise<SheetText> {
   return read;
 }
 
+function heapMibMax(): number {
+  // Without a limit on the process, `constrainedMemory` returns 0.
+  const memoryMib = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 1024 ** 2;
+  return Math.min(WORKBOOK_HEAP_MIB_MAX, Math.floor(memoryMib * WORKBOOK_MEMORY_SHARE_MAX));
+}
+
 async function readOnThread(task: WorkbookTask): Promise<SheetText> {
   const worker = new Worker(programPath('workbook-thread'), {
     workerData: task,
     // Flags of an embedding program, such as --input-type, may be invalid for a thread.
     execArgv: [],
-    resourceLimits: { maxOldGenerationSizeMb: WORKBOOK_HEAP_MIB_MAX },
+    resourceLimits: { maxOldGenerationSizeMb: heapMibMax() },
   });
   const signal = AbortSignal.timeout(WORKBOOK_READ_MS_MAX);
   try {
