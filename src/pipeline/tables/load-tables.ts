@@ -58,6 +58,11 @@ export async function loadTable(
   const local = given?.from === 'found' ? given.found.files[0] : undefined;
   // The placeholder of a parameter is an empty file or an empty text.
   const used = usedColumns(readers, spec, params).filter((name) => !isOnlySeen || name !== '');
+  const isOutOfReach = ref.share !== undefined && place?.shares === undefined;
+  if (isOutOfReach && from.onTable !== undefined)
+    onDoubt?.(
+      `parameter ${quote(param)} is on a share, so its table was not read; to check it, use \`skein run --dry-run\``,
+    );
   if (isOnlySeen && local === undefined && ref.size === 0) return undefined;
   const subject = `parameter ${quote(param)}: ${quote(ref.name)}`;
   try {
