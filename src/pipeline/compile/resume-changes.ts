@@ -136,6 +136,7 @@ function wiringOf(spec: RunSpec, module: ModuleSpec): string {
       .sort(),
     filesOf(module).inputs.map(named),
     list ?? null,
+    module.groups?.by.toSorted() ?? [],
     // The rows of a written table are not known yet, so a conversion may apply to any of them.
     source?.type === 'value'
       ? hashedConversions(module)

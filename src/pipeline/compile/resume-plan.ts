@@ -7,10 +7,12 @@ import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
 import { compareModules, type IgnoredPart, type ModuleChanges } from './resume-changes.ts';
+import { hasApproval } from './old-approvals.ts';
 import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
 import { pinnedKinds } from '../../core/cell/images/pins.ts';
 import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
 import { typedNumbersText } from '../../core/lib/value-types.ts';
+import { submittedRows } from '../../core/cell/spec/lists/rows.ts';
 import { appliedConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 
 /** One of the two runs that are compared. */
@@ -131,6 +133,7 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
   const positions = new Map(then.spec.modules.map(({ name }, position) => [name, position]));
   const changed = changedParams(now.spec, then.spec);
   const verdicts = new Map<string, Verdict>();
+  const mayBeApproved = hasApproval(now.spec);
   for (const [position, module] of now.spec.modules.entries()) {
     const { name } = module;
     const earlier = positions.get(name);
@@ -141,7 +144,9 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const old = then.spec.modules[earlier]!;
     const forced =
       module.wait === undefined && overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
-    const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
+    const equal = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
+    const reinterpreted = forced ? new Set<number>() : reinterpretedRows(module, old, equal);
+    const matched = equal?.map((item, at) => (reinterpreted.has(at) ? 0 : item));
     // An item that can read its index may do other work at another index.
     const keepsPlace = (item: number): boolean =>
       !forced && mayUseIndex(now.spec, position, then.movable?.get(name)?.has(item) === true);
@@ -156,6 +161,9 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const hasMovedItems = items?.some((item, at) => item !== matched![at]) === true;
     let change = forced ? '' : compared.change;
     if (change === '' && isEffectful && hasMovedItems) change = 'its items have other indexes';
+    // The cluster would take these rows for new ones, and repeat them without asking.
+    if (change === '' && (isEffectful || mayBeApproved) && reinterpreted.size > 0)
+      change = 'it now tests TRUE or FALSE in its table differently';
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
     const hasNewSource = then.stale?.oldSource.has(name) === true || compared.hasNewSource;
     const inherited = then.stale?.ignored.filter(({ modules }) => modules.has(name)) ?? [];
@@ -279,7 +287,8 @@ function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
 /** Describes the form of a module's results. A result of another form cannot be reused at all. */
 function shapeOf(module: ModuleSpec): string {
   const outputs = filesOf(module).outputs.map(({ name }) => name);
-  return jsonText([module.foreach?.source.type ?? null, outputs.sort()]);
+  const groupBy = module.groups?.by.toSorted() ?? [];
+  return jsonText([module.foreach?.source.type ?? null, groupBy, outputs.sort()]);
 }
 
 /** Identifies each item of a list that is known at submission. */
@@ -287,13 +296,30 @@ function itemKeys({ files }: ComparedRun, module: ModuleSpec): readonly string[]
   const source = module.foreach?.source;
   if (source?.type === 'param') return files.get(source.param);
   if (source?.type !== 'list') return undefined;
-  const conversions = hashedConversions(module);
   return source.values.map(
     (value, at) =>
       jsonText([value, source.written?.[at] ?? value]) +
-      typedNumbersText(value, source.types?.[at]) +
-      appliedConversions(conversions, value),
+      typedNumbersText(value, source.types?.[at]),
   );
+}
+
+/**
+ * Returns the positions of the unchanged rows whose TRUE or FALSE is a boolean in only one of the runs.
+ * @param equal The result of `matchItems`.
+ */
+function reinterpretedRows(
+  module: ModuleSpec,
+  old: ModuleSpec,
+  equal: readonly number[] = [],
+): Set<number> {
+  const [now, then] = [hashedConversions(module), hashedConversions(old)];
+  const positions = new Set<number>();
+  for (const [at, row] of submittedRows(module).entries()) {
+    const hasSucceeded = (equal[at] ?? 0) !== 0;
+    if (hasSucceeded && appliedConversions(now, row) !== appliedConversions(then, row))
+      positions.add(at);
+  }
+  return positions;
 }
 
 /** Pairs each item with an equal earlier item that succeeded. See `ResumedModule.items`. */

@@ -11,6 +11,7 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { Slice } from '../../../src/core/lib/slice.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
+import { planResume, type Verdict } from '../../../src/pipeline/compile/resume-plan.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -164,6 +165,28 @@ test('a conversion changes neither the request nor what all rows share in their 
   assert.deepEqual(specParts(spec, 0), specParts(asText, 0));
   assert.equal(isSameRun(spec, asText, new Slice(Infinity)).next().value, true);
   assert.doesNotMatch(JSON.stringify(specParts(spec, 0)), /Case/);
+});
+
+test('a resume does not take an unchanged row with effects for a new one', async () => {
+  const module = { foreach, run: 'send ${{ !item.x }}' };
+  const gate = { wait: 'approval' };
+  for (const modules of [
+    { m: { ...module, effectful: true } },
+    { gate, m: { ...module, needs: 'gate' } },
+  ]) {
+    const { spec: before } = await compile(['TRUE', 'FALSE'], {}, { modules });
+    const resumeWith = async (added: string, ...reuse: string[]): Promise<Verdict> => {
+      const { spec } = await compile(['TRUE', 'FALSE', added], {}, { modules });
+      const successes = new Map([['m', new Set([0, 1])]]);
+      const then = { spec: before, files: new Map(), successes, finished: new Set(['m']) };
+      const overrides = { rerun: new Set<string>(), reuse: new Set(reuse) };
+      return planResume({ spec, files: new Map() }, then, overrides)[0]!;
+    };
+    assert.deepEqual((await resumeWith('FALSE')).entry?.items, [1, 2, 0]);
+    // Other text in the column makes FALSE count as true.
+    assert.match((await resumeWith('maybe')).change, /TRUE or FALSE/);
+    assert.deepEqual((await resumeWith('maybe', 'm')).entry?.items, [1, 2, 0]);
+  }
 });
 
 test('leaves a condition as it is unless a column of TRUE and FALSE would be misread', async () => {

@@ -8,6 +8,7 @@ import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith } from '../helpers.ts';
 
@@ -48,6 +49,23 @@ test('groups rows that are not adjacent, and keeps the module from older nodes',
   ]);
   assert.equal(unknownAt(6, spec), '`group-by`');
   assert.ok('skein:groups' in requiresOf(spec.modules[0]!)[0]!.tools);
+});
+
+test('a resume does not take regrouped rows for new items, even with --reuse', async (t) => {
+  const [files, successes] = [new Map(), new Map([['m', new Set([0, 1])]])];
+  const then = {
+    spec: await compile(t, { m: bySample }),
+    files,
+    successes,
+    finished: new Set(['m']),
+  };
+  for (const by of [['sample', 'lane'], undefined]) {
+    const spec = await compile(t, { m: { ...bySample, 'group-by': by } });
+    for (const reuse of [new Set<string>(), new Set(['m'])]) {
+      const [verdict] = planResume({ spec, files }, then, { rerun: new Set(), reuse });
+      assert.equal(verdict!.change, 'its definition has changed');
+    }
+  }
 });
 
 test('refuses a list wherever it is used like one cell', async (t) => {
