@@ -83,7 +83,9 @@ function textWarning(
 
 /** For a table that a module will write or a trigger will supply, the use alone decides. */
 function unseenWarning(role: Role): string | undefined {
-  if (role.type === 'truth' || role.type === 'boolean' || role.type === 'alternative')
+  if (role.type === 'truth')
+    return 'has no type, so `false` counts as false even among other text, while `no` and `0` count as true; declare the column as `boolean` or `string`';
+  if (role.type === 'boolean' || role.type === 'alternative')
     return 'has no type, so text such as `no` would not count as false; declare the column as `boolean` or `string`';
   if (role.type === 'order' && !role.isNumeric)
     return 'has no type, so it is compared with other text alphabetically, where 9 comes after 10; declare the column as `number` or `string`';
