@@ -69,6 +69,13 @@ scenario(
       await skein(['runs', 'download', 'latest', '--module', 'merge', '--out', out]);
       const liver = readFileSync(globSync(join(out, '**/liver.fastq'))[0]!, 'utf8');
       assert.deepEqual(liver.match(/^@.*/gm), ['@liver:1:1', '@liver:2:1', '@liver:2:2']);
+
+      write('reads/liver_L1.fastq', '@changed\nACGT\n+\nIIII\n');
+      assert.deepEqual(await executed(), ['filter[1]', 'merge[1]', 'count[1]']);
+      assert.match(
+        await skein(['module', 'explain', 'latest', 'merge (liver)']),
+        /a file in column reads changed/,
+      );
     });
 
     await step(

@@ -25,7 +25,10 @@ function contentsOf(module: ModuleRecord): Map<string, string> {
   if (source.type !== 'value') return contents;
   for (const [column, cell] of Object.entries(cellsOf(source.value) ?? {}))
     contents.set(`column ${column}`, jsonText(cell as Json));
-  for (const { column, ref } of filesOfRow(source.value))
-    contents.set(`the file in column ${column}`, JSON.stringify(ref ?? null));
+  for (const [column, files] of Map.groupBy(filesOfRow(source.value), (file) => file.column)) {
+    const isList = files[0]!.position !== undefined;
+    const refs = files.map(({ ref }) => ref);
+    contents.set(`${isList ? 'a' : 'the'} file in column ${column}`, JSON.stringify(refs));
+  }
   return contents;
 }
