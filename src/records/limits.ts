@@ -153,3 +153,8 @@ export const EXPIRED_RESULTS_MAX = 2000;
 export const SHARES_MAX = 16;
 /** The length of the path at which a node has a share. */
 export const SHARE_ROOT_LENGTH_MAX = 255;
+
+/** The warnings about its tables that a triggered run stores. */
+export const TABLE_WARNINGS_MAX = 10;
+/** The characters of each of those warnings. */
+export const TABLE_WARNING_LENGTH_MAX = 1000;

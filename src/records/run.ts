@@ -219,6 +219,8 @@ export const runRest = struct({
   deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX)),
   /** How long the run is retained after it has finished. Absent settings are the cluster's. */
   retention: added(6, retentionSettings),
+  /** The warnings about the tables of a triggered run, which has no submitter to show them to. */
+  tableWarnings: added(7, values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -293,6 +293,10 @@ const packages = z
     description: 'The versions that the run has pinned, by list of `packages` and platform',
   });
 
+const tableWarnings = z.array(z.string()).readonly().exactOptional().meta({
+  description: 'Warnings about the tables of a triggered run, such as the lines that were skipped',
+});
+
 export const runSummarySchema = z.strictObject(runSummaryShape).meta({ id: 'RunSummary' });
 export const runViewSchema = z
   .strictObject({
@@ -311,6 +315,7 @@ export const runViewSchema = z
       .exactOptional()
       .meta({ description: 'The container images that the run has pinned, by CPU architecture' }),
     packages,
+    tableWarnings,
     unplaceable: z
       .array(z.strictObject({ name: z.string(), lacks: z.string() }))
       .exactOptional()
@@ -335,6 +340,7 @@ export const runTableSchema = z
     run: z.strictObject(runSummaryShape),
     params: values,
     packages,
+    tableWarnings,
     nodes: z.array(z.string()),
     modules: z
       .strictObject({
@@ -512,6 +518,7 @@ export function lazyRunJson(run: LazyRunView): Omit<RunJson, 'moduleList'> & {
     ...(run.packages && {
       packages: run.packages.map((one) => ({ ...one, versions: [...one.versions] })),
     }),
+    ...(run.tableWarnings && { tableWarnings: run.tableWarnings }),
     ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
     moduleList: mappedLazily(run.moduleList, presentModule),
   };

@@ -308,8 +308,9 @@ async function compileWith(
     isArtifact: (position, output) =>
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
+  const warnOfCells = options.onTableWarning ?? warn;
   for (const warning of await untrackedPathWarnings(expanded.modules, context, files.place?.shares))
-    warn?.(warning);
+    warnOfCells?.(warning);
   const hints = await cacheHintsOf(expanded, {
     params: { ...params, ...sources },
     wanted,
@@ -322,7 +323,7 @@ async function compileWith(
   const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;
   const legacyNames = new Map(beside?.legacyNames);
   const items = selectedItems(expanded, only);
-  const conversion = { warn, isRegistration: trigger === 'deferred' };
+  const conversion = { warn: warnOfCells, isRegistration: trigger === 'deferred' };
   const spec: RunSpec = {
     name: expanded.name,
     params: { ...params, ...sources, ...rowFiles },

@@ -306,6 +306,8 @@ export interface RunView extends RunSummary {
   }>;
   /** The versions that the run has pinned so far, for each list of `packages` and platform. */
   readonly packages?: readonly PinnedPackages[];
+  /** The warnings about the tables of a triggered run. */
+  readonly tableWarnings?: readonly string[];
   /** The modules and items that were skipped because no node met their requirements. */
   readonly unplaceable?: ReadonlyArray<{ readonly name: string; readonly lacks: string }>;
   readonly policy: RunPolicy;
@@ -371,6 +373,8 @@ export interface RunTable {
   readonly run: RunSummary;
   readonly params: Readonly<Record<string, Json>>;
   readonly packages?: readonly PinnedPackages[];
+  /** The warnings about the tables of a triggered run. */
+  readonly tableWarnings?: readonly string[];
   /** The names of the nodes that modules were assigned to. */
   readonly nodes: readonly string[];
   readonly modules: {

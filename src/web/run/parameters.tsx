@@ -2,7 +2,8 @@
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
-import { Card, Empty } from '../ui/layout.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
+import { Banner, Card, Empty } from '../ui/layout.tsx';
 import { shownParams } from './run-params.ts';
 
 type Row = readonly [name: string, value: unknown];
@@ -26,6 +27,11 @@ export function Parameters({ table }: { table: RunTableJson }) {
   ];
   return (
     <>
+      {table.tableWarnings?.map((warning) => (
+        <Banner key={warning} state="warning" title="Warning about a table">
+          <InlineCodeText text={warning} />
+        </Banner>
+      ))}
       <div class="columns even">
         <Card title="Parameters" count={values.length}>
           {values.length === 0 ? (

@@ -190,6 +190,7 @@ function describeRun(
     ...imageLines(run, wide),
     ...packageLines(run, wide),
     ...unplaceableLines(run.unplaceable),
+    ...(run.tableWarnings ?? []).map((warning) => `warning: ${oneLine(warning)}`),
   ].join('\n');
   const blocks = [
     head,

@@ -74,6 +74,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'job',
   'occasion',
   'unplaceable',
+  'tableWarnings',
   'given',
   'noCache',
   'repeats',

@@ -115,6 +115,7 @@
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
+ *    - Triggered runs have `tableWarnings`.
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  */

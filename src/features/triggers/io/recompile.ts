@@ -3,6 +3,8 @@
  * source files, such as a webhook delivery or a new file.
  */
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { firstLines } from '../../../core/text/list.ts';
+import { excerpt } from '../../../core/text/phrase.ts';
 import { SkeinError } from '../../../errors.ts';
 import { compileRun, type CompileOptions } from '../../../pipeline/compile/compile.ts';
 import { attachedFilesOf, registeredParams, withOrigin } from '../../../pipeline/compile/origin.ts';
@@ -14,6 +16,7 @@ import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { textOfRun } from '../../../io/submissions/run-origin.ts';
 import { keptParams, withGiven } from '../../../pipeline/params/given.ts';
+import { TABLE_WARNING_LENGTH_MAX, TABLE_WARNINGS_MAX } from '../../../records/limits.ts';
 import type { TriggerView } from '../../../runtime/api.ts';
 import { warnProcess } from '../../../terminal/process-warning.ts';
 import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';
@@ -47,18 +50,32 @@ export async function recompile(
     ...trigger.spec,
     ...(trigger.given && { given: trigger.given }),
   });
+  const warnings = new Set<string>();
   const options: CompileOptions = {
     place: blobs,
     directory: null,
     beside,
     trigger: 'deferred',
-    onTableWarning: (warning) => warnProcess(`triggered run of ${pipeline.name}: ${warning}`),
+    onTableWarning(warning) {
+      warnings.add(warning);
+      warnProcess(`triggered run of ${pipeline.name}: ${warning}`);
+    },
     ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
   return orPlainNumbers({ ...kept, ...params }, plainParams, async (given) => {
     const spec = withGiven(await compileRun(pipeline, given, options), given, beside.defaultFiles);
-    return withOrigin(spec, pipeline, given, blobs);
+    return withOrigin(withTableWarnings(spec, [...warnings]), pipeline, given, blobs);
   });
+}
+
+function withTableWarnings(spec: RunSpec, warnings: readonly string[]): RunSpec {
+  if (warnings.length === 0) return spec;
+  // The limits include the line that counts the other warnings, and the ellipsis.
+  const kept = firstLines(warnings, TABLE_WARNINGS_MAX - 1, { noun: 'warnings' });
+  const tableWarnings = kept.map((warning) =>
+    excerpt(warning, TABLE_WARNING_LENGTH_MAX - 1).toWellFormed(),
+  );
+  return { ...spec, tableWarnings };
 }
 
 export interface RegisteredPipeline {

@@ -43,7 +43,9 @@ export class BackfillDriver implements Duty {
     const row = triggerRow(state, before.name, before.row);
     const needsRun =
       row !== undefined && isCompiledEachRun(state, row) && mayStart(state, id, before);
-    const compiled = needsRun ? this.#init.compilations.poll(before.name, row, id) : undefined;
+    const compiled = needsRun
+      ? this.#init.compilations.poll(before.name, row, id, state.level)
+      : undefined;
     if (needsRun && compiled === undefined && !hasUncounted(state, before)) return;
     this.#waitsUntil.set(id, Infinity);
     this.#init.propose({ type: 'backfillStep', id, ...(compiled && { compiled }) }, () => {

@@ -3,8 +3,9 @@
  * is replicated: a time stays due until its result is in the log, so a new leader starts over.
  */
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
-import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { decodeStoredRun, storedRunAt } from '../../../core/cell/occasions/stored-run.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { LEVEL } from '../../../core/cell/spec/level.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { backoffMs } from '../../../core/lib/backoff.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
@@ -55,9 +56,16 @@ export class Compilations implements Duty {
 
   /**
    * Starts or continues the work for an occasion. Call it in every tick until it returns a result.
+   * @param level The level of the cell, whose members must all be able to read the run.
    * @param mayRetry Whether there is still time to repeat a failed attempt.
    */
-  poll(name: string, row: Row, occasion: string, mayRetry = true): Compiled | undefined {
+  poll(
+    name: string,
+    row: Row,
+    occasion: string,
+    level: number,
+    mayRetry = true,
+  ): Compiled | undefined {
     const now = this.#context.now();
     const version = row.versions[0].id;
     const key = JSON.stringify([row.id, version, occasion]);
@@ -71,7 +79,7 @@ export class Compilations implements Duty {
       return { version, ...result };
     };
     const { state } = job;
-    if (state.type === 'done') return end({ spec: state.spec });
+    if (state.type === 'done') return end(resultAt(level, state.spec));
     if (state.type === 'running')
       return now < state.until
         ? undefined
@@ -127,6 +135,11 @@ export class Compilations implements Duty {
     const until = now + backoffMs(PAUSE_MS, PAUSE_MS_MAX, job.failures++);
     job.state = { type: 'waiting', until, problem };
   }
+}
+
+function resultAt(level: number, stored: string): Omit<Compiled, 'version'> {
+  const spec = level < LEVEL ? storedRunAt(level, stored) : stored;
+  return spec === undefined ? failure('its run needs all nodes to be upgraded') : { spec };
 }
 
 function failure(problem: string): Omit<Compiled, 'version'> {

@@ -271,7 +271,13 @@ export class Scheduler implements Duty {
     const state = this.#init.state();
     const mayRetry = wall < (plan.following ?? Infinity);
     const compiled = needsCompiling(state, row, { ...command, now: state.now })
-      ? compilations.poll(command.name, row, `${command.occasion} ${command.wall}`, mayRetry)
+      ? compilations.poll(
+          command.name,
+          row,
+          `${command.occasion} ${command.wall}`,
+          state.level,
+          mayRetry,
+        )
       : {};
     if (compiled === undefined) return { ...plan, pending: command, delayed: command };
     this.#proposed.set(row.id, Infinity);

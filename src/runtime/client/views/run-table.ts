@@ -130,12 +130,13 @@ export function* runTable(
     if (slice.spent(ROW_STEPS)) yield undefined;
   }
   shown.close();
-  const { params } = run.spec;
+  const { params, tableWarnings } = run.spec;
   return {
     sequence,
     run: summary,
     params,
     ...(packages.length > 0 && { packages }),
+    ...(tableWarnings && { tableWarnings }),
     nodes,
     modules: columns,
     demands: demands.list,

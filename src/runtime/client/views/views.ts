@@ -265,7 +265,7 @@ export function* lazyRunView(
     const current = run.modules[module.index]!;
     return current.phase === module.phase ? explain(current) : '';
   };
-  const { params, origin, unplaceable } = seen.spec;
+  const { params, origin, unplaceable, tableWarnings } = seen.spec;
   const images = seen.images.filter((pin) => !isPackagePin(pin)).map(withoutLock);
   const packages = pinnedPackages(seen.images);
   const spelledParams = origin?.written ?? {};
@@ -276,6 +276,7 @@ export function* lazyRunView(
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
     ...(images.length > 0 && { images }),
     ...(packages.length > 0 && { packages }),
+    ...(tableWarnings && { tableWarnings }),
     ...(unplaceable && { unplaceable }),
     ...(supports(state.level, 'packs') && areManyWholeLogs(logsLength) && { logsComplete: true }),
     moduleList: new MappedList(seen.modules, ({ index }) =>

@@ -19,9 +19,13 @@ function listed(cid: string): RunSpec {
 }
 
 /** Returns an hourly trigger whose first run is being compiled. */
-function due(on: Partial<TriggerSettings> = {}, stored = listed('stored')): Schedules {
+function due(
+  on: Partial<TriggerSettings> = {},
+  stored = listed('stored'),
+  level = LEVEL,
+): Schedules {
   const clock = new Schedules('2026-05-01T02:59');
-  clock.cell.apply({ type: 'level', level: LEVEL });
+  clock.cell.apply({ type: 'level', level });
   clock.endsRuns = false;
   assert.deepEqual(clock.put({ ...cron('0 * * * *'), ...on }, stored), { type: 'ok' });
   clock.pass(MINUTE);
@@ -40,6 +44,17 @@ test('a slow listing does not make a time late, and new files are not other work
   answer(clock, listed('new'));
   const [run] = clock.cell.state.runs.values();
   assert.deepEqual([run!.spec.params, run!.spec.occasion!.work], [listed('new').params, '']);
+});
+
+test('a scheduled run has only the fields that every member can read', () => {
+  const warningsAt = (level: number): RunSpec['tableWarnings'] => {
+    const clock = due({}, listed('stored'), level);
+    answer(clock, { ...listed('new'), tableWarnings: ['skipped a title'] });
+    const [run] = clock.cell.state.runs.values();
+    return run!.spec.tableWarnings;
+  };
+  assert.deepEqual(warningsAt(LEVEL), ['skipped a title']);
+  assert.equal(warningsAt(6), undefined);
 });
 
 test('a time that overlaps is skipped without a listing', () => {
