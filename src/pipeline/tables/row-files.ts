@@ -1,6 +1,7 @@
 /** Finds the files that the cells of a table name, and uploads the local ones. */
 import { hash } from 'node:crypto';
-import { constants, type Stats } from 'node:fs';
+import { constants } from 'node:fs';
+import type { Stats } from 'node:fs';
 import path from 'node:path';
 import { ROW_FILES, storedFile } from '../../core/cell/spec/lists/rows.ts';
 import {
