@@ -89,7 +89,7 @@ const optionDefinitions = [
     group: 'Node',
     fallback: 'auto',
     meaning:
-      'Give each module a private overlay of its `packages` on Linux, so that it cannot change them for others. `auto`: if the node may mount file systems. `always`: otherwise in a user namespace, where `sudo` fails.',
+      'Give each module a private overlay of its `packages` on Linux, so that it cannot change them for others. `auto`: if the node may mount file systems, and its mounts are shared. `always`: also elsewhere, if necessary in a user namespace, where `sudo` fails.',
   },
   {
     flag: 'module-nice',

@@ -44,7 +44,7 @@ import type {
   Activity,
   CacheView,
 } from './api/cluster.ts';
-import type { DryRun } from './api/dry-run.ts';
+import type { DryRun, DryRunOptions } from './api/dry-run.ts';
 import type { LogEvent, LogOptions } from './api/logs.ts';
 import type { NotificationsApi } from './api/notifications.ts';
 import type { SecretsApi } from './api/secrets.ts';
@@ -90,7 +90,11 @@ export interface NodeApi {
    */
   submit(spec: RunSpec | EncodedSpec, options?: SubmitOptions): Promise<SubmitAnswer>;
   /** Lists what a run would execute and what it would reuse, without starting it. */
-  dryRun?(spec: RunSpec | EncodedSpec, signal?: AbortSignal): Promise<DryRun>;
+  dryRun?(
+    spec: RunSpec | EncodedSpec,
+    signal?: AbortSignal,
+    options?: DryRunOptions,
+  ): Promise<DryRun>;
   /**
    * Starts a new run from a finished one.
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.

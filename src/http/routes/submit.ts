@@ -19,7 +19,7 @@ import { callerOf } from '../auth/guard.ts';
 import { accepted } from './runs.ts';
 import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../server/schemas.ts';
 import { acceptedSchema } from '../views/runs.ts';
-import { dryRunSchema } from '../views/dry-run.ts';
+import { dryRunQuerySchema, dryRunSchema } from '../views/dry-run.ts';
 import { operation } from '../server/operation.ts';
 import { notImplemented } from '../server/problem.ts';
 
@@ -66,13 +66,16 @@ export const submitOperations = [
     description: 'Takes the same body as `POST /api/v1/runs`.',
     body: submitBodySchema,
     readsBody: true,
+    query: dryRunQuerySchema,
     answer: dryRunSchema,
     hasOwnRoute: true,
-    handle: (services, { request }) =>
+    handle: (services, { request, query }) =>
       services.submissions.read(request, async (bytes) => {
         if (services.api.dryRun === undefined)
           throw notImplemented('This node does not provide dry runs');
-        const { name, modules } = await services.api.dryRun(await readSubmission(bytes, services));
+        const spec = await readSubmission(bytes, services);
+        const options = { resolve: query.resolve !== 'false' };
+        const { name, modules } = await services.api.dryRun(spec, undefined, options);
         return { name, modules: [...modules] };
       }),
   }),

@@ -16,3 +16,9 @@ export const dryRunSchema = z
 
 export type DryRunJson = z.infer<typeof dryRunSchema>;
 export type DryRunModuleJson = z.infer<typeof moduleSchema>;
+
+export const dryRunQuerySchema = z.object({
+  resolve: z.enum(['true', 'false']).optional().meta({
+    description: 'With `false`, the node does not resolve `packages`, and so answers at once',
+  }),
+});

@@ -19,3 +19,8 @@ export interface DryRun {
   /** A module whose list is known has one entry for each item. */
   readonly modules: readonly DryRunModule[];
 }
+
+export interface DryRunOptions {
+  /** Whether the node resolves `packages`, which can take a while. The default is true. */
+  readonly resolve?: boolean;
+}

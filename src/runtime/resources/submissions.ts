@@ -41,7 +41,7 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
       }
     },
 
-    async dryRun(spec, signal) {
+    async dryRun(spec, signal, { resolve = true } = {}) {
       const { self, ports } = runtime.context;
       const leader = runtime.leaderHint().node;
       const isPeer = leader !== '' && leader !== self && ports.transport.isConnected(leader);
@@ -54,6 +54,7 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
           `the compiled run has ${bytes.length} bytes, and the limit for a dry run is ${DRY_RUN_BYTES_MAX}; select modules with --only`,
         );
       const argument = { bytes: Array.from(bytes, (byte) => String.fromCharCode(byte)).join('') };
+      if (!resolve) return (await client.readFromLeader('dryRun', argument, signal)).answer;
       return dryRunWithSolves(runtime.context, async (solves) => {
         const { answer } = await client.readFromLeader('dryRun', { ...argument, solves }, signal);
         return answer;

@@ -68,6 +68,13 @@ scenario(
       );
     });
 
+    await step('the report of a resume does not wait for the solver', async () => {
+      const argv = ['run', join(root, 'pipeline.yaml'), '--resume', 'latest', '--dry-run'];
+      const cli = await runCli(cluster, [...argv, '--data-dir', node.dataDir]);
+      assert.match(cli.stderr, /Not decided yet, because it depends on its packages/);
+      assert.match(cli.stdout, /\(a\)\s+reuse\s+it succeeded in run/);
+    });
+
     await step('a dry run names a new build, and a package that does not exist', async () => {
       writeChannel(channel, [{ name: 'tool', version: '2' }]);
       assert.match(await run('--dry-run'), /\(a\)\s+run\s.*packages changed: tool 1 → 2/);

@@ -7,9 +7,13 @@ import { isHumanReadable, printList, type Format } from '../../output/output.ts'
 import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { isSkeinError } from '../../../errors.ts';
 
-export async function dryRunOf(client: Client, spec: RunSpec): Promise<DryRunJson> {
+export async function dryRunOf(
+  client: Client,
+  spec: RunSpec,
+  query: { resolve?: 'false' } = {},
+): Promise<DryRunJson> {
   try {
-    return await client.call('POST /api/v1/runs:preview', { body: { spec } });
+    return await client.call('POST /api/v1/runs:preview', { body: { spec }, query });
   } catch (error) {
     const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
     throw lacksRoute ? needsNewer('`--dry-run`') : error;

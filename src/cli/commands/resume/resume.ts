@@ -209,7 +209,10 @@ export class Resumption {
   /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */
   async #predict(spec: RunSpec): Promise<DryRunJson['modules'] | undefined> {
     try {
-      return (await sendToAnyNode(spec, (form) => dryRunOf(this.#client, form))).modules;
+      // The run resolves its packages anyway, and should not wait for that twice.
+      const ask = (form: RunSpec): Promise<DryRunJson> =>
+        dryRunOf(this.#client, form, { resolve: 'false' });
+      return (await sendToAnyNode(spec, ask)).modules;
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       return undefined;

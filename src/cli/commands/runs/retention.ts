@@ -95,7 +95,7 @@ function age(value: string): number {
   const ageMs = parseDuration(value.trim()) ?? 0;
   if (ageMs >= RUN_AGE_MIN_MS && ageMs <= RUN_AGE_MAX_MS) return ageMs;
   throw new InvalidArgumentError(
-    `it must be a duration from ${ageText(RUN_AGE_MIN_MS)} to ${ageText(RUN_AGE_MAX_MS)}`,
+    `it must be a duration from ${ageText(RUN_AGE_MIN_MS)} to ${ageText(RUN_AGE_MAX_MS)}, with a unit, as in 90d`,
   );
 }
 

@@ -208,6 +208,8 @@ class Prediction {
       endModule(this.#scratch, module, 'failed', failure, this.#events);
       return ended(module);
     }
+    // The report of a resume would present an assumed result as certain.
+    if (mayResume && solved === undefined) return unresolved(module);
     if (solved !== undefined) {
       // The explanation of a miss compares the run's pins with the earlier ones.
       addUsers(this.#scratch, this.#run, solved, [module.template]);
