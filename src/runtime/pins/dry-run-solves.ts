@@ -64,6 +64,8 @@ function withResult(solves: Solves, name: string, arch: string, result: Resolved
     return { ...solves, pins: [...solves.pins, fits ? pin : { ...pin, lock: '' }] };
   }
   if (result.type === 'unavailable') return solves;
-  const reason = result.reason.replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX).toWellFormed();
+  // The solver ends its sentences with a line break only.
+  const text = result.reason.replaceAll(/(?<=\w)\n\s*(?=[A-Z])/g, '. ');
+  const reason = text.replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX).toWellFormed();
   return { ...solves, failures: [...solves.failures, { name, reason }] };
 }
