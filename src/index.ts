@@ -60,6 +60,7 @@ export type { NodeOptions } from './options.ts';
 export type {
   ClusterStatus,
   DryRun,
+  DryRunOptions,
   Replication,
   ModuleExplanation,
   ModuleView,
