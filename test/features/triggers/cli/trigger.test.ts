@@ -320,3 +320,31 @@ test('omits unsupported fields when sending a trigger to an older node [full]', 
     .map((call) => JSON.stringify(call.arguments).includes('legacyName'));
   assert.deepEqual(sent, [true, false]);
 });
+
+const ROWS = `
+on:
+  schedule: [{ cron: "0 3 29 2 *" }]
+params:
+  sheet: { type: table }
+modules:
+  show:
+    foreach: \${{ params.sheet }}
+    run: echo "\${{ item.sample }}"
+`;
+
+test('`skein runs view` quotes what a triggered run skipped in its table [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const skein = async (command: string): Promise<string> => {
+    const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
+    assert.equal(code, 0, `${command}: ${stdout}${stderr}`);
+    return stdout.trim();
+  };
+  writeFileSync(join(bed.home, 'rows.yaml'), ROWS);
+  writeFileSync(join(bed.home, 'plain.csv'), 'sample,n\ns1,1\n');
+  writeFileSync(join(bed.home, 'titled.csv'), 'Run 42\nsample,n\ns1,1\n');
+  await skein('trigger add rows.yaml -p sheet=plain.csv');
+  await skein('trigger run rows -p sheet=titled.csv');
+  const run = await skein('runs list --limit 1 -o name');
+  assert.match(await skein(`runs view ${run}`), /^warning: .*`titled.csv`.*`Run 42`/m);
+});
