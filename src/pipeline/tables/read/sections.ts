@@ -93,7 +93,12 @@ function findTitles(text: string, delimiters: readonly string[]): RegExpExecArra
   const escaped = delimiters.map((each) => `\\u{${each.codePointAt(0)!.toString(16)}}`);
   const padding = `[ "\ufeff${escaped.join('')}]*`;
   const lines = text.matchAll(new RegExp(`^${padding}${TITLE}${padding}$`, 'gmu'));
-  return lines.take(TABLE_SECTIONS_MAX + 1).toArray();
+  const titles: RegExpExecArray[] = [];
+  for (const line of lines) {
+    titles.push(line);
+    if (titles.length > TABLE_SECTIONS_MAX) break;
+  }
+  return titles;
 }
 
 /** Whether the first title precedes the table, and so is neither its header nor one of its values. */
@@ -138,11 +143,11 @@ function byColumns(
   delimiters: readonly string[],
   request: TableRequest,
 ): Section {
-  const known = knownNames(request);
+  const known = [...knownNames(request).keys()];
   const required = requiredKeys(request);
   const isHeader = ({ cells }: GridRow): boolean => {
     const keys = new Set(cells.map(columnKey));
-    return required.every((key) => keys.has(key)) && known.keys().some((key) => keys.has(key));
+    return required.every((key) => keys.has(key)) && known.some((key) => keys.has(key));
   };
   const preferences: readonly ((section: Section) => boolean)[] = [
     ({ text }) => topRows(text, delimiters).length > 0,
