@@ -145,7 +145,7 @@ export function finalIdentities(
       return resultIdentities(spec.name, module, declared);
     });
     const identity = identityOf(item?.name ?? '');
-    return phase === 'succeeded' ? identity : { ...identity, name: null };
+    return isComplete(phase) ? identity : { ...identity, name: null };
   };
 }
 
@@ -157,8 +157,12 @@ export function directoryIdentity(
 ): ResultIdentity {
   return {
     owner: JSON.stringify({ pipeline, directory }),
-    name: phase === 'succeeded' ? (item?.name ?? '') : null,
+    name: isComplete(phase) ? (item?.name ?? '') : null,
     key: directory,
     depth: directory.split('/').length,
   };
+}
+
+function isComplete(phase: ModuleJson['phase']): boolean {
+  return phase === 'succeeded' || phase === 'cached';
 }

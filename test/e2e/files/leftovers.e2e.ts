@@ -68,8 +68,11 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
     assert.match(list('out/a'), / 2 .* 3 .* 4$/);
   });
   await step('a cached result removes them too', async () => {
-    assert.doesNotMatch(skein(0, 'run', 'remove.yaml', '-p', 'count=3'), /earlier/);
-    assert.equal(list('nas/frames/a'), '1 2 3');
+    const run = (count: number): string =>
+      skein(0, 'run', 'remove.yaml', '-p', `count=${count}`, '--out', 'cached', ...REMOVE);
+    run(4);
+    assert.doesNotMatch(run(3), /remain|still has/);
+    assert.deepEqual([list('nas/frames/a'), list('cached/a')], ['1 2 3', '1 2 3']);
   });
   await step('`exec` spares its inputs and the files of other commands', async () => {
     const touch = (names: string, ...flags: string[]): string =>
