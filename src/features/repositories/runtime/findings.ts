@@ -2,6 +2,8 @@
 import { laneOf, queuedBuild, repositoryStateOf, spaceIn } from '../core/build-queue.ts';
 import { partOf } from '../core/known-refs.ts';
 import { isRevision } from '../core/report.ts';
+import { storedRunAt } from '../../../core/cell/occasions/stored-run.ts';
+import { LEVEL } from '../../../core/cell/spec/level.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
@@ -159,4 +161,12 @@ export function pollReports(
   if (changes.length > 0 || endsRestore || isNewProblem)
     reports.push({ from: 'poll', changes, listed: { parts: complete, problem } });
   return reports.flatMap(inPieces);
+}
+
+/** Reduces a finding's run to what every member of a cell can read, or reports that it cannot be. */
+export function findingAt(level: number, found: Finding): Finding {
+  const spec = level < LEVEL ? storedRunAt(level, found.spec) : found.spec;
+  if (spec !== undefined) return { ...found, spec };
+  const problem = 'the pipeline uses a feature that needs all nodes to be upgraded';
+  return { ...found, ...finding(found.revision, 'problem', problem) };
 }

@@ -26,6 +26,7 @@ import {
 import type { NodeContext } from '../../../runtime/context.ts';
 import {
   finding,
+  findingAt,
   findingOfBuild,
   pollReports,
   readListing,
@@ -257,7 +258,8 @@ export class Follower {
     if (mayLag && job.retries < LAG_RETRIES) return this.#postpone(job);
     job.dueAt = Infinity;
     const basis = { entry: { id: entry.id, repeats: entry.repeats }, previous };
-    this.#init.propose({ type: 'build', ...this.#target, ...basis, ...found }, () => {
+    const readable = findingAt(this.#init.state().level, found);
+    this.#init.propose({ type: 'build', ...this.#target, ...basis, ...readable }, () => {
       job.dueAt = this.#init.context.now() + PAUSE_MS;
     });
   }
