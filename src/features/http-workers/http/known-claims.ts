@@ -1,4 +1,6 @@
 /** Remembers the latest claims, so that a request for one file does not list all of them again. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { hasOpaque } from '../../../core/lib/values/output-values.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { Claim } from '../runtime/api.ts';
 import type { CallerApi } from './caller-api.ts';
@@ -13,6 +15,8 @@ export class KnownClaims {
 
   /** Describes a new claim. If that is impossible, it fails the module and returns undefined. */
   async add(caller: CallerApi, { id, execution }: Claim): Promise<ClaimDescription | undefined> {
+    // The turn that has just recorded large values is long enough without parsing them.
+    if (Object.values(execution.needs).some(hasOpaque)) await sleep(0);
     try {
       return this.#remember(caller, id, describeClaim(execution));
     } catch (error) {
