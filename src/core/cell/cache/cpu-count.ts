@@ -1,4 +1,4 @@
-/** The number of CPUs that a command is told it has reserved. */
+/** The number of reserved CPUs that a command reads from its environment. */
 
 export const CPUS_VARIABLE = 'SKEIN_CPUS';
 
