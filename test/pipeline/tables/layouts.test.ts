@@ -177,7 +177,7 @@ test('refuses a second header that shares one name, if the values around it conf
   const files = (header: string): string => `sample,reads\nada,a.fq\nbob,b.fq\n${header}\ncy,c.fq`;
   for (const text of [
     `${FIRST}id,well,run\ns3,A01,2`,
-    'sample,depth\nada,1\nbob,2\nid,depth\ncy,3',
+    'sample,depth\ns1,1\ns2,2\nid,depth\ns3,3',
     files('sample,fastq'),
     files('id,reads'),
   ])
@@ -192,10 +192,50 @@ test('names the repeated header of two joined sheets that have titles', () => {
 test('keeps a row in which one value is the name of a column', () => {
   for (const text of [
     'sample,role\nStdA,std1\nliver,sample\nStdB,std2',
+    'sample,note\ns1,late\nsample,\ns3,',
     'sample,label\nid,ID\nsample,Sample\nage,Age',
     'sample,control\ns1,c1\nmock,control\ns2,c1',
   ])
     assert.equal(read(text).rows.length, 3, text);
+});
+
+test('keeps a row that only resembles a header, and quotes it with the remedy', () => {
+  for (const [top, line, last] of [
+    ['sample,type,control\nlung,Blank,water', 'liver,sample,control', 'skin,blank,water'],
+    ['sample,type,control\ns1,blank,c1', 'liver,sample,control', 's3,blank,c2'],
+    ['tissue,sample,control\nlung,left,water', 'liver,sample,control', 'skin,right,water'],
+    ['sample,organ\ns1,lung', 'sample,liver', 's3,skin'],
+    ['sample,organ\n1,lung', 'sample,liver', '3,skin'],
+    ['organ,sample\nlung,1', 'liver,sample', 'skin,3'],
+    ['sample,depth\nada,1', 'id,coverage', 'cy,3'],
+    ['sample,organ\nada,lung\n', 'id,tissue', 'cy,skin'],
+  ] as const) {
+    const text = [top, line, last].join('\n');
+    const { rows, warnings } = read(text, { used: [] });
+    assert.equal(rows.length, 3, text);
+    assert.match(warnings.join(), new RegExp(`${line.replaceAll(',', ', ')}. in row.*remove it`));
+  }
+});
+
+test('skips a title that only resembles the table, and quotes it with the remedy', () => {
+  for (const text of [
+    'Run,7\nPlate,2\nsample,n\nLiver,3\nLung,4',
+    'sample,liver\noperator,ada\nsite,rome\n\nsample,n\na,1\nb,2',
+    'P2024,7\nsample,n\nP1,3\nP2,4',
+    's1,repeated\ns2,diluted\n\nsample,n\ns1,3\ns2,4',
+    'Blank,A01\nStandard,A02\nsample,well,n\ns1,A03,1\ns2,A04,1',
+    'Date,Operator\n2024-03-05,Ada\n\nsample,n,date,operator\na,1,x,Bob\nb,2,y,Cy',
+    'sample,name\nn,count\nwell,position\n\nsample,n,well\na,1,A01\nb,2,A02',
+  ]) {
+    const { rows, warnings } = read(text, { used: ['sample', 'n'] });
+    assert.equal(rows.length, 2, text);
+    assert.match(warnings.join(), /` in row 1, which is skipped as a title.*`#`/, text);
+  }
+});
+
+test('keeps titles and values in brackets that start no second table', () => {
+  assert.deepEqual(firstColumn(read(`[Info]\nSample,Liver\n[Data]\n${FIRST}`)), ['s1', 's2']);
+  assert.deepEqual(firstColumn(read('sample\ns1\n\n[blank]\ns2')), ['s1', '[blank]', 's2']);
 });
 
 test('warns if a title may have been taken for the header', () => {
@@ -214,7 +254,7 @@ test('refuses data above the header, as sorting leaves it', () => {
 
 test('refuses a first batch whose columns have other names', () => {
   const second = 'sample,well,note\ns3,A01,x';
-  assert.throws(() => read(`id,position\n1,A01\n2,A02\n${second}`), /has data in row 2/);
+  assert.throws(() => read(`id,position\ns1,A01\ns2,A02\n${second}`), /has data in row 2/);
   assert.throws(() => read(`sample,organ\n1,liver\n2,lung\n${second}`), /second header in row 4/);
 });
 

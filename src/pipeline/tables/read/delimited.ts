@@ -2,11 +2,12 @@
 import { FOREACH_ITEMS_MAX } from '../../../core/cell/spec/limits.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { quote } from '../../text/problems.ts';
+import { checkAboveHeader } from './above-header.ts';
 import { checkNames, checkSize, declaredColumn } from './columns.ts';
 import { commentTest, commentWarnings } from './comments.ts';
 import { checkNotes, refuseTotals } from './footers.ts';
 import { delimiterName, findHeader, titleWarnings, type Header } from './header.ts';
-import { checkSecondHeaders, refuseTableAbove } from './joined.ts';
+import { checkSecondHeaders } from './joined.ts';
 import { readRecords } from './records.ts';
 import { quoteRows, startsWithHash } from './row-text.ts';
 import { checkLaterSection, chooseSection } from './sections.ts';
@@ -35,8 +36,11 @@ export function readDelimited(whole: string, request: TableRequest): Grid {
   const above = rows.filter((row) => row.number < number);
   const body = rows.filter((row) => row.number > number);
   checkSize(body.length, names.length);
-  const doubts = [...checkLaterSection(header.row, body), ...checkSecondHeaders(header.row, body)];
-  refuseTableAbove(above, header.row, body);
+  const doubts = [
+    ...checkLaterSection(header.row, body),
+    ...checkSecondHeaders(header.row, body),
+    ...checkAboveHeader(above, header.row, body, request),
+  ];
   const cellsMin =
     names.findLastIndex(
       (name) => name !== '' && declaredColumn(request, name)?.required !== false,

@@ -2,8 +2,9 @@
 import { commaList } from '../../../core/text/list.ts';
 import { quote } from '../../text/problems.ts';
 import { columnKey, declaredColumn, knownNames } from './columns.ts';
-import { TOP_ROWS } from './header.ts';
+import { findHeader, TOP_ROWS } from './header.ts';
 import { readRecords } from './records.ts';
+import { positionsOf, sharedNames } from './resemblance.ts';
 import { quoteRows, valuesOf } from './row-text.ts';
 import {
   TABLE_SECTIONS_MAX,
@@ -47,8 +48,9 @@ export function chooseSection(
   const sections = splitSections(text, titles);
   const chosen =
     request.section === undefined
-      ? byColumns(sections, delimiters, request)
+      ? byColumns(text, sections, delimiters, request)
       : byName(sections, request.section);
+  if (chosen === undefined) return { text, warnings: [] };
   refuseRepeated(chosen, sections);
   if (topRows(chosen.text, delimiters).length === 0)
     throw new TableProblem(`has nothing in its section ${listOf([chosen])}`);
@@ -73,7 +75,7 @@ export function noSections(wanted: string): TableProblem {
 
 /**
  * Checks for a section below a table that has no title itself. A value may be in brackets too, so
- * the row is refused only if an empty row sets it apart.
+ * the row is refused only if an empty row sets it apart, in a table of several columns.
  */
 export function checkLaterSection(header: GridRow, body: readonly GridRow[]): string[] {
   const isTitle = (row: GridRow): boolean =>
@@ -84,7 +86,8 @@ export function checkLaterSection(header: GridRow, body: readonly GridRow[]): st
   const followsGap = (index: number): boolean =>
     body[index]!.number > (body[index - 1] ?? header).number + 1;
   const doubt = `has only ${quote(cells[0]!)} in row ${number}, which may start a section; if so, add a title such as \`[Data]\` above the header, or set \`section\``;
-  if (at > 0 && followsGap(at) && !followsGap(at - 1)) throw new TableProblem(doubt);
+  const isSetApart = at > 0 && followsGap(at) && !followsGap(at - 1);
+  if (isSetApart && valuesOf(header).length > 1) throw new TableProblem(doubt);
   return [doubt];
 }
 
@@ -137,12 +140,13 @@ function byName(sections: readonly Section[], wanted: string): Section {
   throw new TableProblem(`has no section ${quote(wanted)}; its sections are ${listOf(sections)}`);
 }
 
-/** Returns the only section that can be the pipeline's table. */
+/** Returns the only section that can be the pipeline's table, or undefined for a titled table. */
 function byColumns(
+  whole: string,
   sections: readonly Section[],
   delimiters: readonly string[],
   request: TableRequest,
-): Section {
+): Section | undefined {
   const known = [...knownNames(request).keys()];
   const required = requiredKeys(request);
   const isHeader = ({ cells }: GridRow): boolean => {
@@ -166,10 +170,33 @@ function byColumns(
     !SETTINGS.test(next.name) &&
     !namesColumn(topRows(next.text, delimiters), request);
   if (candidates.length === 1 && !mayContinue) return candidates[0]!;
+  if (isTitledTable(whole, sections, delimiters, request)) return undefined;
   refuseRepeated(candidates[0]!, candidates);
   throw new TableProblem(
     `has the sections ${listOf(sections)}; choose one, for example with ${quote(`section: ${candidates[0]!.name}`)}`,
   );
+}
+
+/** Whether the sheet's header is in its last section, and no other section has a header like it. */
+function isTitledTable(
+  whole: string,
+  sections: readonly Section[],
+  delimiters: readonly string[],
+  request: TableRequest,
+): boolean {
+  let header: GridRow;
+  try {
+    header = findHeader(whole, delimiters, request).row;
+  } catch (error) {
+    if (error instanceof TableProblem) return false;
+    throw error;
+  }
+  if (header.number <= sections.at(-1)!.number) return false;
+  const names = new Set(valuesOf(header));
+  const positions = positionsOf(header);
+  const isAlike = ({ cells }: GridRow): boolean =>
+    cells.some((cell) => names.has(cell)) || sharedNames(cells, positions).size > 1;
+  return !sections.slice(0, -1).some(({ text }) => topRows(text, delimiters).some(isAlike));
 }
 
 function refuseRepeated(chosen: Section, sections: readonly Section[]): void {
