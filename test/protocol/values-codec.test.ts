@@ -20,6 +20,7 @@ import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.t
 import { commandAtLevel } from '../../src/protocol/downgrade.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
+import { sliceCount, sliceOf } from '../../src/runtime/paced-sender.ts';
 import { CheckedWork } from '../../src/runtime/rpc/checked-work.ts';
 import { cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { largeValue, smallValue } from '../core/lib/value-arbitraries.ts';
@@ -145,6 +146,26 @@ test('a claim with a large item starts in a later turn, and its stop does not ov
   assert.equal(seen.length, 0);
   fake.pass(100);
   assert.deepEqual(seen, ['assign', 'stop']);
+});
+
+test('a message that came in parts is decoded only when its turn has come', () => {
+  const fake = new FakeContext();
+  const seen: string[] = [];
+  const work = new CheckedWork(fake.context, {
+    handle: (_from, { type }) => seen.push(type),
+    renew: () => assert.fail('no keepalive was sent'),
+    malformed: () => seen.push('malformed'),
+  });
+  const values = heldValues({ list: Array.from({ length: 100_000 }, (_, at) => at) });
+  const messages = [assign(values), results(values)].map((each) => encodeWork(each, LEVEL));
+  for (const [id, whole] of messages.toSpliced(1, 0, messages[0]!.slice(0, -1)).entries())
+    for (let part = 0, parts = sliceCount(whole); part < parts; part++) {
+      const piece = { type: 'messagePart', id, part, parts, bytes: sliceOf(whole, part) } as const;
+      work.receive(nodeId('leader'), encodeWork(piece, LEVEL));
+    }
+  assert.equal(seen.length, 0);
+  fake.pass(100);
+  assert.deepEqual(seen, ['assign', 'malformed', 'results']);
 });
 
 test('leases are renewed while large values are checked, but stop lists and keepalives wait', () => {

@@ -43,6 +43,12 @@ const EVENT_STEPS = 20;
 const MANY_EVENTS = 2000;
 /** Starting or ending a run takes up to a millisecond, however short its entry is. */
 const RUN_EVENTS_PER_SLICE_MAX = 64;
+/**
+ * Each commit has a budget of its own, and one read from the leader's socket can bring dozens of
+ * commits. Large entries therefore also share a budget across commits.
+ */
+const LARGE_ENTRY_BYTES = 8 * 1024;
+const LARGE_ENTRIES_BYTES_PER_TURN = 160 * 1024;
 
 export interface ApplierHooks {
   /** Returns a committed entry. */
@@ -89,6 +95,8 @@ export class Applier {
   #preparations = 0;
   /** The number of runs that have started or ended in this slice. */
   #runEvents = 0;
+  /** The size of the large entries that were applied since the last pause. */
+  #largeBytes = 0;
   #running = false;
   #planned = false;
   #stopped = false;
@@ -166,7 +174,7 @@ export class Applier {
     this.#slice.refill(this.#stepsPerSlice);
     this.#runEvents = 0;
     while (this.#busy && !this.#stopped) {
-      if (this.#slice.over) {
+      if (this.#slice.over || this.#largeBytes >= LARGE_ENTRIES_BYTES_PER_TURN) {
         this.#goOnLater();
         break;
       }
@@ -181,6 +189,7 @@ export class Applier {
 
   #goOnLater(): void {
     this.#planned = true;
+    this.#largeBytes = 0;
     this.#context.after(0, () => {
       this.#planned = false;
       this.#run();
@@ -203,6 +212,7 @@ export class Applier {
 
   #begin(entry: Entry): void {
     this.#slice.spent(ENTRY_STEPS + entry.data.length / BYTES_PER_STEP);
+    if (entry.data.length >= LARGE_ENTRY_BYTES) this.#largeBytes += entry.data.length;
     if (entry.kind === 'noop' || entry.kind === 'config') {
       skip(this.#state, entry.index);
       this.#ended(entry, undefined, undefined);

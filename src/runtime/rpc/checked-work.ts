@@ -27,9 +27,15 @@ export interface CheckedWorkHooks {
   malformed(from: NodeId, error: SkeinError): void;
 }
 
+interface Waiting {
+  /** A message that came in parts stays encoded while it waits, since decoding it takes long. */
+  readonly message: WorkMessage | Uint8Array;
+  readonly bytes: number;
+}
+
 interface Queue {
   /** The first one is being checked. */
-  readonly messages: { readonly message: WorkMessage; readonly bytes: number }[];
+  readonly messages: Waiting[];
   bytes: number;
 }
 
@@ -50,9 +56,9 @@ export class CheckedWork {
     if (message.type !== 'messagePart') return this.#add(from, message, frame.length);
     const whole = this.#context.largeMessages.receive(from, message);
     if (whole === undefined) return;
-    const inner = decodeWorkUnchecked(whole);
-    if (inner.type === 'messagePart') throw invalid('the parts of a message hold another part');
-    this.#add(from, inner, whole.length);
+    const queue = this.#queues.get(from);
+    if (queue === undefined) this.#add(from, decodeWhole(whole), whole.length);
+    else enqueue(queue, { message: whole, bytes: whole.length });
   }
 
   /** Drops the waiting messages, as if they had been lost with the connection. */
@@ -70,9 +76,7 @@ export class CheckedWork {
       return this.#hooks.handle(from, message);
     if (known !== undefined && !this.#renewAhead(from, message)) return;
     const queue = known ?? { messages: [], bytes: 0 };
-    if (queue.bytes + bytes > WAITING_BYTES_MAX) return;
-    queue.messages.push({ message, bytes });
-    queue.bytes += bytes;
+    enqueue(queue, { message, bytes });
     if (known !== undefined) return;
     this.#queues.set(from, queue);
     inTurns(
@@ -104,14 +108,19 @@ export class CheckedWork {
   *#drain(from: NodeId, queue: Queue, slice: Slice): Generator<undefined, void> {
     for (let first = queue.messages[0]; first !== undefined; first = queue.messages[0]) {
       try {
-        yield* checkValues(first.message, slice);
-        if (isLargeClaim(first.message, first.bytes)) {
+        let { message } = first;
+        if (message instanceof Uint8Array) {
+          yield undefined;
+          message = decodeWhole(message);
+        }
+        yield* checkValues(message, slice);
+        if (isLargeClaim(message, first.bytes)) {
           // The slice after a message arrives can still run before the timers do.
           yield undefined;
           yield undefined;
         }
         if (this.#queues.get(from) !== queue) return;
-        this.#hooks.handle(from, first.message);
+        this.#hooks.handle(from, message);
       } catch (error) {
         if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
         this.#hooks.malformed(from, error);
@@ -121,6 +130,19 @@ export class CheckedWork {
     }
     if (this.#queues.get(from) === queue) this.#queues.delete(from);
   }
+}
+
+function enqueue(queue: Queue, waiting: Waiting): void {
+  if (queue.bytes + waiting.bytes > WAITING_BYTES_MAX) return;
+  queue.messages.push(waiting);
+  queue.bytes += waiting.bytes;
+}
+
+/** Decodes a message that came in parts. */
+function decodeWhole(bytes: Uint8Array): WorkMessage {
+  const message = decodeWorkUnchecked(bytes);
+  if (message.type === 'messagePart') throw invalid('the parts of a message hold another part');
+  return message;
 }
 
 function isLargeClaim({ type }: WorkMessage, bytes: number): boolean {

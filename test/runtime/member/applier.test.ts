@@ -39,14 +39,14 @@ class Fixture {
   readonly applier: Applier;
   onApplied: (index: number) => void = () => undefined;
 
-  constructor(commands: (Command | undefined)[]) {
+  constructor(commands: (Command | undefined)[], entryBytes = 0) {
     this.commands = commands;
     this.applier = new Applier(this.fake.context, createCell(withoutParts), 0, {
       entry: (index): Entry => ({
         index,
         term: 1,
         kind: this.commands[index - 1] === undefined ? 'noop' : 'command',
-        data: new Uint8Array(0),
+        data: new Uint8Array(entryBytes),
       }),
       command: (entry) => this.commands[entry.index - 1]!,
       applied: (entry, command, applied) => {
@@ -68,6 +68,14 @@ test('applies small log entries immediately and in order', () => {
   applier.commit(4);
   applier.commit(4);
   assert.deepEqual(log.slice(3), ['4 nodeDrain ok']);
+});
+
+test('large entries that are committed one by one share the budget of a turn', () => {
+  const { applier, fake } = new Fixture([genesis, drain, drain, drain, drain], 100_000);
+  for (let index = 1; index <= 5; index++) applier.commit(index);
+  assert.equal(applier.index, 2);
+  fake.pass();
+  assert.equal(applier.index, 5);
 });
 
 test('later log entries wait while a large submission is applied incrementally', () => {
