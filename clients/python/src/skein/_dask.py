@@ -106,7 +106,7 @@ class _DaskBatch:
             self._markers.close()
             outcomes = {key: (result, failed) for key, result, failed in checked.result()}
             for task in self._tasks:
-                task.check_writes(sent._discarded_files, outcomes)
+                task.check_writes(sent._discarded_files, outcomes, error)
             if error is not None:
                 raise error
             for task in self._tasks:
@@ -153,14 +153,16 @@ class _DaskTask:
                 entries.append((write.marker, self._dumps((task, {})), *self.entry[2:]))
         return entries
 
-    def check_writes(self, discarded: Sequence[str], outcomes: dict[Any, Any]) -> None:
+    def check_writes(
+        self, discarded: Sequence[str], outcomes: dict[Any, Any], error: BaseException | None
+    ) -> None:
         for write in self.writes:
             write.check_discarded(discarded)
             if write.marker:
                 result, _ = outcomes[write.marker]
                 is_shared, _ = self._loads(result)
                 if not is_shared:
-                    write.report_unshared()
+                    write.report_unshared(error)
 
     def entry_for_node(self) -> Any:
         """Replaces each store with one in memory, which has only the rows that the task reads."""

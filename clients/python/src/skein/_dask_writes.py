@@ -1,4 +1,4 @@
-"""Makes Dask's writers raise if what they write does not reach the caller.
+"""Makes Dask's writers raise if their output is lost, and warn if it stays on the nodes.
 
 Other files that a task leaves behind may be scratch files, and get only the executor's warning.
 Most writers make their path absolute in the client, so they may also write to a node's own disk.
@@ -65,25 +65,29 @@ class DaskWrite:
         cleanup.callback(marker.absolute().unlink, missing_ok=True)
 
     def check_discarded(self, files: Sequence[str]) -> None:
-        """Raises if some of the files that the executor has discarded belong to the target."""
+        """Reports those of the executor's discarded files that belong to the target."""
         paths = [self._directory] if self._directory else _paths_in(self._target)
         lost = [file for file in files if any(Path(file).is_relative_to(each) for each in paths)]
-        if lost:
-            raise ConfigurationError(
-                "Dask wrote files into a working directory on a node, where they are discarded:"
-                f" {list_files(lost, len(lost))}. {_WRITER_HINT}"
-            )
+        if not lost:
+            return
+        text = (
+            "Dask wrote files into a working directory on a node, where they are discarded:"
+            f" {list_files(lost, len(lost))}. {_WRITER_HINT}"
+        )
+        is_known_writer = self._directory is not None or isinstance(self._target, list)
+        if is_known_writer:
+            raise ConfigurationError(text)
+        # A target of the user's own may only stage files there, and store them elsewhere.
+        advise(text)
 
-    def report_unshared(self) -> None:
-        """Reports that the node did not find the marker."""
-        directory, own = Path(self.marker).parent, Path.cwd()
+    def report_unshared(self, error: BaseException | None) -> None:
+        """Reports that the node did not find the marker. `error` is what the task has raised."""
+        directory = Path(self.marker).parent
         text = (
             f"Dask's output does not reach {str(directory)!r} on this machine, because a node does"
             f" not share that directory. {_WRITER_HINT}"
         )
-        is_in_project = own != own.parent and directory.absolute().is_relative_to(own)
-        has_metadata_here = isinstance(self._target, str) or _zarr_store(self._target) is not None
-        if is_in_project or has_metadata_here:
+        if _is_missing_target(error, directory):
             raise ConfigurationError(text)
         # The path may be that of a share which only the nodes have mounted.
         advise(text)
@@ -120,6 +124,14 @@ def _check_array_target(step: DaskStep) -> None:
         raise ConfigurationError(f"{problem} {hint}")
     text = f"{problem} Only the returned array has the values. {hint}"
     advise(text)
+
+
+def _is_missing_target(error: BaseException | None, directory: Path) -> bool:
+    """Returns whether a write has failed because its node lacks the target."""
+    if isinstance(error, FileNotFoundError) and isinstance(error.filename, str):
+        return Path(error.filename).is_relative_to(directory)
+    # Zarr 2 reads the array's metadata again on the node.
+    return type(error).__name__ == "ArrayNotFoundError"
 
 
 def _zarr_store(target: Any) -> Any:

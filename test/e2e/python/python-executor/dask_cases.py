@@ -79,19 +79,22 @@ class Dask(unittest.TestCase):
             ones().to_zarr("out.zarr" if zarr.__version__ >= "3" else f"{UNSHARED}/out.zarr")
         with self.assertRaisesRegex(skein.ConfigurationError, "'stack'"):
             dask.array.to_npy_stack("stack", ones())
+
+    def test_an_unknown_target_warns_of_its_discarded_files(self):
         for options in ({}, {"scheduler": "processes", "pool": self.executor}):
-            with self.assertRaisesRegex(skein.ConfigurationError, r"discarded: 'parts/\d.npy'"):
+            with self.assertWarnsRegex(RuntimeWarning, r"Dask wrote .* discarded: 'parts/\d.npy'"):
                 ones().store(ChunkFiles("parts"), lock=False, **options)
 
     @unittest.skipUnless(os.path.exists(UNSHARED), "needs /proc")
-    def test_writers_raise_if_the_node_does_not_share_their_directory(self):
-        os.symlink(UNSHARED, "own")
+    def test_writers_warn_if_only_the_node_has_their_directory(self):
         for name, write in WRITERS.items():
-            with (
-                self.subTest(name),
-                self.assertRaisesRegex(skein.ConfigurationError, f"own/{name}"),
-            ):
-                write(f"own/{name}")
+            if name == "zarr" and zarr.__version__ < "3":
+                # It cannot write without the metadata.
+                continue
+            os.symlink(UNSHARED, name)
+            path = os.path.abspath("zarr/array" if name == "zarr" else name)
+            with self.subTest(name), self.assertWarnsRegex(RuntimeWarning, f"/{name}.*not share"):
+                write(path)
         with self.assertWarnsRegex(RuntimeWarning, "does not share"):
             WRITERS["csv"](UNSHARED)
 
