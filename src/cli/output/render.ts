@@ -16,7 +16,7 @@ import { oneLine, pausedText, timeOf, type Colour } from './format.ts';
 import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
-import { beginsAs, warningIn } from '../../core/cell/spec/sentences.ts';
+import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -64,6 +64,14 @@ export function hedgeLine(
   return `${paint('dim', clockDuration(at === null ? 0 : timeOf(at) - tracker.submittedAt))} ${oneLine(title)}: ${oneLine(note)}${node === '' ? '' : ` on ${oneLine(node)}`}`;
 }
 
+/** Omits a lone warning and a list of leftovers, which are reported at the end of the run. */
+function progressNote(note: string): string {
+  const warning = warningIn(note);
+  if (warning === undefined) return note;
+  if (beginsAs(note, 'warning')) return '';
+  return beginsAs(warning, 'filesRemain') ? valuesIn(note, 'withWarning')!['note']! : note;
+}
+
 function transitionWords(
   module: TrackedModule,
   before: ModuleJson['phase'],
@@ -71,9 +79,8 @@ function transitionWords(
 ): string | undefined {
   const on = module.node === '' ? '' : ` on ${oneLine(module.node)}`;
   const attempt = module.attempt > 1 ? ` (attempt ${module.attempt})` : '';
-  // A warning is reported once, at the end of the run.
-  const isWarning = beginsAs(module.note, 'warning') && warningIn(module.note) !== undefined;
-  const why = module.note === '' || isWarning ? '' : `: ${oneLine(module.note)}`;
+  const note = progressNote(module.note);
+  const why = note === '' ? '' : `: ${oneLine(note)}`;
   if (module.isWaitOpen === true) return paint('yellow', oneLine(module.note));
   switch (module.phase) {
     case 'claimed':
