@@ -37,12 +37,12 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
   const node = await cluster.launch('n0', { args: ['--share', `lab=${join(cwd, 'nas')}`] });
   await cluster.ready();
   const env = { ...cluster.environmentOf('cli'), SKEIN_DATA_DIR: node.dataDir };
-  /** Returns the standard error. */
+  /** Returns the standard output and standard error. */
   const skein = (code: number, ...args: string[]): string => {
     const options = { cwd, env, encoding: 'utf8', timeout: 60_000 } as const;
     const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], options);
     assert.equal(status, code, stdout + stderr);
-    return stderr;
+    return stdout + stderr;
   };
   const list = (path: string): string => readdirSync(join(cwd, path)).join(' ');
 
@@ -51,6 +51,8 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
     skein(0, 'runs', 'download', 'latest', '--out', 'all');
     const output = skein(0, 'run', 'warn.yaml', '-p', 'count=3', '--out', 'out');
     assert.match(output, /warning: module publish render: .* remain: a\/4, b\/4; set `leftovers`/);
+    assert.match(output, /succeeded .* 0 up to date\n/);
+    assert.equal(output.match(/ remain: /g)?.length, 1);
     assert.match(output, /out still has 2 files of an earlier result:\n {2}a\/4\n {2}b\/4\n/);
     assert.equal(list('nas/frames/a'), '1 2 3 4');
   });
@@ -74,16 +76,34 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
     assert.doesNotMatch(run(3), /remain|still has/);
     assert.deepEqual([list('nas/frames/a'), list('cached/a')], ['1 2 3', '1 2 3']);
   });
-  await step('`exec` spares its inputs and the files of other commands', async () => {
-    const touch = (names: string, ...flags: string[]): string =>
-      skein(0, 'exec', ...flags, '--shell', '--', `mkdir -p parts && cd parts && touch ${names}`);
+  /** Runs the same command each time. An input tells it which files to write. */
+  const touch = (names: string, ...flags: string[]): string => {
+    write(cwd, { names });
+    const command = 'mkdir -p parts && cd parts && touch $(cat ../names)';
+    return skein(0, 'exec', '--in', 'names', ...flags, '--shell', '--', command);
+  };
+  await step('`exec` removes the earlier files of the same command', async () => {
     touch('1 2 3');
-    assert.doesNotMatch(touch('other'), /earlier/);
+    skein(0, 'runs', 'download', 'latest', '--out', 'copy');
     assert.match(touch('1'), /still has 2 files.*\n {2}parts\/2\n {2}parts\/3\n/);
-    touch('1', '--in', 'parts/2', ...REMOVE);
-    assert.equal(list('parts'), '1 2 other');
+    touch('1 2', ...REMOVE);
+    skein(0, 'runs', 'download', 'latest', '--out', 'copy', ...REMOVE);
+    assert.deepEqual([list('parts'), list('copy/parts')], ['1 2', '1 2']);
+  });
+  await step('`exec` only names the files of another command with a common file', async () => {
+    const output = skein(0, 'exec', ...REMOVE, '--shell', '--', 'mkdir parts && touch parts/1');
+    assert.match(output, /still has 1 file.*\n {2}parts\/2 \(it may belong to another/);
+    skein(0, 'runs', 'download', 'latest', '--out', 'copy', ...REMOVE);
+    touch('1', '--in', 'warn.yaml', ...REMOVE);
+    touch('1 3', '--stdin');
+    touch('1', '--stdin', ...REMOVE);
+    assert.deepEqual([list('parts'), list('copy/parts')], ['1 2 3', '1 2']);
+  });
+  await step('`exec` spares its inputs and the files of another `--out`', async () => {
+    assert.doesNotMatch(touch('a', '--in', 'parts'), /earlier/);
+    touch('b', '--in', 'parts', ...REMOVE);
     touch('x y', '--out', 'parts/x');
     touch('x y', '--out', 'parts/y', ...REMOVE);
-    assert.equal(list('parts'), '1 2 other x y');
+    assert.equal(list('parts'), '1 2 3 a b x y');
   });
 });

@@ -58,7 +58,7 @@ export async function downloadExecRun(io: CliIo, client: Client, run: ExecRun): 
     const numbers = layout.tasks.map(({ number }) => number).filter((at) => batch.ended.has(at));
     if (numbers.some((number) => batch.ended.get(number)!.stdout !== undefined))
       await saveStdout(numbers);
-    await delivery.sweep({ action: run.leftovers, command: storedCommand(spec) });
+    await delivery.sweep({ action: run.leftovers, command: storedCommand(spec, layout) });
     delivery.report();
     line(io.stderr, `Downloaded ${formatCount(batch.results.size, 'file')} to ${folder}`);
     return delivery.hasLostResults ? exitCodes.runFailed : exitCodes.ok;

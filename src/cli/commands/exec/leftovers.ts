@@ -1,6 +1,6 @@
 /**
- * Finds what an earlier `skein exec` has left beside the new results. A command has no name, so its
- * result is identified by its item and its directory.
+ * Finds what an earlier `skein exec` has left beside the new results. A result is identified by
+ * its command, item and directory. One of another command is named if they share a file, but stays.
  */
 import { hash } from 'node:crypto';
 import path from 'node:path';
@@ -45,8 +45,8 @@ export async function sweepResults(
     const [directory = ''] = path.relative(home, target).split(path.sep).slice(0, -1);
     for (const { argument, content } of writers) {
       const owner = JSON.stringify({ directory, argument });
-      // Unrelated commands write to the current directory, and may share a file such as a log.
-      const identity = directory === '' ? { owner, name: key } : { owner, name: '', key };
+      // In the current directory, a result replaces only one with which it shares a file.
+      const identity = directory === '' ? { owner, name: key } : { owner, name: key, key };
       const group = getOrCreate(groups, owner, (): Group => ({ identity, files: [] }));
       group.files.push({ path: target, cid: content });
     }

@@ -92,7 +92,7 @@ export async function deliverByNode(
           write: (stream) => writeStdout(io, client, batch, stream, signal),
         });
       if (leftovers !== undefined)
-        await delivery.sweep({ action: leftovers, command: storedCommand(spec) });
+        await delivery.sweep({ action: leftovers, command: storedCommand(spec, layout) });
       isComplete = delivery.report(`${node}: `) && isComplete;
       files += batch.results.size;
     } finally {

@@ -191,7 +191,7 @@ export class Session {
       result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
     }));
     await this.delivery.complete(ended.map(({ module, result }) => ({ ...result, name: module })));
-    const command = JSON.stringify([invocation.words, [...invocation.env], flags.out]);
+    const command = typedCommand(invocation, flags, final.runId);
     await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
     for (const warning of warningLines(final, (_colour, text) => text))
@@ -199,4 +199,13 @@ export class Session {
     const code = reportFailures({ io, plan, ended }, invocation);
     return isComplete ? code : EXEC_FAILED;
   }
+}
+
+/** Returns a text that is equal only for the runs of one command. */
+function typedCommand({ words, env }: Invocation, flags: ExecFlags, runId: string): string {
+  // Standard input has no name, and may be another script or archive each time.
+  if (flags.stdin === true) return runId;
+  const { shell, container, packages, secret, label } = flags;
+  const settings = { shell, container, packages, secret, label };
+  return JSON.stringify([words, [...env], flags.in, flags.out, settings]);
 }

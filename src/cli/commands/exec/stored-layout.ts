@@ -25,10 +25,13 @@ export function isExecSpec({ name, modules }: RunSpec): boolean {
   return name === 'exec' && modules.every((module) => directoryOf(module) !== undefined);
 }
 
-/** Returns a text that is equal for the runs of one command. */
-export function storedCommand({ modules }: RunSpec): string {
+/** Returns a text that is equal only for the runs of one command, whatever their items. */
+export function storedCommand({ modules }: RunSpec, { runId, shared }: Layout): string {
   const module = modules[0]!;
-  return JSON.stringify([module.action, module.env, filesOf(module).outputs]);
+  const mayHaveStdin = module.invocation?.stdin !== '';
+  if (mayHaveStdin) return runId;
+  const withoutItems = { ...module, foreach: undefined, rows: undefined };
+  return JSON.stringify([withoutItems, shared.map(({ path }) => path)]);
 }
 
 /**

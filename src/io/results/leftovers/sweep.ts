@@ -67,7 +67,7 @@ export function linkVersion(link: string): string {
 
 function recordedReason({ version, isReplaced }: Leftover): string {
   if (version === UNKNOWN_VERSION) return 'there is no record that this module wrote it';
-  return isReplaced ? '' : 'it may belong to another item or output';
+  return isReplaced ? '' : 'it may belong to another item, output or command';
 }
 
 /** Returns the reason why the file stays, or ''. */
