@@ -6,6 +6,7 @@ import { cidsOf } from '../../workload/files.ts';
 import { chain, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
+import { watchItems } from './started-items.ts';
 
 const OUTPUT = 'aligned';
 
@@ -50,24 +51,10 @@ export const groupsApart: Scenario = {
   scenery: TWO_NODES,
   play(scene) {
     const [, second] = pairOf(scene);
-    const { ledger, nodes } = scene.cluster;
-    const others = ledger.onStarted;
-    const started: string[] = [];
-    ledger.onStarted = (execution, record) => {
-      others?.(execution, record);
-      const { item, inputs, spec } = execution;
-      if (item === undefined || spec.needs.length === 0) return;
-      const { id, sample } = item.value as { id: string[]; sample: string };
-      const given = inputs.flatMap(({ files }) => files.map(({ cid }) => cid));
-      const own = id.flatMap(artifactOf);
-      scene.demand('S19', given.join() === own.join(), `${spec.name} got the wrong files`);
-      started.push(sample);
-    };
-    const demandStarted = (key: string, expected: string): void => {
-      scene.demandSuccess(key, 400_000);
-      const samples = [...new Set(started.splice(0))].sort().join(' ');
-      scene.demand('S18', samples === expected, `the groups were "${samples}", not "${expected}"`);
-    };
+    const { demandStarted } = watchItems(scene, (value, { needs }) => {
+      const { id, sample } = value as { id: string[]; sample: string };
+      return needs.length === 0 ? undefined : { label: sample, files: id.flatMap(artifactOf) };
+    });
 
     // Both sides run the rows, and the groups start after the merge.
     const split = submit(scene, ['a1', 'b1', 'a2'], 120_000);
@@ -83,7 +70,8 @@ export const groupsApart: Scenario = {
       () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
       60_000,
     );
-    for (const { blobs } of nodes) for (const cid of artifactOf('c2')) blobs.lose(cid);
+    for (const { blobs } of scene.cluster.nodes)
+      for (const cid of artifactOf('c2')) blobs.lose(cid);
     demandStarted(longer, 'c');
   },
 };

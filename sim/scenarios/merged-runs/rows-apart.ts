@@ -8,6 +8,7 @@ import { cidsOf, listOf, simBlobOf, type SimBlob } from '../../workload/files.ts
 import { chain, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
+import { watchItems } from './started-items.ts';
 
 const OUTPUT = 'trimmed';
 
@@ -52,24 +53,11 @@ export const rowsApart: Scenario = {
   scenery: TWO_NODES,
   play(scene) {
     const [, second] = pairOf(scene);
-    const { ledger, nodes } = scene.cluster;
-    const others = ledger.onStarted;
-    const started: string[] = [];
-    ledger.onStarted = (execution, record) => {
-      others?.(execution, record);
-      const { item, inputs, spec } = execution;
-      if (item === undefined) return;
-      const { id } = item.value as { id: number };
-      const given = inputs.flatMap(({ files }) => files.map(({ cid }) => cid));
-      const own = [...(spec.needs.length > 0 ? artifactOf(id) : []), readsOf(id).cid];
-      scene.demand('S19', given.join() === own.join(), `${spec.name} got the wrong files`);
-      started.push(spec.name);
-    };
-    const demandStarted = (key: string, expected: string): void => {
-      scene.demandSuccess(key, 400_000);
-      const names = [...new Set(started.splice(0))].sort().join(' ');
-      scene.demand('S18', names === expected, `the executions were "${names}", not "${expected}"`);
-    };
+    const { started, demandStarted } = watchItems(scene, (value, { name, needs }) => {
+      const { id } = value as { id: number };
+      const artifacts = needs.length > 0 ? artifactOf(id) : [];
+      return { label: name, files: [...artifacts, readsOf(id).cid] };
+    });
 
     // Both sides run the first module, and the last one starts after the merge.
     const split = submit(scene, [1, 2], 120_000);
@@ -86,7 +74,7 @@ export const rowsApart: Scenario = {
       () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
       60_000,
     );
-    for (const { blobs } of nodes) for (const cid of artifactOf(3)) blobs.lose(cid);
+    for (const { blobs } of scene.cluster.nodes) for (const cid of artifactOf(3)) blobs.lose(cid);
     demandStarted(longer, 'm0[1] m2[1]');
     const { generation } = producersOf(scene.runOf(longer)!, 0)[1]!;
     scene.demand('S18', generation === 2, 'the lost artifact was not rebuilt');
