@@ -85,6 +85,8 @@ export interface AssignItem {
   readonly submittedAt?: number;
   /** For a publisher, the name of the item that made each of its own `inputs`, from level 7 on. */
   readonly inputItems?: ReadonlyArray<readonly string[]>;
+  /** For a row of a written table, the columns that are tested as booleans, from level 7 on. */
+  readonly booleanColumns?: readonly string[];
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -123,13 +125,13 @@ function lastFields(
     needsKey,
     submittedAt,
     inputItems,
+    booleanColumns,
     item,
   }: AssignItem,
 ): unknown[] {
   const types = item?.source.type === 'value' ? item.source.types : undefined;
-  if (
-    (secrets ?? reusablePackages ?? submitter ?? types ?? needsKey ?? submittedAt) !== undefined
-  ) {
+  const newest = needsKey ?? submittedAt ?? booleanColumns;
+  if ((secrets ?? reusablePackages ?? submitter ?? types ?? newest) !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
       written,
@@ -139,7 +141,7 @@ function lastFields(
       secrets?.version ?? '',
       list,
     ];
-    if ((needsKey ?? submittedAt) !== undefined) {
+    if (newest !== undefined) {
       const all = [
         ...fields,
         reusablePackages ?? [],
@@ -147,6 +149,8 @@ function lastFields(
         types ?? null,
         needsKey ?? '',
       ];
+      // A row is never a publisher, so the two fields of publishers are only placeholders.
+      if (booleanColumns !== undefined) return [...all, 0, [], booleanColumns];
       if (submittedAt === undefined) return all;
       return inputItems === undefined ? [...all, submittedAt] : [...all, submittedAt, inputItems];
     }
@@ -169,7 +173,7 @@ function readEnd(r: Reader): NeedEnd {
   return { result, outcome, failures: r.strings(NEED_FAILURES_MAX) };
 }
 
-function readItemNames(r: Reader): string[] {
+function readNames(r: Reader): string[] {
   return Array.from({ length: r.remaining }, () => r.text());
 }
 
@@ -202,7 +206,12 @@ export function readAssign(r: Reader): AssignItem {
   const types = r.remaining === 0 ? null : r.json();
   const needsKey = r.remaining === 0 ? '' : r.string();
   const submittedAt = r.remaining === 0 ? undefined : r.int();
-  const inputItems = r.remaining === 0 ? undefined : r.list(readItemNames);
+  const inputItems = r.remaining === 0 ? undefined : r.list(readNames);
+  const booleanColumns = r.remaining === 0 ? undefined : readNames(r.sub());
+  const ofPublisher = {
+    ...(submittedAt !== undefined && { submittedAt }),
+    ...(inputItems !== undefined && { inputItems }),
+  };
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -212,8 +221,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(reusablePackages.length > 0 && { reusablePackages }),
     ...(submitter !== '' && { submitter }),
     ...(needsKey !== '' && { needsKey }),
-    ...(submittedAt !== undefined && { submittedAt }),
-    ...(inputItems !== undefined && { inputItems }),
+    ...(booleanColumns === undefined ? ofPublisher : { booleanColumns }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

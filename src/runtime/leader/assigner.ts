@@ -45,6 +45,7 @@ import {
   rowEnd,
   skipsFailedRow,
 } from '../../core/cell/state/lists/same-row.ts';
+import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -265,6 +266,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
   const inputs = inputsOf(module, lost);
   const idempotencyKey = idempotencyKeyOf(state, module);
   const packages = reusablePackages(state, module, fence);
+  const booleanColumns = booleanColumnsOf(state.level, run, spec);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),
     list: secretsOfClaim(state, run.spec, spec.secrets),
@@ -293,6 +295,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     ...(spec.publishes && { submittedAt: Math.floor(run.submittedAt) }),
     ...(spec.publishes &&
       supports(state.level, 'leftovers') && { inputItems: inputItemsOf(module, lost) }),
+    ...(booleanColumns.length > 0 && { booleanColumns }),
     ...(packages.length > 0 && { reusablePackages: packages }),
     ...((spec.action.type === 'bundle' || spec.action.type === 'python') && {
       submitter: submitterOf(state, run),

@@ -36,6 +36,8 @@ import { withoutTypes } from '../../core/lib/value-types.ts';
 import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
 import { lackingNeed, rowEnd, rowValues } from '../../core/cell/state/lists/same-row.ts';
 import { rowNeeds } from '../../core/cell/spec/lists/rows.ts';
+import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
+import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts';
 
 /** The maximum number of decisions per log entry. */
 const DECISIONS_PER_ENTRY = 16;
@@ -194,7 +196,8 @@ export function* decisionOf(
     inputsHash: inputsHashOfModule(state, module),
     problem: '',
   };
-  const { condition } = specOf(module);
+  const columns = booleanColumnsOf(state.level, run, specOf(module));
+  const { condition } = withBooleanColumns(specOf(module), columns);
   const context = yield* contextOf(module, slice);
   const items = (): readonly ConditionItem[] => itemsOf(module, foreachItemsMax(state.level));
   try {

@@ -42,6 +42,7 @@ import {
 } from '../../core/cell/spec/lists/rows.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { gathersRows } from '../../core/cell/spec/lists/groups.ts';
+import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
   const { item: own } = item;
@@ -70,7 +71,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(isForkBuild(spec) && { isFork: true }),
     ...(denied.length > 0 && { deniedSecrets: Object.fromEntries(denied) }),
     module: item.module,
-    spec: withRowInputs(module, rowFiles),
+    spec: withRowInputs(withBooleanColumns(module, item.booleanColumns), rowFiles),
     fence: item.fence,
     generation: item.generation,
     attempt: item.attempt,

@@ -72,6 +72,28 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
     assert.doesNotMatch(output, /Case\(/);
   });
 
+  await step('the whole column of a written table decides whether `false` is text', async () => {
+    const tests = steps.map((each) => ({ if: each.if, run: each.run }));
+    const overWords = (words: string, module: object, columns = {}): object => ({
+      modules: {
+        list: {
+          run: `printf '%s\\n' id,paired ${words} > t.csv`,
+          outputs: { table: { path: 't.csv', type: 'table', columns } },
+        },
+        m: { needs: 'list', foreach: '${{ needs.list.outputs.table }}', steps: tests, ...module },
+      },
+    });
+    const [mixed, booleans] = ['x,apple y,false', 'y,false z,'];
+    assert.equal(await run(overWords(mixed, { if: 'item.paired' })), 'paired x, paired y');
+    assert.equal(await run(overWords(booleans, {})), 'single y false, single z');
+    assert.equal(await run(overWords(mixed, {}), '--resume', 'latest'), 'paired x, paired y');
+
+    const cached = { cache: true };
+    assert.equal(await run(overWords(mixed, cached, { paired: 'string' })), 'paired x, paired y');
+    assert.equal(await run(overWords(mixed, cached)), '');
+    assert.equal(await run(overWords(booleans, cached)), 'single y false, single z');
+  });
+
   await step('a row runs again when the file at its absolute path changes', async () => {
     const row = (id: string, keep: string): string => `${keep},${join(root, `nas/${id}.fq`)}\n`;
     write(root, { 'nas/t.csv': `keep,reads\n${row('a', 'TRUE')}${row('b', 'TRUE')}` });

@@ -7,7 +7,7 @@ import { specParts } from '../../../src/core/cell/cache/parts.ts';
 import { withoutConversions } from '../../../src/core/cell/spec/lists/cell-conversions.ts';
 import { filesOfRow, submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import type { Cid } from '../../../src/core/lib/ids.ts';
+import type { Cid, RunId } from '../../../src/core/lib/ids.ts';
 import { Slice } from '../../../src/core/lib/slice.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
@@ -17,6 +17,11 @@ import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { isSameRun } from '../../../src/runtime/client/same-run.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
+import { cell as cellId } from '../../protocol/samples.ts';
+import type { AssignItem } from '../../../src/protocol/messages.ts';
+import { executionOf } from '../../../src/runtime/worker/execution.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'skein-cells-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -165,6 +170,41 @@ test('a conversion changes neither the request nor what all rows share in their 
   assert.deepEqual(specParts(spec, 0), specParts(asText, 0));
   assert.equal(isSameRun(spec, asText, new Slice(Infinity)).next().value, true);
   assert.doesNotMatch(JSON.stringify(specParts(spec, 0)), /Case/);
+});
+
+test('a cell of a written table is text unless its claim names the column', async () => {
+  const env = { A: '${{ !item.x }} ${{ !item.Y }}' };
+  const modules = {
+    list: { run: 'x', outputs: { o: { path: 'o.csv', type: 'table' } } },
+    m: { needs: 'list', foreach: '${{ needs.list.outputs.o }}', cache: true, env, run: 'x' },
+  };
+  const { spec } = await compile([], {}, { modules });
+  const asWritten = { ...spec, modules: spec.modules.with(1, { ...spec.modules[1]!, env }) };
+  assert.deepEqual(specParts(spec, 1), specParts(asWritten, 1));
+  assert.equal(isSameRun(spec, asWritten, new Slice(Infinity)).next().value, true);
+
+  const value = { x: 'false', Y: 'false' };
+  const negationsWith = (fields: Partial<AssignItem>): string => {
+    const item = { template: 1, number: 0, source: { type: 'value', value } } as const;
+    const ids = {
+      run: 1,
+      module: 2,
+      fence: 1,
+      generation: 1,
+      attempt: 1,
+      inputsHash: '0'.repeat(32),
+    };
+    const given = { needs: [{}], inputs: [], inputHolders: [], checkpoint: null };
+    const claim: AssignItem = { ...ids, ...given, item, ...fields };
+    const message = { type: 'assign', cell: cellId, session: 1, items: [claim] } as const;
+    assert.deepEqual(decodeWork(encodeWork(message, LEVEL)), message);
+    const execution = executionOf(claim, 'run' as RunId, spec);
+    return evaluateEnv(execution.spec.env, { params: {}, needs: {}, item: { value, index: 0 } })[
+      'A'
+    ]!;
+  };
+  assert.equal(negationsWith({}), 'false false');
+  assert.equal(negationsWith({ booleanColumns: ['y'] }), 'false true');
 });
 
 test('a resume does not take an unchanged row with effects for a new one', async () => {

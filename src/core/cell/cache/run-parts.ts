@@ -45,6 +45,7 @@ import { rowNeeds } from '../spec/lists/rows.ts';
 import { own } from '../../lib/own.ts';
 import { appliedConversions } from '../spec/lists/cell-conversions.ts';
 import { hasSameGroups } from '../spec/lists/groups.ts';
+import { booleanColumnsOf } from '../state/lists/boolean-columns.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -80,7 +81,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   return [
     part('item', '', itemTextOf(module)),
     ...itemTypeParts(module),
-    ...conversionParts(module),
+    ...conversionParts(state, module),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
     ...selectedNameParts(module),
     ...resources,
@@ -106,11 +107,15 @@ function itemTypeParts(module: ModuleRecord): CachePart[] {
 }
 
 /** A row whose TRUE or FALSE is tested as a boolean does other work than with the same text. */
-function conversionParts(module: ModuleRecord): CachePart[] {
+function conversionParts({ level }: CellState, module: ModuleRecord): CachePart[] {
   const { conversions } = cacheScope(module.run.spec, module.template);
   if (conversions.length === 0) return [];
   const item = itemSource(module);
-  const applied = item.type === 'value' ? appliedConversions(conversions, item.value) : '';
+  const columns = booleanColumnsOf(level, module.run, specOf(module));
+  const inEffect = conversions.filter(
+    ({ column, isPending }) => !isPending || columns.includes(column),
+  );
+  const applied = item.type === 'value' ? appliedConversions(inEffect, item.value) : '';
   return applied === '' ? [] : [newPart('item', 'truth value', applied)];
 }
 

@@ -31,6 +31,8 @@ import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 import { gathersNeed, isRowNeed, matchingItems } from '../state/lists/same-row.ts';
 import { gathersRows, matchingIndexes, rowsOfGroups } from '../spec/lists/groups.ts';
+import { hashedConversions } from '../cache/scope.ts';
+import { booleanColumnsOf } from '../state/lists/boolean-columns.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -296,6 +298,14 @@ function isSameDependency(
   const then = producersOf(before, earlier);
   if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
   if (!haveSameOutputs(compared(now), compared(then), isWanted)) return false;
+  if (isList) {
+    // Another row can change whether an unchanged TRUE or FALSE is tested as a boolean.
+    const booleansNow = booleanColumnsOf(level, run, spec);
+    const booleansThen = booleanColumnsOf(level, before, spec, earlier);
+    return hashedConversions(spec).every(
+      ({ column }) => booleansNow.includes(column) === booleansThen.includes(column),
+    );
+  }
   // A cache hit may stand for other work than the earlier run's.
   const isKept = ({ reusedFrom }: ModuleRecord, old: ModuleRecord): boolean =>
     supports(level, 'lookups')
@@ -304,15 +314,14 @@ function isSameDependency(
   // A clean-up that follows a failure must follow the next attempt too. A dependency that ran again
   // and has no outputs can only matter through its side effects.
   return (
-    isList ||
-    (run.modules[need]!.phase === before.modules[earlier]!.phase &&
-      now.every(
-        (producer, at) =>
-          producer.phase === then[at]!.phase &&
-          (producer.phase === 'skipped' ||
-            isKept(producer, then[at]!) ||
-            hasOutputs(producer, () => true)),
-      ))
+    run.modules[need]!.phase === before.modules[earlier]!.phase &&
+    now.every(
+      (producer, at) =>
+        producer.phase === then[at]!.phase &&
+        (producer.phase === 'skipped' ||
+          isKept(producer, then[at]!) ||
+          hasOutputs(producer, () => true)),
+    )
   );
 }
 

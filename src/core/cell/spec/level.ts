@@ -117,6 +117,7 @@
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  *    - Triggered runs have `tableWarnings`.
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
+ *    - The assignments of a written table's rows have `booleanColumns`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  */
 export const LEVEL = 7;
@@ -290,6 +291,8 @@ export const featureLevels = {
   keyOrder: 7,
   /** The assignment of a publisher names the items that made its inputs. */
   leftovers: 7,
+  /** The leader decides which undeclared columns of a written table are tested as booleans. */
+  booleanColumns: 7,
   /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
   chains: 7,
   /** The message `cellClosed`. */

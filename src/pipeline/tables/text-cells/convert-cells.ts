@@ -62,14 +62,17 @@ function converter(
     const isWholeRow = column === WHOLE_ITEM;
     if (!isText || isWholeRow || role.type === 'value') return undefined;
     const isDeclared = type !== undefined;
-    const { words, warning } = judgeUse(use, { isDeclared, texts: textsOf(column) });
+    const texts = textsOf(column);
+    const { words, warning } = judgeUse(use, { isDeclared, texts });
     if (warning !== undefined) warnings.add(`${subject} ${warning}`);
     if (words.length === 0) return undefined;
     // The path ends before the index of `item[params.NAME]`.
     const restLength = path.length === 0 ? rest.indexOf(']') + 1 : 0;
     const end = site.expression.length - rest.length + restLength;
     const reference = site.expression.slice(site.start, end);
-    return { text: conversionText(reference, column, words), parts: path.length, restLength };
+    const isPending = texts === undefined;
+    const text = conversionText(reference, column, words, isPending);
+    return { text, parts: path.length, restLength };
   };
 }
 

@@ -84,7 +84,7 @@ function textWarning(
 /** For a table that a module will write or a trigger will supply, the use alone decides. */
 function unseenWarning(role: Role): string | undefined {
   if (role.type === 'truth')
-    return 'has no type, so `false` counts as false even among other text, while `no` and `0` count as true; declare the column as `boolean` or `string`';
+    return 'has no type, so `false` counts as false only if the column has just TRUE and FALSE, while `no` and `0` count as true; declare the column as `boolean` or `string`';
   if (role.type === 'boolean' || role.type === 'alternative')
     return 'has no type, so text such as `no` would not count as false; declare the column as `boolean` or `string`';
   if (role.type === 'order' && !role.isNumeric)

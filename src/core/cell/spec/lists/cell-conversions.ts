@@ -7,10 +7,15 @@
  * A conversion changes nothing for a row with any other text. Modules are therefore compared as
  * they were written, and a conversion counts only for the rows that it applies to. This form is
  * stored in specs, so it must not change. Its capital C sets it apart from a user's `case`.
+ *
+ * Only a column without other text is converted. If a module writes the table, that is not known in
+ * advance, so the conversion is pending: its tests start with `false &&`, and have no effect. That
+ * guard is removed before evaluation if the column qualifies (`state/lists/boolean-columns.ts`).
  */
 import { mapStrings } from '../../../../records/http-workers.ts';
 import { isRecord } from '../../../../records/json.ts';
 import type { Json, ModuleSpec } from '../types.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
 export const booleanWords = ['TRUE', 'FALSE'] as const;
 export type BooleanWord = (typeof booleanWords)[number];
@@ -19,10 +24,12 @@ export interface CellConversion {
   /** The name of the column in lower case. */
   readonly column: string;
   readonly word: BooleanWord;
+  readonly isPending: boolean;
 }
 
+const GUARD = 'false && ';
 const QUOTED = `(?:[^']|'')*`;
-const BRANCH = String.raw`item\['(${QUOTED})'\] == '(TRUE|FALSE)', (?:true|false), `;
+const BRANCH = String.raw`(?:${GUARD})?item\['(${QUOTED})'\] == '(TRUE|FALSE)', (?:true|false), `;
 const REFERENCE = String.raw`item\s*(?:\.[^()]+|\[\s*(?:'${QUOTED}'|params\.[\w-]+)\s*\])`;
 const BRANCHES = new RegExp(BRANCH, 'g');
 const CONVERSIONS = new RegExp(String.raw`Case\((?:${BRANCH})+(?<reference>${REFERENCE})\)`, 'g');
@@ -38,18 +45,21 @@ export function conversionText(
   reference: string,
   column: string,
   words: readonly BooleanWord[],
+  isPending: boolean,
 ): string {
   const cell = `item['${column.replaceAll("'", "''")}']`;
-  const branches = words.map((word) => `${cell} == '${word}', ${word.toLowerCase()}, `);
+  const guard = isPending ? GUARD : '';
+  const branches = words.map((word) => `${guard}${cell} == '${word}', ${word.toLowerCase()}, `);
   return `Case(${branches.join('')}${reference})`;
 }
 
 export function conversionsIn(text: string): CellConversion[] {
   return [...text.matchAll(CONVERSIONS)]
     .flatMap(([conversion]) => [...conversion.matchAll(BRANCHES)])
-    .map(([, column, word]) => ({
+    .map(([branch, column, word]) => ({
       column: column!.replaceAll("''", "'").toLowerCase(),
       word: word as BooleanWord,
+      isPending: branch.startsWith(GUARD),
     }));
 }
 
@@ -64,13 +74,45 @@ export function appliedConversions(conversions: readonly CellConversion[], row: 
     .join();
 }
 
+const pendingByModule = new WeakMap<ModuleSpec, readonly string[]>();
+
+/** Returns the columns of a module's pending conversions. */
+export function pendingColumns(module: ModuleSpec): readonly string[] {
+  if (module.rows === undefined) return [];
+  return getOrCreate(pendingByModule, module, () => {
+    const columns = new Set<string>();
+    withTexts(module, (text) => {
+      for (const { column, isPending } of conversionsIn(text)) if (isPending) columns.add(column);
+      return text;
+    });
+    return [...columns].sort();
+  });
+}
+
+/** Returns the module with the pending conversions of some columns in effect. */
+export function withBooleanColumns(
+  module: ModuleSpec,
+  columns: readonly string[] = [],
+): ModuleSpec {
+  if (columns.length === 0) return module;
+  const settled = (conversion: string): string => {
+    const { column, isPending } = conversionsIn(conversion)[0]!;
+    if (!isPending || !columns.includes(column)) return conversion;
+    return conversion.replaceAll(BRANCHES, (branch) => branch.slice(GUARD.length));
+  };
+  return withTexts(module, (text) => text.replaceAll(CONVERSIONS, settled));
+}
+
+function withTexts(module: ModuleSpec, change: (text: string) => string): ModuleSpec {
+  // These fields grow with the table, and contain no expressions.
+  const { foreach: _foreach, itemNames: _itemNames, ...definition } = module;
+  return { ...module, ...(mapStrings(definition, change) as object) };
+}
+
 /** Returns the module with its expressions as they were written. */
 export function withoutConversions(module: ModuleSpec): ModuleSpec {
   if (module.rows === undefined) return module;
-  // These fields grow with the table, and contain no expressions.
-  const { foreach: _foreach, itemNames: _itemNames, ...definition } = module;
-  const restored = mapStrings(definition, (text) => text.replaceAll(CONVERSIONS, '$<reference>'));
-  const result: ModuleSpec = { ...module, ...(restored as object) };
+  const result = withTexts(module, (text) => text.replaceAll(CONVERSIONS, '$<reference>'));
   if (result.condition === undefined) return result;
   const { written, ...condition } = result.condition;
   return written === condition.text ? { ...result, condition } : result;
