@@ -165,6 +165,14 @@ for (const [kind, second] of Object.entries(secondBatches))
       );
   });
 
+test('refuses a reordered and renamed header whose neighbours hide the numbers of its columns', () => {
+  for (const text of [
+    'depth,sample,well\n12.5,liver,A01\nNote,Keep cold,\nsample,note,well\nlung,new,none',
+    'sample,note,well\ns22,new,none\nwell,depth,sample\nA01,,lung\nA01,30,liver',
+  ])
+    assert.throws(() => read(text), /second header/);
+});
+
 test('finds a second header far down, and warns of one that shares no name', () => {
   assert.throws(() => read(FIRST + 's,A,1\n'.repeat(120) + secondBatches.reordered), /row 124/);
   assert.match(

@@ -19,7 +19,7 @@ import {
 import { quoteRow, quoteRows, valuesOf } from './row-text.ts';
 import { TableProblem, type GridRow } from './table.ts';
 
-/** A row is compared with this many rows above it. */
+/** A row is compared with this many rows above and below it. */
 const COMPARED_ROWS_MAX = 8;
 const FILE_NAME = /\w\.[a-z][a-z\d]{1,6}$/;
 
@@ -29,6 +29,7 @@ interface Surroundings {
   readonly cells: readonly string[];
   readonly earlier: readonly GridRow[];
   readonly next: GridRow | undefined;
+  readonly later: readonly GridRow[];
   readonly positions: Positions;
 }
 
@@ -47,6 +48,7 @@ export function checkSecondHeaders(header: GridRow, body: readonly GridRow[]): s
       cells: splitCells(row),
       earlier: body.slice(Math.max(0, at - COMPARED_ROWS_MAX), at),
       next: body[at + 1],
+      later: body.slice(at + 1, at + 1 + COMPARED_ROWS_MAX),
       positions,
     });
     if (kind === 'header') throw secondHeaderProblem(header, row);
@@ -98,10 +100,12 @@ function isChangedHeader(row: Surroundings, shared: number): boolean {
     const keepsManyNames = inPlace.length > (keepsFirstName ? 1 : 2);
     const namesStandOut = inPlace.length > 1 && inPlace.some((column) => standsOut(row, column));
     const changesWidth = cells.length !== previous.cells.length && cells.length === below.length;
-    const interruptsNumbers = filled.some(
-      (column) =>
-        column !== firstColumn && (replacesNumber(column) || isNumber(below[column] ?? '')),
-    );
+    const interruptsNumbers = filled.some((column) => {
+      const [isAbove, isBelow] = [hasNumber(earlier, column), hasNumber(row.later, column)];
+      // Numbered IDs may include a word, such as `blank`.
+      const mayBeId = column === firstColumn && isAbove && !named.includes(column);
+      return (isAbove || isBelow) && !mayBeId;
+    });
     const movesValues = named.some((column) => movesWithName(row, column));
     return keepsManyNames || namesStandOut || changesWidth || interruptsNumbers || movesValues;
   }
@@ -180,6 +184,10 @@ function isBelowOnly(
 /** Returns the position in the header of the column that a cell names. */
 function homeOf({ cells, positions }: Surroundings, column: number): number | undefined {
   return positions.get(looseKey(cells[column]!));
+}
+
+function hasNumber(rows: readonly GridRow[], column: number): boolean {
+  return rows.some((row) => isNumber(splitCells(row)[column] ?? ''));
 }
 
 function filledColumns({ cells }: Surroundings): number[] {
