@@ -299,6 +299,8 @@ export const featureLevels = {
   closeNotices: 7,
   /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */
   cacheAge: 7,
+  /** A failing poll is notified, and a repository's problems are filed under its pipeline's name. */
+  repositoryAlerts: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -24,13 +24,26 @@ export type SkippedOccasionOutcome =
   /** Nobody is notified. */
   | 'silent';
 
+/** With `none`, a user chose the skip, or the occasion gets a run now, later or elsewhere. */
+const LOSSES: Readonly<Record<Occasion['outcome'], 'failed' | 'blocked' | 'late' | 'none'>> = {
+  refused: 'failed',
+  failed: 'failed',
+  overlap: 'blocked',
+  full: 'blocked',
+  late: 'late',
+  fired: 'none',
+  fetching: 'none',
+  paused: 'none',
+  ignored: 'none',
+  duplicate: 'none',
+  elsewhere: 'none',
+};
+
 export function decideSkippedOccasion(facts: SkippedOccasionFacts): SkippedOccasionOutcome {
   const { kind, outcome } = facts;
-  const isFailed = outcome === 'refused' || outcome === 'failed';
-  const isBlocked = outcome === 'overlap' || outcome === 'full';
-
-  // In the other cases, a user chose the skip, or the occasion gets a run later or elsewhere.
-  if (!isFailed && !isBlocked && outcome !== 'late') return 'silent';
+  if (LOSSES[outcome] === 'none') return 'silent';
+  const isFailed = LOSSES[outcome] === 'failed';
+  const isBlocked = LOSSES[outcome] === 'blocked';
   if (!isFailed && !facts.reportsAllFaults) return 'silent';
   // A watcher offers a file again, and a user sees the answer to a manual request.
   if (isBlocked && (kind === 'files' || kind === 'manual')) return 'silent';

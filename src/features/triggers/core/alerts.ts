@@ -18,26 +18,73 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import { copiesAt } from '../../../core/cell/tables/combined.ts';
 import { storeLatest } from '../../../core/cell/tables/latest.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
+import { supports, type Feature } from '../../../core/cell/spec/level.ts';
+import { liveRunsOf } from '../../../core/cell/state/trigger-runs.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
+import { repositoryOf } from '../../repositories/core/known-refs.ts';
+import { pipelineNameOf } from './occasions/pipeline-name.ts';
 import { outlineOf } from './outline.ts';
 import { isTriggerPaused, triggerRow } from '../../../core/cell/occasions/rows.ts';
 
 const HOUR_MS = 3_600_000;
 
-/**
- * The least time between two notifications of a trigger's problem. One that returns sooner is
- * notified once that time has passed, even if it has ended again. The other codes are notified elsewhere: `elsewhere` as
- * `stalled`, and the rest by the command `fire`.
- */
-const QUIET_MS: Partial<Record<ProblemCode, number>> = {
-  unplaceable: HOUR_MS,
-  stuck: HOUR_MS,
-  'watch-failed': HOUR_MS,
-  unwatched: HOUR_MS,
+type Route =
+  /** The entry that records the problem notifies of it. */
+  | {
+      readonly via: 'alert';
+      /**
+       * The least time between two notifications. A problem that returns sooner is notified once
+       * that time has passed, even if it has ended again.
+       */
+      readonly quietMs: number;
+      /** Logs without this feature record the problem, but notify nobody. */
+      readonly since?: Feature;
+    }
+  /** The occasions that are lost are notified (`notifications/core/unstarted.ts`). */
+  | { readonly via: 'occasion' }
+  /** Each node sends the event `stalled` (`notifications/runtime/stall-watch.ts`). */
+  | { readonly via: 'stall' };
+
+/** How each kind of problem reaches the receivers. */
+const ROUTES: Readonly<Record<ProblemCode, Route>> = {
+  missed: { via: 'occasion' },
+  blocked: { via: 'occasion' },
+  replaced: { via: 'occasion' },
+  unplaceable: { via: 'alert', quietMs: HOUR_MS },
+  stuck: { via: 'alert', quietMs: HOUR_MS },
+  'watch-failed': { via: 'alert', quietMs: HOUR_MS },
+  unwatched: { via: 'alert', quietMs: HOUR_MS },
   // Anyone who can reach the webhook can cause this one.
-  'bad-signatures': 12 * HOUR_MS,
-  'secret-unavailable': HOUR_MS,
-  overdue: HOUR_MS,
+  'bad-signatures': { via: 'alert', quietMs: 12 * HOUR_MS },
+  'secret-unavailable': { via: 'alert', quietMs: HOUR_MS },
+  overdue: { via: 'alert', quietMs: HOUR_MS },
+  elsewhere: { via: 'stall' },
+  'poll-failed': { via: 'alert', quietMs: HOUR_MS, since: 'repositoryAlerts' },
 };
+
+/** At its limit of runs, a followed repository keeps its commits queued, so no occasion is lost. */
+const FULL_REPOSITORY: Route = { via: 'alert', quietMs: HOUR_MS, since: 'repositoryAlerts' };
+
+/** Returns the least time between two notifications, or undefined if this file sends none. */
+function quietMsOf(state: CellState, row: Row, code: ProblemCode): number | undefined {
+  const isFullRepository =
+    code === 'blocked' &&
+    repositoryOf(row) !== undefined &&
+    liveRunsOf(state, row.id).length >= LIVE_RUNS_PER_TRIGGER_MAX;
+  const route = isFullRepository ? FULL_REPOSITORY : ROUTES[code];
+  if (route.via !== 'alert') return undefined;
+  return supports(state.level, route.since ?? 'triggerProblems') ? route.quietMs : undefined;
+}
+
+/** A receiver may be limited to a followed repository by the name of its trigger or its pipeline. */
+function receiversOfTrigger(state: CellState, row: Row): Receiver[] {
+  const own = receiversOf(state, outlineOf(row));
+  const name = pipelineNameOf(state, row);
+  if (name === undefined) return own;
+  const known = new Set(own.map(({ receiver }) => receiver));
+  const ofPipeline = receiversOf(state, { spec: { name } });
+  return [...own, ...ofPipeline.filter(({ receiver }) => !known.has(receiver))];
+}
 
 function alertOf(state: CellState, id: string, code: ProblemCode): TriggerAlert | undefined {
   return copiesAt(state, 'triggerAlerts', `${id}/${code}`)[0];
@@ -100,7 +147,7 @@ function isPutOff(state: CellState, row: Row, alert: TriggerAlert): boolean {
 function storeAlert(state: CellState, row: Row, alert: TriggerAlert, wall: number): void {
   const { trigger, code, message } = alert;
   const due = dueNotification(state, row, alert, wall);
-  const pipeline = outlineOf(row).spec.name;
+  const pipeline = pipelineNameOf(state, row) ?? outlineOf(row).spec.name;
   const unstarted = { trigger, triggerId: row.id, pipeline, occasion: code };
   const reason = alert.isOpen ? message : `the problem returned, and has ended since: ${message}`;
   const details = { reason, unstarted, problem: code };
@@ -127,10 +174,10 @@ export function dueNotification(
   wall: number,
 ): DueNotification | undefined {
   const { code } = alert;
-  const quietMs = mutant(state.hooks, 'trigger-alert-repeated') ? 0 : QUIET_MS[code];
+  const quietMs = mutant(state.hooks, 'trigger-alert-repeated') ? 0 : quietMsOf(state, row, code);
   if (quietMs === undefined) return undefined;
   if (code === 'unwatched' && mutant(state.hooks, 'unwatched-not-notified')) return undefined;
-  const receivers = receiversOf(state, outlineOf(row)).filter(
+  const receivers = receiversOfTrigger(state, row).filter(
     ({ on }) => on.includes('failure') && !(code === 'unplaceable' && on.includes(code)),
   );
   if (receivers.length === 0) return undefined;
