@@ -36,8 +36,7 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (isApprovalRun(run)) return;
-  // A fork's run has lost its `notify`, so it does not show what the pipeline lists.
-  if (state.tables.undelivered.rows.size > 0 && !isForkBuild(run.spec)) forgetUnlisted(state, run);
+  if (state.tables.undelivered.rows.size > 0 && listsReceivers(state, run)) forgetUnlisted(state, run);
   if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;
@@ -74,6 +73,12 @@ function verdictOf(state: CellState, run: RunRecord, receiver: Receiver): Verdic
     isCounted: run.hasFailed,
   };
   return ['failure', extendStreak(state, streakOf(state, run), receiver, failure)];
+}
+
+/** Whether a run has its pipeline's `notify`. A fork's has lost it, and a problem run never had it. */
+function listsReceivers({ level }: CellState, { spec }: RunRecord): boolean {
+  const isProblem = spec.occasion?.build?.role === 'problem' && supports(level, 'repositoryAlerts');
+  return !isProblem && !isForkBuild(spec);
 }
 
 /** Deletes the delivery problems of receivers that the run's pipeline no longer lists. */
