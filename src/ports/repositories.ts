@@ -32,12 +32,14 @@ export interface BuildRequest extends FollowedRepository {
   readonly params?: RepositorySettings['params'];
   /** The registered schedules. Any other in the file causes a warning. */
   readonly schedules?: TriggerSettings['schedule'];
+  /** The registered `expect`. Any other in the file causes a warning. */
+  readonly expectMs?: number | undefined;
 }
 
 export type BuildOutcome =
   | { readonly type: 'run'; readonly spec: RunSpec; readonly overlap: TriggerSettings['overlap'] }
-  /** A filter or `[skip ci]` applies. */
-  | { readonly type: 'ignored'; readonly reason: string }
+  /** A filter or `[skip ci]` applies. With `isPassed`, the pull request is reported as passed. */
+  | { readonly type: 'ignored'; readonly reason: string; readonly isPassed?: true }
   /** The commit is at fault, so another attempt would not help. The first line is a summary. */
   | { readonly type: 'invalid'; readonly problem: string };
 

@@ -424,6 +424,7 @@ export const commands: Command[] = [
     message: 'late',
   },
   { type: 'closeBursts', now: 3 },
+  { type: 'runProgress', now: 3, run: 5, hasFailed: true, reason: 'unit failed' },
   { type: 'limitSecret', now: 3, key: 'A', row: '', value: '', triggers: ['t'], write: 'w' },
   { type: 'triggerMark', now: 3, wall: 4, name: 'scans', row: 'r', mark: 'rejected', write: 'w' },
   { type: 'workerClaim', now: 3, run: 5, module: 2, worker: 'encoder-1', key: 'k' },

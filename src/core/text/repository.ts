@@ -39,6 +39,7 @@ export function repositoryFacts(settings: RepositorySettings): (readonly [string
     ['File', file],
     ['Forge', forge === undefined ? '' : `${forge.kind} at ${forge.api}`],
     ['Web URL', settings.webUrl ?? ''],
+    ['Filtered', settings.passFiltered === true ? 'reported as passed' : ''],
     ['Token', tokenSecret && `secret ${tokenSecret}`],
     ['Webhook', webhookSecret && `secret ${webhookSecret}`],
     ['Polling', pollMs === 0 ? 'off' : `every ${formatDuration(pollMs)}`],

@@ -40,10 +40,11 @@ const runStatus = {
   /** A digest of the run's request key, which its duplicates share. */
   request: name,
   role: buildRole,
+  /** It is '' for a pull request that has a status without a run. */
   runId: name,
   shortId: name,
   state: choice(...statusStates),
-  /** Why the run failed or the commit was skipped, or ''. */
+  /** Why the run waits or has failed, or why the commit did not run, or ''. */
   reason: text(NOTIFICATION_TEXT_LENGTH_MAX),
   submittedAt: time,
   /** The `request` of the ref's earlier runs of this commit. */

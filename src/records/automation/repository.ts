@@ -69,6 +69,8 @@ export const repositorySettings = struct({
   params: textMap(text(ENV_VALUE_LENGTH_MAX), ENTRIES_PER_RECORD_MAX),
   /** The address of the web UI, to which commit statuses link. */
   webUrl: added(6, text(URL_LENGTH_MAX, 1)),
+  /** Whether a pull request that the path filter excludes gets the status of a success. */
+  passFiltered: added(7, flag),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 

@@ -14,6 +14,7 @@ const subjects = {
   compiledTriggers: 'watched shares and schedules with a remote `source`',
   history: 'summaries of expired runs',
   repositories: 'triggers that follow a repository',
+  passFiltered: 'triggers with --pass-filtered',
   backfills: 'backfills',
   placement: 'placement policies',
   fenceTimeout: 'fence timeouts',

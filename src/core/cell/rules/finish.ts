@@ -723,7 +723,7 @@ function endDoneRun(state: CellState, run: RunRecord, events: CellEvent[]): void
 }
 
 /** Describes the failures that have failed a run. */
-function faultsText(state: CellState, run: RunRecord): string {
+export function faultsText(state: CellState, run: RunRecord): string {
   // If a `foreach` module has failed items, count only the items and not the module itself.
   const all = run.modules.filter(
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,

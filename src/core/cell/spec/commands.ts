@@ -95,6 +95,9 @@ const awaitsFiles = added(6, flag);
 /** Set if the client has the role `admin`. A node below level 6 never sets it. */
 const isAdmin = added(6, flag);
 
+/** Set if an ignored pull request gets the commit status of a success. */
+const isPassed = added(7, flag);
+
 /** The time of day that most nodes agree on, in Unix milliseconds. It can differ from `now`. */
 const wall = whole(0, TRIGGER_TIME_MAX);
 
@@ -825,9 +828,11 @@ export const commands = {
   build: {
     since: 6,
     ...newWork,
-    fields: { now, wall, ...buildFields, legacyKeys, by },
+    fields: { now, wall, ...buildFields, legacyKeys, by, isPassed },
     request: { position: 27 },
   },
+  /** Makes the commit status of an unfinished run say what it waits for, or why it will fail. */
+  runProgress: { since: 7, ...newWork, fields: { now, run, hasFailed: flag, reason } },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -119,6 +119,7 @@
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
  *    - The assignments of a written table's rows have `booleanColumns`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
+ *    - The command `runProgress`. Repositories have `passFiltered`, and `build` has `isPassed`.
  */
 export const LEVEL = 7;
 
@@ -301,6 +302,10 @@ export const featureLevels = {
   cacheAge: 7,
   /** A failing poll is notified, and a repository's problems are filed under its pipeline's name. */
   repositoryAlerts: 7,
+  /** Commit statuses follow the command `runProgress`, and the base of a pull request. */
+  statusProgress: 7,
+  /** A followed repository may have `passFiltered`. */
+  passFiltered: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -4,6 +4,7 @@ import type { Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { alert } from './causes.ts';
 import { notified } from './outbox.ts';
+import { runProgress } from './run-progress.ts';
 import { statusNotified } from './statuses.ts';
 import { closeBursts } from './summaries.ts';
 
@@ -13,4 +14,5 @@ export const notificationRules = {
     statusNotified(state, command) ?? notified(state, command),
   closeBursts,
   alert,
+  runProgress,
 };

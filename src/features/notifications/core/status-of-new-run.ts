@@ -8,6 +8,8 @@ export interface NewRunFacts {
   readonly role: Build['role'];
   /** The role of the run that has set the status for this commit and ref so far. */
   readonly previousRole: Build['role'] | 'none';
+  /** Whether the previous status has no run, or was for another base of the pull request. */
+  readonly isPreviousVoid: boolean;
   /** Whether a restore has held the new run until now. */
   readonly wasHeld: boolean;
   /** Whether the new run was submitted before the previous one. */
@@ -27,7 +29,8 @@ export type NewRunOutcome =
 export function decideNewRun(facts: NewRunFacts): NewRunOutcome {
   const { role, previousRole } = facts;
   if (previousRole === 'none') return 'add';
-  if (role === 'approval' && previousRole !== 'approval') return 'keepPrevious';
+  const hasRun = previousRole !== 'approval' && !facts.isPreviousVoid;
+  if (role === 'approval' && hasRun) return 'keepPrevious';
   if (!facts.wasHeld) return 'replace';
   // A newer pipeline or a duplicate may have run while this run was held.
   if (previousRole === 'pipeline' && facts.isOlder) return 'keepPrevious';

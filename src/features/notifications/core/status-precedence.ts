@@ -4,10 +4,13 @@
  */
 import { isPending, type CommitStatus } from '../../../records/automation/commit-status.ts';
 
-/** The role and the state of the latest run of one ref. */
-export type PrecedenceFacts = Pick<CommitStatus, 'role' | 'state'>;
+/** The latest run of one ref. */
+export type PrecedenceFacts = Pick<CommitStatus, 'role' | 'state' | 'runId'>;
 
-/** The first of these is shown. A stranger can propose any commit, so approvals come last. */
+/**
+ * The first of these is shown. A stranger can propose any commit, so approvals come after all runs.
+ * A filter's pass holds for only one base, so it hides nothing.
+ */
 const PRECEDENCE = [
   'failed',
   'running',
@@ -15,10 +18,13 @@ const PRECEDENCE = [
   'inconclusive',
   'pendingApproval',
   'endedApproval',
+  'unbuilt',
+  'filtered',
 ] as const;
 export type Precedence = (typeof PRECEDENCE)[number];
 
-export function precedenceOf({ role, state }: PrecedenceFacts): Precedence {
+export function precedenceOf({ role, state, runId }: PrecedenceFacts): Precedence {
+  if (runId === '') return state === 'succeeded' ? 'filtered' : 'unbuilt';
   if (role === 'approval') return isPending(state) ? 'pendingApproval' : 'endedApproval';
   if (state === 'failed' || state === 'running' || state === 'succeeded') return state;
   return 'inconclusive';

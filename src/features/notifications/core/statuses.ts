@@ -25,6 +25,7 @@ import { resultOf } from '../../triggers/core/occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { trustedName } from '../../../core/cell/secrets/trust.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
@@ -41,7 +42,7 @@ import { byPrecedence } from './status-precedence.ts';
 import { decideDeliveryProblem } from './status-problem.ts';
 import { decideAttempt } from './status-retry.ts';
 
-type RunStatus = CommitStatus['others'][number];
+export type RunStatus = CommitStatus['others'][number];
 type Context = Pick<CommitStatus, 'trigger' | 'event' | 'target'>;
 
 /** The roles of runs, in the order of how far their commit got. */
@@ -85,7 +86,7 @@ function statusKey(
   return `${trigger} ${new Hasher().text(revision.commit).text(event).text(ref).hex()}`;
 }
 
-function requestDigest({ requestKey }: RunRecord): string {
+export function requestDigest({ requestKey }: Pick<RunRecord, 'requestKey'>): string {
   return new Hasher().text(requestKey).hex().slice(0, REQUEST_DIGEST_LENGTH);
 }
 
@@ -118,7 +119,8 @@ function storeStatus(
     )
     .sort((a, b) => (isRanked && byPrecedence(a, b)) || b.submittedAt - a.submittedAt);
   const shown = ranked[0]!;
-  const isSame = sent?.runId === shown.runId && sent.state === shown.state;
+  const hasNewWait = shown.state === 'running' && sent?.reason !== shown.reason;
+  const isSame = sent?.runId === shown.runId && sent.state === shown.state && !hasNewWait;
   const { rounds, at } = isSame ? sent : { rounds: NO_ROUNDS, at: state.now };
   const others = ranked.slice(1, 1 + OTHER_REFS_MAX);
   storeCombined(state, 'commitStatuses', key, {
@@ -160,39 +162,77 @@ function pendingOf(run: RunRecord): RunStatus {
 export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = false): void {
   const { occasion, trigger } = run.spec;
   if (occasion?.build === undefined || trigger === undefined) return;
-  const { event, revision, role, hasOwnParams } = occasion.build;
-  const target = statusTarget(state, trigger.name, occasion.trigger);
-  if (target === undefined || revision.commit === '' || hasOwnParams === true) return;
-  const key = statusKey(occasion.trigger, occasion.build, target.forge.kind === 'gitlab');
-  const row = statusAt(state, key);
-  const runs = row ? runsIn(row) : [];
-  const before = runs.find((one) => one.revision.ref === revision.ref);
+  const { build } = occasion;
+  const slot = slotOf(state, { name: trigger.name, trigger: occasion.trigger, build });
+  if (slot === undefined) return;
+  const { before } = slot;
+  const hasNewBase =
+    supports(state.level, 'statusProgress') &&
+    before?.revision.pullRequest?.base !== build.revision.pullRequest?.base;
   const outcome = decideNewRun({
-    role,
+    role: build.role,
     previousRole: before?.role ?? 'none',
+    isPreviousVoid: hasNewBase || before?.runId === '',
     wasHeld,
     isOlder: before !== undefined && run.submittedAt < before.submittedAt,
     hasReported: () => requestsOf(before!).includes(requestDigest(run)),
   });
-  const put = (earlier: readonly string[]): void => {
-    const own = { ...pendingOf(run), earlier };
-    const context = { trigger: trigger.name, event, target };
-    storeStatus(state, key, context, [own, ...runs.filter((one) => one !== before)], row);
-    dropStatusesOfRemoved(state, trigger.name, key);
+  if (outcome !== 'keepPrevious') slot.put(pendingOf(run));
+}
+
+export interface BuildOfTrigger {
+  readonly name: string;
+  /** The ID of the trigger. */
+  readonly trigger: string;
+  readonly build: Pick<Build, 'event' | 'revision' | 'hasOwnParams'>;
+}
+
+/** The place of one ref in the status of a commit. */
+interface Slot {
+  /** What the commit shows, which may come from another ref. */
+  readonly shown: RunStatus | undefined;
+  readonly before: RunStatus | undefined;
+  put(status: Omit<RunStatus, 'earlier'>): void;
+}
+
+/** Returns where a build's status goes, or undefined if it gets none. */
+export function slotOf(state: CellState, { name, trigger, build }: BuildOfTrigger): Slot | undefined {
+  const { event, revision, hasOwnParams } = build;
+  const target = statusTarget(state, name, trigger);
+  if (target === undefined || revision.commit === '' || hasOwnParams === true) return undefined;
+  const key = statusKey(trigger, build, target.forge.kind === 'gitlab');
+  const row = statusAt(state, key);
+  const runs = row ? runsIn(row) : [];
+  const before = runs.find((one) => one.revision.ref === revision.ref);
+  const put: Slot['put'] = (status) => {
+    const earlier = before ? requestsOf(before).slice(-EARLIER_REQUESTS_MAX) : [];
+    const others = runs.filter((one) => one !== before);
+    const context = { trigger: name, event, target };
+    storeStatus(state, key, context, [{ ...status, earlier }, ...others], row);
+    dropStatusesOfRemoved(state, name, key);
     while (state.tables.commitStatuses.rows.size > COMMIT_STATUSES_MAX) evict(state);
   };
-  switch (outcome) {
-    case 'add':
-      return put([]);
-    case 'replace':
-      return put(requestsOf(before!).slice(-EARLIER_REQUESTS_MAX));
-    case 'keepPrevious':
-      return;
-  }
+  return { shown: runs[0], before, put };
+}
+
+/** Returns the status that a run or its duplicate has set, unless a newer run has replaced it. */
+export function statusOfRun(state: CellState, run: RunRecord): RunStatus | undefined {
+  const { trigger = '', build } = run.spec.occasion ?? {};
+  if (build === undefined) return undefined;
+  const request = requestDigest(run);
+  return possibleKeys(trigger, build)
+    .flatMap((key) => statusAt(state, key) ?? [])
+    .flatMap(runsIn)
+    .find((one) => one.request === request);
+}
+
+/** Returns the keys for all kinds of forge, because the trigger may be gone or edited. */
+function possibleKeys(trigger: string, build: Pick<Build, 'event' | 'revision'>): string[] {
+  return [statusKey(trigger, build, false), statusKey(trigger, build, true)];
 }
 
 /** Returns the requests whose runs have set the status for one ref, oldest first. */
-function requestsOf({ earlier, request }: RunStatus): string[] {
+export function requestsOf({ earlier, request }: RunStatus): string[] {
   return [...earlier, request];
 }
 
@@ -209,14 +249,14 @@ function dropStatusesOfRemoved(state: CellState, name: string, key: string): voi
       rows.delete(other);
 }
 
-/** Changes the runs of a commit. It tries both keys, because the trigger may be gone or edited. */
-function updateRuns(
+/** Changes the runs of a commit. */
+export function updateRuns(
   state: CellState,
   trigger: string,
   build: Pick<Build, 'event' | 'revision'>,
   change: (runs: RunStatus[]) => RunStatus[],
 ): void {
-  for (const key of [statusKey(trigger, build, false), statusKey(trigger, build, true)]) {
+  for (const key of possibleKeys(trigger, build)) {
     const row = statusAt(state, key);
     if (row !== undefined) storeStatus(state, key, row, change(runsIn(row)), row);
   }
@@ -427,10 +467,15 @@ function keptByMerge(a: RunStatus, b: RunStatus): RunStatus {
     isSameRequest: a.request === b.request,
     byState: leadOf(statusStates.indexOf(a.state), statusStates.indexOf(b.state)),
     bySuccession: leadOf(a.earlier.includes(b.request), b.earlier.includes(a.request)),
-    byRole: leadOf(ROLES_BY_PROGRESS.indexOf(a.role), ROLES_BY_PROGRESS.indexOf(b.role)),
+    byRole: leadOf(progressRank(a), progressRank(b)),
     byClock: leadOf(a.submittedAt, b.submittedAt),
   });
   return winner === 'first' ? a : b;
+}
+
+/** A status without a run ranks below all roles, because the other cell may know of a new base. */
+function progressRank({ runId, role }: RunStatus): number {
+  return runId === '' ? -1 : ROLES_BY_PROGRESS.indexOf(role);
 }
 
 /** Returns which value is greater. True is greater than false. */

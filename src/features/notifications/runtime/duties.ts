@@ -5,6 +5,7 @@ import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import { Alerts } from './alerts.ts';
 import { Delivery } from './delivery.ts';
 import { StatusDelivery } from './status-delivery.ts';
+import { StatusWatch } from './status-watch.ts';
 import { summaryTimer } from './summary-timer.ts';
 import { deliveryProblems } from './views.ts';
 
@@ -13,6 +14,7 @@ export function notificationDuties(leadership: Leadership): Record<string, Duty>
     alerts: new Alerts(leadership),
     summaries: summaryTimer(leadership),
     delivery: new Delivery(leadership),
+    statusWatch: new StatusWatch(leadership),
     statusDelivery: new StatusDelivery(leadership),
     deliveryReports: deliveryReports(leadership),
   };

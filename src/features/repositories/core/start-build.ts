@@ -6,6 +6,7 @@ import {
 } from '../../../records/automation/repository.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
+import { owePassedStatus, withdrawPassedStatus } from '../../notifications/core/filtered-statuses.ts';
 import { repositoryOf } from './known-refs.ts';
 import { overlapOf, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import {
@@ -86,8 +87,11 @@ export function startBuild(
     const spec = standInRun(pipelineNameOf(state, row) ?? name);
     return failed(state, startStandIn(spec, 'problem', problem), code, problem);
   };
+  const unbuilt = { name, trigger: row.id, build: facts, manualId: command.manual?.id };
   switch (outcome) {
     case 'ignored':
+      if (command.isPassed === true) owePassedStatus(state, unbuilt, detail);
+      else withdrawPassedStatus(state, unbuilt, detail);
       return skip(state, fire, 'ignored', { detail });
     case 'problem':
       return fail(command.head ? 'PIPELINE_INVALID' : 'SOURCE_FETCH_FAILED', detail);
@@ -115,6 +119,7 @@ export function startBuild(
           : command.overlap;
       const applied = start(state, row, { ...fire, repository: { build, overlap, since } });
       const { reply } = applied;
+      if (reply.type === 'skipped') withdrawPassedStatus(state, unbuilt, reply.reason);
       const isRefused = reply.type === 'skipped' && reply.reason === 'refused';
       return isRefused ? fail('REQUEST_INVALID', reply.detail) : applied;
     }

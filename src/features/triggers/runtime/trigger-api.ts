@@ -86,6 +86,8 @@ export class RuntimeTriggerApi implements TriggerApi {
       options,
       definition.spec,
     ).catch((error: unknown) => {
+      if (definition.on.repository?.passFiltered && isSkeinError(error, 'VERSION_MISMATCH'))
+        throw unavailable('passFiltered');
       if (definition.on.repository && isSkeinError(error, 'VERSION_MISMATCH'))
         throw unavailable('repositories');
       if (needsCompiledTriggers(definition) && isSkeinError(error, 'VERSION_MISMATCH'))

@@ -146,6 +146,7 @@ function compare(
     case 'alert':
     case 'notified':
     case 'closeBursts':
+    case 'runProgress':
     case 'limitSecret':
     case 'trigger':
     case 'fire':
