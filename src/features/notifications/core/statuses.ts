@@ -20,7 +20,7 @@ import type { Build } from '../../../records/automation/repository.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { isHeldByRestore } from '../../../core/cell/state/trigger-runs.ts';
+import { isFired, isHeldByRestore } from '../../../core/cell/state/trigger-runs.ts';
 import { resultOf } from '../../triggers/core/occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { trustedName } from '../../../core/cell/secrets/trust.ts';
@@ -166,13 +166,16 @@ export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = fal
   const slot = slotOf(state, { name: trigger.name, trigger: occasion.trigger, build });
   if (slot === undefined) return;
   const { before } = slot;
-  const hasNewBase =
+  const hasOtherBase =
     supports(state.level, 'statusProgress') &&
-    before?.revision.pullRequest?.base !== build.revision.pullRequest?.base;
+    before !== undefined &&
+    before.revision.pullRequest?.base !== build.revision.pullRequest?.base;
+  // A rerun repeats the checks for a base that the pull request has left.
+  if (hasOtherBase && !isFired(run)) return;
   const outcome = decideNewRun({
     role: build.role,
     previousRole: before?.role ?? 'none',
-    isPreviousVoid: hasNewBase || before?.runId === '',
+    isPreviousVoid: hasOtherBase || before?.runId === '',
     wasHeld,
     isOlder: before !== undefined && run.submittedAt < before.submittedAt,
     hasReported: () => requestsOf(before!).includes(requestDigest(run)),
@@ -305,6 +308,29 @@ export function oweSkippedStatus(
   // The entry's occasion has the digest of the approval's request key.
   updateRuns(state, trigger, entry, (runs) =>
     runs.map((one) => (entry.occasion.includes(one.request) ? skipped(one, reason) : one)),
+  );
+}
+
+/** Withdraws the status that a ref has given to a commit, if it no longer says anything about it. */
+export function withdrawStatus(
+  state: CellState,
+  trigger: string,
+  build: Pick<Build, 'event' | 'revision'>,
+  reason: string,
+  isOutdated: (status: Pick<RunStatus, 'revision' | 'role'>) => boolean,
+): void {
+  const { revision } = build;
+  // As a successor with a request of its own, it wins a merge with the status that it withdraws.
+  const withdrawn = (status: RunStatus): RunStatus => ({
+    ...skipped(status, reason),
+    revision,
+    request: requestDigest({ requestKey: `${status.request} withdrawn` }),
+    runId: '',
+    shortId: '',
+    earlier: requestsOf(status).slice(-EARLIER_REQUESTS_MAX),
+  });
+  updateRuns(state, trigger, build, (runs) =>
+    runs.map((one) => (one.revision.ref === revision.ref && isOutdated(one) ? withdrawn(one) : one)),
   );
 }
 

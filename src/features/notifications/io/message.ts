@@ -114,7 +114,7 @@ function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: 
     case 'full':
       return occasion.startsWith('schedule ') ? 'is blocked' : 'skipped a delivery';
     case 'replaced':
-      return since === time && !occasion.startsWith('schedule ')
+      return since === time
         ? 'replaced an unfinished run'
         : 'keeps replacing runs before they finish';
     default:

@@ -23,18 +23,24 @@ test('a new run sets the status, unless it is only an approval or was overtaken 
   const afterApproval = { previousRole: 'approval' } as const;
   const afterProblem = { role: builds, previousRole: 'problem' } as const;
   const afterPipeline = { role: builds, previousRole: 'pipeline' } as const;
+  const asksAgain = { role: 'approval', isPreviousVoid: true } as const;
+  const heldAgain = { ...asksAgain, wasHeld: true } as const;
   checkDecision(decideNewRun, {
     facts: {
       role: roles,
       previousRole: [...roles, 'none'],
+      isPreviousVoid: BOOLEANS,
       wasHeld: BOOLEANS,
       isOlder: BOOLEANS,
       hasReported: expensive(BOOLEANS),
     },
-    combinations: 96,
+    combinations: 192,
     rules: {
       add: [{ previousRole: 'none' }],
       replace: [
+        { ...asksAgain, previousRole: builds, wasHeld: false },
+        { ...heldAgain, previousRole: 'problem', hasReported: false },
+        { ...heldAgain, previousRole: 'pipeline', isOlder: false, hasReported: false },
         { ...afterApproval, wasHeld: false },
         { ...afterProblem, wasHeld: false },
         { ...afterPipeline, wasHeld: false },
@@ -43,7 +49,10 @@ test('a new run sets the status, unless it is only an approval or was overtaken 
         { ...afterPipeline, wasHeld: true, isOlder: false, hasReported: false },
       ],
       keepPrevious: [
-        { role: 'approval', previousRole: builds },
+        { role: 'approval', previousRole: builds, isPreviousVoid: false },
+        { ...heldAgain, previousRole: 'problem', hasReported: true },
+        { ...heldAgain, previousRole: 'pipeline', isOlder: false, hasReported: true },
+        { ...heldAgain, previousRole: 'pipeline', isOlder: true },
         { ...afterApproval, wasHeld: true, hasReported: true },
         { ...afterProblem, wasHeld: true, hasReported: true },
         { ...afterPipeline, wasHeld: true, isOlder: false, hasReported: true },
@@ -133,29 +142,33 @@ test('a delivery problem begins with a failure, and ends when nothing is owed', 
 
 test('the precedence of a run follows from its role and its state', () => {
   checkDecision(precedenceOf, {
-    facts: { role: roles, state: statusStates },
-    combinations: 24,
+    facts: { runId: ['', 'a1'], role: roles, state: statusStates },
+    combinations: 48,
     rules: {
-      failed: [{ role: builds, state: 'failed' }],
-      running: [{ role: builds, state: 'running' }],
-      succeeded: [{ role: builds, state: 'succeeded' }],
+      filtered: [{ runId: '', state: 'succeeded' }],
+      unbuilt: [{ runId: '', state: statusStates.filter((state) => state !== 'succeeded') }],
+      failed: [{ runId: 'a1', role: builds, state: 'failed' }],
+      running: [{ runId: 'a1', role: builds, state: 'running' }],
+      succeeded: [{ runId: 'a1', role: builds, state: 'succeeded' }],
       inconclusive: [
-        { role: builds, state: ['waiting', 'approved', 'replaced', 'cancelled', 'skipped'] },
+        { runId: 'a1', role: builds, state: ['waiting', 'approved', 'replaced', 'cancelled', 'skipped'] },
       ],
-      pendingApproval: [{ role: 'approval', state: pending }],
-      endedApproval: [{ role: 'approval', state: [...runResults, 'skipped'] }],
+      pendingApproval: [{ runId: 'a1', role: 'approval', state: pending }],
+      endedApproval: [{ runId: 'a1', role: 'approval', state: [...runResults, 'skipped'] }],
     },
   });
 });
 
 test('a failure is shown before every other run, and an approval after them', () => {
   const shownFirst: readonly PrecedenceFacts[] = [
-    { role: 'problem', state: 'failed' },
-    { role: 'pipeline', state: 'running' },
-    { role: 'pipeline', state: 'succeeded' },
-    { role: 'pipeline', state: 'cancelled' },
-    { role: 'approval', state: 'waiting' },
-    { role: 'approval', state: 'failed' },
+    { runId: 'a1', role: 'problem', state: 'failed' },
+    { runId: 'a1', role: 'pipeline', state: 'running' },
+    { runId: 'a1', role: 'pipeline', state: 'succeeded' },
+    { runId: 'a1', role: 'pipeline', state: 'cancelled' },
+    { runId: 'a1', role: 'approval', state: 'waiting' },
+    { runId: 'a1', role: 'approval', state: 'failed' },
+    { runId: '', role: 'pipeline', state: 'skipped' },
+    { runId: '', role: 'pipeline', state: 'succeeded' },
   ];
   assert.deepEqual(shownFirst.toReversed().sort(byPrecedence), shownFirst);
 });
