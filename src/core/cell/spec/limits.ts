@@ -12,6 +12,7 @@ export {
   REPOSITORY_POLL_MS_MAX,
   REPOSITORY_POLL_MS_MIN,
 } from '../../../records/automation/repository.ts';
+export { EXPECT_MAX_MS, EXPECT_MIN_MS } from '../../../records/automation/trigger-problems.ts';
 export { DRAINED_NODES_MAX } from '../../../records/tables.ts';
 
 // ── A run ────────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -7,6 +7,8 @@ import type { FollowedJson } from '../http/repositories.ts';
 import { checkTriggerName, nameOfRepository } from '../../../pipeline/compile/trigger-name.ts';
 import { paramsAsText } from '../../../pipeline/params/as-text.ts';
 import {
+  EXPECT_MAX_MS,
+  EXPECT_MIN_MS,
   forgeKinds,
   REPOSITORY_POLL_MS_MAX,
   REPOSITORY_POLL_MS_MIN,
@@ -54,6 +56,11 @@ export const repositoryOptions = {
   },
   '--schedule <cron>': repeatable('Run the default branch at these times (repeatable)'),
   '--timezone <zone>': 'Set the time zone of --schedule; the default is UTC',
+  '--expect <duration>': {
+    help: 'Report the trigger as overdue if no run succeeds for this long',
+    parse: parseExpect,
+  },
+  '--pass-filtered': 'Report a pull request as passed if `on.pull-request.paths` excludes it',
   '--allow-secret <name=refs>': {
     help: 'Allow these branches and tags to use a secret, such as KEY=main,tag:v* (repeatable)',
     parse: (text: string, before: Grants = []): Grants => [...before, parseGrant(text)],
@@ -107,6 +114,8 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
       ...settings,
       webUrl: flags.webUrl,
       pollMs: flags.poll,
+      expectMs: flags.expect,
+      passFiltered: flags.passFiltered,
       schedule: flags.schedule?.map((cron) => ({ cron, timezone: timezone ?? 'UTC' })),
       grants: flags.allowSecret,
       approvers: flags.approver,
@@ -145,6 +154,13 @@ function parsePoll(text: string): number {
   if (ms >= REPOSITORY_POLL_MS_MIN && ms <= REPOSITORY_POLL_MS_MAX) return ms;
   const range = [REPOSITORY_POLL_MS_MIN, REPOSITORY_POLL_MS_MAX].map(formatDuration).join(' to ');
   throw new InvalidArgumentError(`it must be \`off\`, or from ${range}`);
+}
+
+function parseExpect(text: string): number {
+  const ms = duration(text);
+  if (ms >= EXPECT_MIN_MS && ms <= EXPECT_MAX_MS) return ms;
+  const range = [EXPECT_MIN_MS, EXPECT_MAX_MS].map(formatDuration).join(' to ');
+  throw new InvalidArgumentError(`it must be from ${range}`);
 }
 
 function parseGrant(text: string): Grants[number] {

@@ -14,6 +14,8 @@ import {
   type RepositorySettings,
 } from '../../../records/automation/repository.ts';
 import { SECRET_NAME } from '../../../records/automation/secret.ts';
+import { isLoopback } from '../../../io/libp2p/addresses.ts';
+import { EXPECT_MAX_MS, EXPECT_MIN_MS } from '../../../records/automation/trigger-problems.ts';
 import { triggerSettings } from '../../../records/automation/trigger.ts';
 import { fieldSchemas, schemaOf } from '../../../records/json-schema.ts';
 import { forgeOf } from './forges/forge-of.ts';
@@ -31,6 +33,7 @@ export const followSchema = z
     forge: schemaOf(forge.fields.kind, z.never()),
     forgeApi: schemaOf(forge.fields.api, z.never()),
     schedule: schemaOf(triggerSettings.fields.schedule, z.never()),
+    expectMs: z.int().min(EXPECT_MIN_MS).max(EXPECT_MAX_MS),
   })
   .partial()
   .extend({ url: schemaOf(repositorySettings.fields.url, z.never()) }) as unknown as z.ZodType<
@@ -58,6 +61,7 @@ export function settingsOf(request: FollowRequest, ownUrl: string | undefined): 
     approvers: request.approvers ?? [],
     params: request.params ?? {},
     ...(known && webUrl && { webUrl }),
+    ...(request.passFiltered === true && { passFiltered: true }),
   };
   const ofSchedules = request.schedule?.map((one) =>
     scheduleProblem({ ...one, cron: withShortNames(one.cron) }),
@@ -83,6 +87,8 @@ function faultOf(settings: RepositorySettings): string | undefined {
     return 'a webhook needs --forge, which decides how its deliveries are verified';
   if (settings.forge === undefined && tokenSecret !== '' && !url.startsWith('http'))
     return '--token-secret needs an HTTP URL or --forge';
+  if (settings.passFiltered === true && (settings.forge === undefined || tokenSecret === ''))
+    return '--pass-filtered sets commit statuses, which need --forge and --token-secret';
   const unmatchable = /^!?refs\/|[\s~^:?[\\]/;
   for (const { secret, branches, tags } of grants) {
     const patterns = [...branches, ...tags];
@@ -110,7 +116,16 @@ export function limitationsOf(settings: RepositorySettings): string[] {
     found.push('without --forge, pull requests start no runs and no commit statuses are sent');
   else if (settings.tokenSecret === '')
     found.push('without --token-secret, no commit statuses are sent');
+  else if (settings.webUrl !== undefined && isLocalUrl(settings.webUrl))
+    found.push(
+      `commit statuses link to ${settings.webUrl}, which other hosts cannot open; set --web-url to an address that your team can reach, and give them tokens with \`skein token create\``,
+    );
   if (settings.pollMs === 0 && settings.webhookSecret === '')
     found.push('without polling or --webhook-secret, pushes start no runs');
   return found;
+}
+
+function isLocalUrl(url: string): boolean {
+  const host = new URL(url).hostname.replaceAll(/^\[|\]$/g, '');
+  return isLoopback(host) || host === '0.0.0.0' || host === '::';
 }

@@ -13,6 +13,8 @@ export interface FollowRequest extends Partial<Omit<RepositorySettings, 'forge'>
   readonly forge?: Forge['kind'];
   readonly forgeApi?: string;
   readonly schedule?: readonly Schedule[];
+  /** The longest time without a successful run, after which the trigger is overdue. */
+  readonly expectMs?: number;
 }
 
 export interface Followed {

@@ -41,16 +41,16 @@ export function follower({ triggers, repositories, secrets, secretOf, urls }: Fo
   return async (request, by, write = {}) => {
     const { web, hooks } = urls();
     const settings = settingsOf(request, web);
-    const { name = nameOfRepository(settings.url), id, schedule = [] } = request;
+    const { name = nameOfRepository(settings.url), id, schedule = [], expectMs } = request;
     checkTriggerName(name);
     const limited = new Set<string>();
     for (const secret of secretsOfRepository(settings))
       if ((await secrets.limitOf(secret)) === undefined) await secretOf(secret);
       else limited.add(secret);
-    const on = { schedule, overlap: 'default', catchUpMs: 0, repository: settings } as const;
+    const on = { schedule, overlap: 'default', catchUpMs: 0, repository: settings, ...(expectMs !== undefined && { expectMs }) } as const;
     const options = { ...withTarget(write, name), ...(id !== undefined && { id }) };
     const tryAs = (trigger: BuildRequest['trigger'], tried = settings): Promise<Trial> =>
-      tryRepository(repositories, { trigger, settings: tried, schedules: schedule });
+      tryRepository(repositories, { trigger, settings: tried, schedules: schedule, expectMs });
     // A limited token must not be sent to a URL until the cluster has accepted that URL.
     const early = limited.has(settings.tokenSecret)
       ? undefined
@@ -80,7 +80,7 @@ export function follower({ triggers, repositories, secrets, secretOf, urls }: Fo
 /** @throws SkeinError SOURCE_FETCH_FAILED. A bad file is no error, because a push can repair it. */
 async function tryRepository(
   repositories: FollowInit['repositories'],
-  repository: Pick<BuildRequest, 'trigger' | 'settings' | 'schedules'>,
+  repository: Pick<BuildRequest, 'trigger' | 'settings' | 'schedules' | 'expectMs'>,
 ): Promise<Trial> {
   const { url, file } = repository.settings;
   const signal = AbortSignal.timeout(TRIAL_MS_MAX);

@@ -48,6 +48,7 @@ export function changeNotes(before: TriggerJson, after: TriggerJson): string[] {
     ...repositoryNotes(before, after),
     ...fileNotes(before, after),
     ...scheduleNotes(before, after),
+    ...expectNotes(before, after),
     ...paramNotes(before, after),
     ...earlierRunNotes(before, after),
   ].map(oneLine);
@@ -82,6 +83,11 @@ function scheduleNotes(before: TriggerJson, after: TriggerJson): string[] {
       on.schedule.map(({ cron, timezone }) => `${cron} (${timezone})`).join(', ') || 'none',
   );
   return old === current ? [] : [`The schedule changed from ${old} to ${current}.`];
+}
+
+function expectNotes(before: TriggerJson, after: TriggerJson): string[] {
+  const isDropped = before.on.expectMs !== undefined && after.on.expectMs === undefined;
+  return isDropped ? ['It no longer has `expect`, so it is never reported as overdue.'] : [];
 }
 
 function paramNotes(before: TriggerJson, after: TriggerJson): string[] {

@@ -33,6 +33,7 @@ import {
   whyExcluded,
   type Comparison,
 } from './filters.ts';
+import { outcomeOfExcluded } from './filtered-request.ts';
 import { localGit } from './remote.ts';
 
 export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'schedules'>> {
@@ -43,6 +44,8 @@ export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'sche
   readonly details: Readonly<Record<GitDetail, string>>;
   readonly comparison: Comparison | undefined;
   readonly lfsFiles: readonly string[];
+  readonly passFiltered?: boolean | undefined;
+  readonly expectMs?: number | undefined;
 }
 
 export type CompiledCommit = Pick<PreparedBuild, 'outcome' | 'warnings'>;
@@ -73,8 +76,8 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
   const reason = await whyExcluded(on, git, () =>
     changedFiles(localGit(root), git.commit, task.comparison),
   );
-  if (reason !== undefined)
-    return { outcome: { type: 'ignored', reason }, warnings: [...warnings] };
+  const excluded = reason === undefined ? undefined : await outcomeOfExcluded(task, on, reason);
+  if (excluded !== undefined) return { outcome: excluded, warnings: [...warnings] };
   const problems = new Problems(origin.file, origin.text);
   if (pipeline.remote !== undefined)
     problems.add(origin.sourceSpan, '`source` cannot have a URL in a followed repository', {
@@ -96,7 +99,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
   };
 }
 
-function unusedEvents(on: PipelineOn, { file, schedules }: CommitTask): string[] {
+function unusedEvents(on: PipelineOn, { file, schedules, expectMs }: CommitTask): string[] {
   const unregistered = on.schedule.filter(
     ({ cron, timezone }) =>
       !schedules.some((one) => one.cron === cron && one.timezone === timezone),
@@ -105,7 +108,6 @@ function unusedEvents(on: PipelineOn, { file, schedules }: CommitTask): string[]
     webhook: on.webhook,
     files: on.files,
     jobs: on.jobs?.[0],
-    expect: on.expectMs,
   });
   return [
     ...(excludesAll(on)
@@ -117,10 +119,20 @@ function unusedEvents(on: PipelineOn, { file, schedules }: CommitTask): string[]
       ({ cron, timezone }) =>
         `${file}: \`on.schedule\` starts no runs until the trigger is added with --schedule "${cron}" --timezone ${timezone}`,
     ),
+    ...(on.expectMs === undefined || on.expectMs === expectMs
+      ? []
+      : [`${file}: \`on.expect\` applies only once the trigger is added with --expect ${exactDuration(on.expectMs)}`]),
     ...unused.flatMap(([key, value]) =>
       value === undefined ? [] : `${file}: \`on.${key}\` has no effect in a followed repository`,
     ),
   ];
+}
+
+/** Writes a duration as a flag takes it, without rounding. */
+function exactDuration(ms: number): string {
+  for (const [unit, unitMs] of Object.entries({ h: 3_600_000, m: 60_000, s: 1000 }))
+    if (ms % unitMs === 0) return `${ms / unitMs}${unit}`;
+  return `${ms}ms`;
 }
 
 function targetOf(link: string): string {
