@@ -51,6 +51,7 @@ import { recordRerun, type RerunKind } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
+import { waitsForPush } from '../occasions/replacement.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../../../features/triggers/core/occasions/results.ts';
 import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
@@ -253,6 +254,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
       : sentence('replaced', names);
   for (const other of [...run.group.runs].toReversed()) {
     if (other === run || isHeldByRestore(state, other) || isBackfilled(other)) continue;
+    if (waitsForPush(state, run, other)) continue;
     const waits = waitsForTurn(state, other);
     const isCancelled = other.flow?.ending?.cancelled === true;
     if (waits && queue === 'single' && approval !== undefined)

@@ -116,6 +116,8 @@
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  *    - Triggered runs have `tableWarnings`.
+ *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
+ *    - Manual and scheduled builds wait for a push. A build that other work replaces is notified.
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
  *    - The assignments of a written table's rows have `booleanColumns`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
@@ -296,6 +298,10 @@ export const featureLevels = {
   booleanColumns: 7,
   /** The table `runReruns` links all runs of a chain, and nodes know the error code RUN_OUTDATED. */
   chains: 7,
+  /** Only a newer push replaces the build of a push, or else the receivers are notified. */
+  protectedPushes: 7,
+  /** A trigger can skip the modules that no node can run. */
+  unplaceableInTriggers: 7,
   /** The message `cellClosed`. */
   closeNotices: 7,
   /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */

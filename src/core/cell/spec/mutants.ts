@@ -37,6 +37,8 @@ export type CellMutant =
   | 'refused-run-not-notified'
   | 'missed-time-not-notified'
   | 'blocked-schedule-not-notified'
+  | 'manual-run-replaces-push'
+  | 'group-cancel-not-notified'
   | 'separate-work-suppressed'
   | 'new-commit-suppressed'
   | 'burst-not-summarised'

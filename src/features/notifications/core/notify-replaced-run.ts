@@ -7,6 +7,8 @@ import type { TriggerKind } from '../../../records/automation/trigger.ts';
 
 export interface ReplacedRunFacts {
   readonly kind: TriggerKind;
+  /** Whether it builds a followed repository, and no later build does its work. This scans all runs. */
+  readonly isLostBuild: () => boolean;
   /**
    * Whether the trigger has `overlap: replace`. Otherwise a concurrency group has replaced the run,
    * and that is the user's own definition of the same work. This decodes the trigger.
@@ -19,6 +21,8 @@ export interface ReplacedRunFacts {
 }
 
 export type ReplacedRunOutcome =
+  /** The notification says that the commit has no result, and how to build it again. */
+  | 'reportLostBuild'
   /** The notification says that the work of this run is never done. */
   | 'reportDisplaced'
   /** The notification is about all the runs that were replaced in a row. */
@@ -27,6 +31,7 @@ export type ReplacedRunOutcome =
   | 'silent';
 
 export function decideReplacedRun(facts: ReplacedRunFacts): ReplacedRunOutcome {
+  if (facts.isLostBuild()) return 'reportLostBuild';
   if (facts.kind === 'manual') return 'silent';
   // The runs of a schedule all do the same work, but those of deliveries and files may not.
   if (facts.kind !== 'schedule' && facts.replacesOnOverlap() && facts.isFollowedByOtherWork())

@@ -20,9 +20,11 @@ import {
   triggerIdOf,
 } from '../../../core/cell/state/trigger-runs.ts';
 import { blockedOccasions } from '../../triggers/core/occasions/blocked.ts';
+import { pipelineNameOf } from '../../triggers/core/occasions/pipeline-name.ts';
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
 import { entryOfRun } from '../../triggers/core/occasions/results.ts';
 import { overlapOf, triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { supersedes } from '../../../core/cell/occasions/replacement.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import {
   occasionText,
@@ -37,7 +39,13 @@ import { owe } from './outbox.ts';
 import { receiversOf, type Subject } from './receivers.ts';
 import { extendStreak, type Fault } from './streaks.ts';
 
-const faults: Readonly<Partial<Record<Occasion['outcome'] | UnstartedCause, Fault>>> = {
+const faults: Readonly<Record<Occasion['outcome'] | UnstartedCause, Fault | undefined>> = {
+  fired: undefined,
+  fetching: undefined,
+  paused: undefined,
+  elsewhere: undefined,
+  duplicate: undefined,
+  ignored: undefined,
   refused: 'failed',
   failed: 'failed',
   late: 'late',
@@ -121,7 +129,8 @@ function reportSkipped(
   lost: readonly Occasion[],
 ): void {
   const { name: trigger, row: triggerId } = command;
-  const text = triggerValueOf(triggerRow(state, trigger, triggerId)!.versions[0]).spec;
+  const row = triggerRow(state, trigger, triggerId)!;
+  const text = triggerValueOf(row.versions[0]).spec;
   const stored = decodeStoredRun(text);
   const given = command.spec === '' ? stored : decodeStoredRun(command.spec);
   const isValid = stored !== undefined && specProblem(stored) === undefined;
@@ -131,7 +140,9 @@ function reportSkipped(
   )?.time;
   report(
     state,
-    { spec: isValid ? stored : { name: '' } },
+    {
+      spec: isValid ? { ...stored, name: pipelineNameOf(state, row) ?? stored.name } : { name: '' },
+    },
     {
       ...entry,
       ...workOfOccasion(command, given, stored),
@@ -179,6 +190,7 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
   const lostInRow = (): Occasion[] => (blocked ??= blockedOccasions(history, kind));
   const outcome = decideReplacedRun({
     kind,
+    isLostBuild: () => isLostBuild(state, run),
     replacesOnOverlap: () => replacesOnOverlap(state, run),
     isFollowedByOtherWork: () => isFollowedByOtherWork(state, run, history),
     isRepeatedlyReplaced: () => entry !== undefined && lostInRow().includes(entry),
@@ -187,6 +199,10 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
   const occasion = { trigger, triggerId, kind, id, time, since: time };
   const what = { ...occasion, ...workOf(run.spec), cause: 'replaced' } as const;
   switch (outcome) {
+    case 'reportLostBuild': {
+      const reason = `run ${run.shortId} was ${run.reason}, so its commit has no result; repeat it with \`skein runs rerun ${run.shortId}\`, and give the group \`git.ref-key\` or \`queue: max\``;
+      return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
+    }
     case 'reportDisplaced': {
       const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
       return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
@@ -197,6 +213,20 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
       return report(state, run, { ...what, since: lost.at(-1)!.since, reason, commit: '' });
     }
   }
+}
+
+/** Whether a run builds a followed repository, and neither a duplicate nor a later build does its work. */
+function isLostBuild(state: CellState, run: RunRecord): boolean {
+  if (!supports(state.level, 'protectedPushes') || run.spec.occasion?.build === undefined)
+    return false;
+  if (mutant(state.hooks, 'group-cancel-not-notified')) return false;
+  const doesItsWork = (other: RunRecord): boolean => {
+    if (other.requestKey === run.requestKey) return other.phase === 'succeeded';
+    // A merge gives imported runs new numbers, so the numbers only break a tie.
+    const isLater = (other.submittedAt - run.submittedAt || other.number - run.number) > 0;
+    return isLater && supersedes(other, run);
+  };
+  return ![...state.runs.values()].some(doesItsWork);
 }
 
 /** Whether the trigger of a run still exists, and has `overlap: replace` for runs of its kind. */

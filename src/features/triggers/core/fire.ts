@@ -70,6 +70,7 @@ import {
   triggerRow,
   triggerValueOf,
 } from '../../../core/cell/occasions/rows.ts';
+import { isProtectedPush, isPushBuild } from '../../../core/cell/occasions/replacement.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { workOfOccasion } from './occasions/subject.ts';
@@ -310,8 +311,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier.runId });
-  const current = live.filter((run) => overlaps(command, run) && cancelledFor(run) === undefined);
-  const staying = overlap === 'replace' ? live.length - current.length : live.length;
+  const replaceable = live
+    .filter((run) => overlaps(command, run) && cancelledFor(run) === undefined)
+    .filter((run) => isPushBuild(build) || !isProtectedPush(state, run));
+  const staying = overlap === 'replace' ? live.length - replaceable.length : live.length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
   if (withheld !== undefined)
@@ -405,7 +408,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     }
   }
   if (overlap === 'replace')
-    for (const other of current.toReversed())
+    for (const other of replaceable.toReversed())
       if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)
         cancelRun(
           state,

@@ -44,26 +44,29 @@ test('a skipped occasion is reported once, unless it was chosen or will be tried
 });
 
 test('a replaced run is reported if its work is lost, or if no run finishes any more', () => {
-  const byGroup = { kind: ['webhook', 'files'], replacesOnOverlap: false } as const;
-  const byOverlap = { kind: ['webhook', 'files'], replacesOnOverlap: true } as const;
+  const usual = { isLostBuild: false } as const;
+  const byGroup = { ...usual, kind: ['webhook', 'files'], replacesOnOverlap: false } as const;
+  const byOverlap = { ...usual, kind: ['webhook', 'files'], replacesOnOverlap: true } as const;
   checkDecision(decideReplacedRun, {
     facts: {
       kind: kinds,
+      isLostBuild: expensive(BOOLEANS),
       replacesOnOverlap: expensive(BOOLEANS),
       isFollowedByOtherWork: expensive(BOOLEANS),
       isRepeatedlyReplaced: expensive(BOOLEANS),
     },
-    combinations: 32,
+    combinations: 64,
     rules: {
+      reportLostBuild: [{ isLostBuild: true }],
       reportDisplaced: [{ ...byOverlap, isFollowedByOtherWork: true }],
       reportRepeated: [
-        { kind: 'schedule', isRepeatedlyReplaced: true },
+        { ...usual, kind: 'schedule', isRepeatedlyReplaced: true },
         { ...byGroup, isRepeatedlyReplaced: true },
         { ...byOverlap, isFollowedByOtherWork: false, isRepeatedlyReplaced: true },
       ],
       silent: [
-        { kind: 'manual' },
-        { kind: 'schedule', isRepeatedlyReplaced: false },
+        { ...usual, kind: 'manual' },
+        { ...usual, kind: 'schedule', isRepeatedlyReplaced: false },
         { ...byGroup, isRepeatedlyReplaced: false },
         { ...byOverlap, isFollowedByOtherWork: false, isRepeatedlyReplaced: false },
       ],
