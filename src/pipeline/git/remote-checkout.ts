@@ -5,7 +5,15 @@ import path from 'node:path';
 import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
 import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
-import { GitFailure, LoginFailure, recordsOf, runGit } from './run-git.ts';
+import { fetchObjects } from './fetch-objects.ts';
+import {
+  GitFailure,
+  LoginFailure,
+  recordsOf,
+  RedirectFailure,
+  runGit,
+  UnadvertisedFailure,
+} from './run-git.ts';
 import { allowsLocalRepositories } from './local-repositories.ts';
 import { gitRouteTo } from './proxy-route.ts';
 
@@ -35,6 +43,8 @@ export type Git = (...args: string[]) => Promise<string>;
 
 /** An HTTP transfer that makes no progress for this long is aborted. */
 const STALL_SECONDS_MAX = 60;
+/** What git appends to the URL of a repository for its first request. */
+const DISCOVERY_PATH = '/info/refs';
 
 /**
  * Calls `use` with a checkout that exists on disk until `use` has finished.
@@ -80,15 +90,39 @@ export async function remoteGit(
     );
   const route = await gitRouteTo(request.url, signal);
   const env = { ...environmentOf(request, directory, changes), ...route.env };
-  return (...args) =>
-    runGit(directory, args, { env, signal }).catch((error: unknown) => {
+  return async (...args) => {
+    let stderr = '';
+    try {
+      return await runGit(directory, args, { env, signal, onStderr: (text) => (stderr = text) });
+    } catch (error) {
       if (!(error instanceof GitFailure) || error.isMissing) throw error;
-      const message = error.message.replace(`git failed in ${directory}: `, '');
-      const login = credentialsHint(message, request);
-      throw new (login === '' ? GitFailure : LoginFailure)(
-        message + route.via + login + redirectHint(message, request),
-      );
-    });
+      const message = error.message.replace(`git failed in ${directory}: `, '') + route.via;
+      throw classifyFailure(message, stderr, request);
+    }
+  };
+}
+
+/**
+ * Returns the URL of the repository that an HTTP server redirects to, without contacting it. The
+ * request is git's, so that its certificates and proxies apply. Only its trace has the answer.
+ */
+export async function redirectOf(server: Server, directory: string): Promise<string | undefined> {
+  const { url, signal } = server;
+  const route = await gitRouteTo(url, signal);
+  const tracing = { GIT_TRACE_CURL: '1', GIT_TRACE_CURL_NO_DATA: '1' };
+  const env = { ...environmentOf(server, directory, {}), ...route.env, ...tracing };
+  let trace = '';
+  const onStderr = (text: string): void => void (trace = text);
+  // The failure is expected, and its message must not be shown, because it quotes the trace.
+  await runGit(directory, ['ls-remote', '--', url, 'HEAD'], { env, signal, onStderr }).catch(
+    () => undefined,
+  );
+  const location = /<= Recv header: location: *(\S+)/i.exec(trace)?.[1];
+  const requested = url.replace(/\/$/, '') + DISCOVERY_PATH;
+  if (location === undefined || !URL.canParse(location, requested)) return undefined;
+  const { protocol, origin, pathname } = new URL(location, requested);
+  const isRepository = /^https?:$/.test(protocol) && pathname.endsWith(DISCOVERY_PATH);
+  return isRepository ? origin + pathname.slice(0, -DISCOVERY_PATH.length) : undefined;
 }
 
 async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
@@ -99,8 +133,8 @@ async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
       : { ref: request.ref, object: request.commit };
   const format = object.length === 64 ? 'sha256' : 'sha1';
   await git('init', '--quiet', '--template=', `--object-format=${format}`);
-  const history = depth === 0 ? ['--tags'] : ['--no-tags', `--depth=${depth}`];
-  await git('fetch', '--quiet', '--no-recurse-submodules', ...history, '--', url, object);
+  const tags = depth === 0 ? ['+refs/tags/*:refs/tags/*'] : [];
+  await fetchObjects(git, { url, refspecs: [object, ...tags], depth });
   const commit = (await git('rev-parse', '--verify', `${object}^{commit}`)).trim();
   const { branch, tag } = splitRef(ref);
   if (tag !== '') await git('update-ref', ref, object);
@@ -170,6 +204,8 @@ function environmentOf(
     ...Object.fromEntries(traces.map((name) => [name, undefined])),
     GIT_ALLOW_PROTOCOL: `https:http:ssh:git${allowsLocalRepositories() ? ':file' : ''}`,
     GIT_TERMINAL_PROMPT: '0',
+    // git has no error codes, so its messages must not be translated.
+    LANGUAGE: 'C',
     GIT_CEILING_DIRECTORIES: path.dirname(directory),
     GIT_CONFIG_COUNT: String(first + settings.length),
     ...Object.fromEntries(
@@ -179,6 +215,15 @@ function environmentOf(
       ]),
     ),
   };
+}
+
+function classifyFailure(message: string, stderr: string, server: Server): GitFailure {
+  const login = credentialsHint(stderr, server);
+  if (login !== '') return new LoginFailure(message + login);
+  const redirect = redirectHint(stderr, server);
+  if (redirect !== '') return new RedirectFailure(message + redirect);
+  if (stderr.includes('request for unadvertised object')) return new UnadvertisedFailure(message);
+  return new GitFailure(message);
 }
 
 /** git reports a rejected or missing login as a failure to prompt for one. */
@@ -191,7 +236,8 @@ function credentialsHint(message: string, { credentials }: Server): string {
 
 /** GitLab redirects a URL without `.git`. */
 function redirectHint(message: string, { url, credentials }: Server): string {
-  if (credentials === undefined || !/error: 30[1278]\b/.test(message)) return '';
+  if (credentials === undefined || !/^https?:/.test(url) || !/error: 30[12378]\b/.test(message))
+    return '';
   const suffix = /\.git\/?$/.test(url) ? '' : ', which on GitLab ends with .git';
   return ` (redirects are not followed with credentials, so use the final URL${suffix})`;
 }

@@ -26,7 +26,15 @@ export class GitFailure extends Error {
 /** The server has answered, and demands credentials or rejects those that were sent. */
 export class LoginFailure extends GitFailure {}
 
+/** The server has answered with a redirect, which git does not follow with credentials. */
+export class RedirectFailure extends GitFailure {}
+
+/** The server sends only objects that a ref points to, and another one was requested. */
+export class UnadvertisedFailure extends GitFailure {}
+
 export interface GitOptions {
+  /** Receives all that git wrote to stderr, of which an error message has only the start. */
+  readonly onStderr?: (text: string) => void;
   readonly input?: string;
   /** A file descriptor that receives the output, which may then have any size. */
   readonly output?: number;
@@ -47,7 +55,7 @@ export interface GitOptions {
 export async function runGit(
   directory: string,
   args: readonly string[],
-  options: GitOptions = {},
+  { onStderr, ...options }: GitOptions = {},
 ): Promise<string> {
   const result = await runProgram({
     ...options,
@@ -58,6 +66,7 @@ export async function runGit(
     stdoutLengthMax: OUTPUT_BYTES_MAX,
     timeoutMs: GIT_MS_MAX,
   });
+  onStderr?.(result.stderr);
   if (result.ok) return result.stdout;
   if (result.end === 'missing') throw new GitFailure('git is not installed', true);
   const reason = failureText(result).replaceAll(/\s+/g, ' ').slice(0, MESSAGE_LENGTH_MAX);

@@ -11,6 +11,7 @@ import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { checkout, commit, git, home, skip, write } from './checkout.ts';
 import { serve } from './server.ts';
+import { usePlainSsh } from './stand-ins.ts';
 
 async function compiled(source: object, directory: string, options: CompileOptions = {}) {
   const text = JSON.stringify({ source, modules: { a: { run: 'true' } } });
@@ -111,4 +112,21 @@ test('ref name validation agrees with git check-ref-format [full]', { skip }, ()
       name,
     );
   assert.equal(isRefName('--upload-pack=x'), false);
+});
+
+test('an older commit is fetched from a plain SSH server [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  const remote = checkout(folder, 'remote', { a: '1' });
+  git(remote, 'tag', 'v1');
+  for (const a of ['2', '3']) commit(remote, { a });
+  const url = `${usePlainSsh(t, folder)}/remote`;
+  const fetched = (ref: string, depth: number) =>
+    withCheckout({ url, ref, depth }, async ({ directory }) => [
+      git(directory, 'show', 'HEAD:a'),
+      git(directory, 'tag'),
+    ]);
+  const older = git(remote, 'rev-parse', 'HEAD~');
+  assert.deepEqual(await fetched(older, 1), ['2', '']);
+  assert.deepEqual(await fetched(older, 0), ['2', 'v1']);
+  await assert.rejects(fetched('f'.repeat(older.length), 1));
 });

@@ -4,19 +4,24 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 
-/** Serves the repositories in a directory with git's CGI program, to clients with exactly this login. */
+/**
+ * Serves the repositories in a directory with git's CGI program, to clients with exactly this login.
+ * @param redirects The new location of each repository that has moved.
+ */
 export async function serve(
   t: TestContext,
   root: string,
   login: string | undefined,
   sent = { bytes: 0 },
+  redirects: Readonly<Record<string, string>> = { moved: '/remote' },
 ): Promise<string> {
   const server = createServer((request, response) => {
     const { pathname, search } = new URL(request.url!, 'http://127.0.0.1');
-    if (pathname.startsWith('/moved'))
-      return void response.writeHead(301, { location: `/remote/info/refs${search}` }).end();
     if (request.headers.authorization !== (login && `Basic ${btoa(login)}`))
       return void response.writeHead(401, { 'www-authenticate': 'Basic realm="git"' }).end();
+    const target = redirects[pathname.split('/')[1]!];
+    if (target !== undefined)
+      return void response.writeHead(301, { location: `${target}/info/refs${search}` }).end();
     const env = {
       ...process.env,
       GIT_PROJECT_ROOT: root,

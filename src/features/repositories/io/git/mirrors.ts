@@ -5,8 +5,11 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
 import path from 'node:path';
+import { fetchObjects } from '../../../../pipeline/git/fetch-objects.ts';
+import type { Git } from '../../../../pipeline/git/remote-checkout.ts';
 import { GitFailure } from '../../../../pipeline/git/run-git.ts';
 import { MIRROR_UNUSED_MS_MAX } from './limits.ts';
+import { followingRedirects } from './redirects.ts';
 import { gitFor, localGit, type Remote } from './remote.ts';
 
 export interface Wanted {
@@ -48,18 +51,22 @@ export class Mirrors {
       await mkdir(mirror, { recursive: true, mode: 0o700 });
       await utimes(mirror, new Date(), new Date());
       await removeLeftovers(mirror);
-      const git = localGit(mirror, signal);
+      const git = inBareRepository(localGit(mirror, signal));
+      const withServer = (task: (server: Remote) => Promise<void>): Promise<void> =>
+        followingRedirects(remote, this.#directory, signal, task);
       try {
         await git('init', '--quiet', '--bare', '--template=', `--object-format=${format}`);
         await git('-c', 'gc.autoDetach=false', 'gc', '--auto', '--quiet');
-        await fetchInto(mirror, remote, wanted, signal);
-        await git('clone', '--quiet', '--no-checkout', '--template=', '--', mirror, target);
+        await withServer((server) => fetchInto(mirror, server, wanted, signal));
+        // Older versions of git do not detect the format of a mirror without branches or tags.
+        const outside = localGit(this.#directory, signal, { GIT_DEFAULT_HASH: format });
+        await outside('clone', '--quiet', '--no-checkout', '--template=', '--', mirror, target);
         return await use();
       } catch (error) {
         if (
           error instanceof GitFailure &&
           // The check reads every object, so it is not repeated throughout an outage.
-          (await succeeds(askServer(mirror, remote, signal))) &&
+          (await succeeds(withServer((server) => askServer(mirror, server, signal)))) &&
           !(await succeeds(git('fsck', '--no-dangling'))) &&
           !signal.aborted
         )
@@ -88,6 +95,11 @@ export class Mirrors {
   }
 }
 
+/** From version 3, git uses a bare repository only if it is named explicitly. */
+function inBareRepository(git: Git): Git {
+  return (...args) => git('--git-dir=.', ...args);
+}
+
 async function askServer(mirror: string, remote: Remote, signal: AbortSignal): Promise<void> {
   // A damaged mirror must not look like a server that is down.
   const git = await gitFor(remote, path.dirname(mirror), signal);
@@ -100,21 +112,13 @@ async function fetchInto(
   { commit, other, hasTags = false }: Wanted,
   signal: AbortSignal,
 ): Promise<void> {
-  const git = await gitFor(remote, mirror, signal);
-  const options = ['--quiet', '--no-tags', '--prune', '--no-recurse-submodules'];
-  // Refs tell the server what the mirror has. These 256 names cannot clash, and need no cleanup.
-  const fetch = (object: string, ...more: string[]): Promise<string> =>
-    git(
-      '--git-dir=.',
-      '-c',
-      'fetch.unpackLimit=1',
-      'fetch',
-      ...options,
-      '--',
-      remote.url,
-      `+${object}:refs/kept/${object.slice(0, 2)}`,
-      ...more,
-    );
+  const git = inBareRepository(await gitFor(remote, mirror, signal));
+  const keepingPacks: Git = (...args) => git('-c', 'fetch.unpackLimit=1', ...args);
+  const fetch = (object: string, ...more: string[]): Promise<void> => {
+    // Refs tell the server what the mirror has. These 256 names cannot clash, and need no cleanup.
+    const refspecs = [`+${object}:refs/kept/${object.slice(0, 2)}`, ...more];
+    return fetchObjects(keepingPacks, { url: remote.url, refspecs, depth: 0 });
+  };
   await fetch(commit, ...(hasTags ? ['+refs/tags/*:refs/tags/*'] : []));
   if (other !== undefined) await succeeds(fetch(other));
 }

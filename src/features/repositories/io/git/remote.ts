@@ -37,8 +37,16 @@ const WITHOUT_SETTINGS = {
 };
 
 /** Returns a git that behaves alike on every node, and runs no program that a commit selects. */
-export function localGit(directory: string, signal?: AbortSignal): Git {
-  const env = { ...WITHOUT_SETTINGS, GIT_CEILING_DIRECTORIES: path.dirname(directory) };
+export function localGit(
+  directory: string,
+  signal?: AbortSignal,
+  variables: Readonly<Record<string, string>> = {},
+): Git {
+  const env = {
+    ...WITHOUT_SETTINGS,
+    ...variables,
+    GIT_CEILING_DIRECTORIES: path.dirname(directory),
+  };
   return (...args) => runGit(directory, args, { env, signal });
 }
 
