@@ -1,6 +1,7 @@
 /** Lists the open pull requests of a repository. */
 import type { Forge, Revision } from '../../../../records/automation/repository.ts';
 import type { Json } from '../../../../records/json.ts';
+import { fieldOf } from '../../../triggers/io/webhooks/read-delivery.ts';
 import { CACHED_PAGES_MAX, PULL_REQUESTS_MAX } from './limits.ts';
 import { accountOf, request, type ForgeAccess } from './request.ts';
 import { revisionOfPullRequest } from './revisions.ts';
@@ -34,10 +35,11 @@ export async function listPullRequests(
   forge: Forge,
   token: string,
   signal: AbortSignal,
+  onReply?: ForgeAccess['onReply'],
 ): Promise<Revision[]> {
   let before: string | undefined;
   for (let pass = 0; pass < PASSES_MAX; pass++) {
-    const pages = await readPages({ forge, token, signal });
+    const pages = await readPages({ forge, token, signal, onReply });
     const open = pages.flatMap(({ entries }) => entries).filter((one) => typeof one !== 'string');
     const refs = open.map(({ ref }) => ref).join();
     // A request that closes meanwhile moves another to a page that has been read.
@@ -63,6 +65,9 @@ async function readPage(access: ForgeAccess, path: string): Promise<Page> {
   const key = `${accountOf(access)} ${project} ${path}`;
   const known = cached.get(key);
   const { status, headers, json, failure } = await request(access, path, { etag: known?.etag });
+  const isDenied = status === 403 || status === 404;
+  if (isDenied && (await cannotHavePullRequests(access)))
+    return { etag: undefined, entries: [], hasNext: false };
   if (failure !== undefined) throw new Error(failure.error);
   if (status === 304) return known!;
   if (!Array.isArray(json))
@@ -75,4 +80,24 @@ async function readPage(access: ForgeAccess, path: string): Promise<Page> {
   if (page.etag !== undefined) cached.set(key, page);
   if (cached.size > CACHED_PAGES_MAX) cached.delete(cached.keys().next().value!);
   return page;
+}
+
+/**
+ * A forge answers alike if a repository cannot have pull requests and if the token may not read
+ * them. Only the repository's record shows which is the case.
+ */
+async function cannotHavePullRequests(access: ForgeAccess): Promise<boolean> {
+  const { json, failure } = await request(access, '');
+  if (failure !== undefined) return false;
+  const isTurnedOff = fieldOf(json, 'has_pull_requests') === false;
+  switch (access.forge.kind) {
+    case 'github':
+      return isTurnedOff;
+    case 'gitlab':
+      // `merge_requests_enabled` is also false if they are only hidden from this user.
+      return fieldOf(json, 'merge_requests_access_level') === 'disabled';
+    case 'gitea':
+    case 'forgejo':
+      return isTurnedOff || fieldOf(json, 'mirror') === true || fieldOf(json, 'empty') === true;
+  }
 }

@@ -18,6 +18,8 @@ export interface ForgeAccess {
   /** It is '' for anonymous requests. */
   readonly token: string;
   readonly signal: AbortSignal;
+  /** It is called for each request that the forge has answered. */
+  readonly onReply?: ((reply: ForgeReply) => void) | undefined;
 }
 
 export interface ForgeReply {
@@ -37,7 +39,7 @@ export function accountOf({ forge, token }: ForgeAccess): string {
 
 /**
  * Sends a POST if there is a body, and otherwise a GET. It never rejects.
- * @param path The path below the repository.
+ * @param path The path below the repository, or '' for the repository's own record.
  */
 export async function request(
   access: ForgeAccess,
@@ -63,11 +65,12 @@ export async function request(
   };
   const message = body ? { method: 'POST', body: JSON.stringify(body) } : { method: 'GET' };
   try {
-    const url = new URL(`${forge.api}/${root}/${path}`);
+    const url = new URL(`${forge.api}/${root}${path && `/${path}`}`);
     const sent = await exchange(url, { ...message, headers }, signal);
     if ('error' in sent) return unanswered(sent);
     const status = sent.reply.statusCode ?? 0;
     const reply = { status, headers: sent.reply.headers, json: await readJson(sent.reply) };
+    access.onReply?.(reply);
     const said = explanation(reply.json, token);
     const pauseMs = requestedPauseMs(reply, said);
     if (pauseMs > 0) limitedUntil.set(account, performance.now() + pauseMs);
