@@ -10,6 +10,7 @@ import {
 } from '../../../../records/automation/commit-status.ts';
 import type { Json } from '../../../../records/json.ts';
 import { fieldOf } from '../../../triggers/io/webhooks/read-delivery.ts';
+import { mergeRequestPipelines } from './gitlab-pipelines.ts';
 import { GITLAB_LINK_LENGTH_MAX, STATUS_DESCRIPTION_LENGTH_MAX } from './limits.ts';
 import { request, type ForgeAccess, type ForgeReply } from './request.ts';
 import { textOf } from './revisions.ts';
@@ -32,6 +33,13 @@ const states: Record<StatusState, { usual: string; gitlab: string; words: string
 
 type Outcome = Pick<ForgeReply, 'status' | 'failure'>;
 
+/** Selects the pipeline in which GitLab files a status. */
+interface GitLabPlace {
+  readonly ref?: string;
+  readonly commit?: string;
+  readonly pipelineId?: number;
+}
+
 export async function sendStatus(
   { forge, token, webUrl }: StatusTarget,
   report: StatusReport,
@@ -43,7 +51,6 @@ export async function sendStatus(
   return failure ?? { type: 'delivered' };
 }
 
-/** A fork's merge request shows only the statuses of the fork, which the token can seldom write to. */
 async function setOnGitLab(
   access: ForgeAccess,
   report: StatusReport,
@@ -51,25 +58,54 @@ async function setOnGitLab(
 ): Promise<Outcome> {
   const link = url.length > GITLAB_LINK_LENGTH_MAX ? '' : url;
   const { pullRequest } = report.revision;
-  const own = await set(access, report, link, gitLabRefOf(report.revision));
-  if (own.failure !== undefined || pullRequest?.isFork !== true) return own;
-  const found = await request(access, `merge_requests/${pullRequest.number}`);
-  const source = fieldOf(found.json, 'source_project_id');
-  const hasFork = typeof source === 'number' && source !== fieldOf(found.json, 'target_project_id');
-  const fork = hasFork && { ...access, forge: { ...access.forge, project: String(source) } };
-  const sent = fork ? await set(fork, report, link, pullRequest.head) : found;
-  const isDenied = [400, 403, 404].includes(sent.status);
-  return isDenied ? own : sent;
+  const own = await set(access, report, link, { ref: gitLabRefOf(report.revision) });
+  if (own.failure !== undefined || pullRequest === undefined) return own;
+  const inFork = pullRequest.isFork ? await setInFork(access, report, link) : own;
+  if (inFork.failure !== undefined && !isDenied(inFork)) return inFork;
+  const pipelines = await mergeRequestPipelines(access, pullRequest.number, report.revision.commit);
+  if (!Array.isArray(pipelines)) return isDenied(pipelines) ? own : pipelines;
+  for (const { projectId, ...place } of pipelines) {
+    const mayBeInFork = pullRequest.isFork && projectId !== undefined;
+    const sent = await set(
+      mayBeInFork ? inProject(access, projectId) : access,
+      report,
+      link,
+      place,
+    );
+    // A pipeline that has been archived or deleted is not found.
+    const isOutOfReach = pullRequest.isFork ? isDenied(sent) : sent.status === 404;
+    if (sent.failure !== undefined && !isOutOfReach) return sent;
+  }
+  return own;
 }
 
-/** @param ref Given for GitLab only. */
+/** A fork's merge request shows only the statuses of the fork, which the token can seldom write to. */
+async function setInFork(
+  access: ForgeAccess,
+  report: StatusReport,
+  link: string,
+): Promise<Outcome> {
+  const { number, head } = report.revision.pullRequest!;
+  const found = await request(access, `merge_requests/${number}`);
+  const source = fieldOf(found.json, 'source_project_id');
+  const hasFork = typeof source === 'number' && source !== fieldOf(found.json, 'target_project_id');
+  return hasFork ? set(inProject(access, source), report, link, { ref: head }) : found;
+}
+
+function inProject(access: ForgeAccess, id: number): ForgeAccess {
+  return { ...access, forge: { ...access.forge, project: String(id) } };
+}
+
+function isDenied({ status }: Outcome): boolean {
+  return [400, 403, 404].includes(status);
+}
+
 async function set(
   access: ForgeAccess,
   report: StatusReport,
   link: string,
-  ref?: string,
+  { ref, pipelineId, commit = report.revision.commit }: GitLabPlace = {},
 ): Promise<Outcome> {
-  const { commit } = report.revision;
   const { usual, gitlab, words } = states[report.state];
   const state = ref === undefined ? usual : gitlab;
   const context = plain(`skein/${report.trigger}/${report.event}`);
@@ -88,12 +124,24 @@ async function set(
     const error = "the forge's answer is not a list of statuses; check the API's URL";
     return { status: read.status, failure: { type: 'retry', error } };
   }
-  const shown = latest(list ?? [], context);
+  const shown = latest(list ?? [], context, pipelineId);
   if (shown.state === state && shown.description === description) return read;
   const hasEnded =
     shown.description.startsWith(subject) && !['pending', 'running'].includes(shown.state);
   if (hasEnded && isPending(report.state)) return read;
-  const body = { state, context, description, ref, ...(link !== '' && { target_url: link }) };
+  // GitHub accepts 1,000 statuses for a commit and context, which a schedule would soon use up.
+  const writesOnlyChanges = access.forge.kind === 'github' && report.event === 'schedule';
+  const showsOtherRun = shown.state !== '' && !shown.description.startsWith(subject);
+  const changesResult = state !== 'pending' && state !== shown.state;
+  if (writesOnlyChanges && showsOtherRun && !changesResult) return read;
+  const body = {
+    state,
+    context,
+    description,
+    ref,
+    pipeline_id: pipelineId,
+    ...(link !== '' && { target_url: link }),
+  };
   const sent = await request(access, `statuses/${commit}`, { body });
   // GitLab refuses to go from `running` to `running` or `pending`, and has no code for that.
   const isOpen =
@@ -102,9 +150,14 @@ async function set(
 }
 
 /** GitLab lists a status for each pipeline of the ref. */
-function latest(list: readonly Json[], context: string): { state: string; description: string } {
+function latest(
+  list: readonly Json[],
+  context: string,
+  pipelineId: number | undefined,
+): { state: string; description: string } {
   const [found] = list
     .filter((one) => (textOf(one, 'context') || textOf(one, 'name')) === context)
+    .filter((one) => pipelineId === undefined || fieldOf(one, 'pipeline_id') === pipelineId)
     .sort((a, b) => Number(fieldOf(b, 'id')) - Number(fieldOf(a, 'id')));
   return {
     state: textOf(found, 'state') || textOf(found, 'status'),

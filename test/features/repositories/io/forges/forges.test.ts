@@ -224,3 +224,62 @@ test("handles GitLab's transitions, conflicts and forks", async (t) => {
   ofFork = [502];
   assert.equal(await sent({ revision }), 'retry');
 });
+
+test("a status reaches GitLab's merge request pipelines of its commit, and no others", async (t) => {
+  const [older, merge, olderMerge] = ['a', 'b', 'c'].map((digit) => digit.repeat(40));
+  const ref = 'refs/merge-requests/7/head';
+  const pipelines = [
+    { id: 1, ref: 'topic', sha: COMMIT },
+    { id: 2, ref, sha: older },
+    { id: 3, ref: 'refs/merge-requests/7/merge', sha: olderMerge },
+    { id: 4, ref, sha: COMMIT },
+    { id: 5, ref, sha: COMMIT },
+    { id: 6, ref: 'refs/merge-requests/7/merge', sha: merge },
+  ];
+  let listed: Answer = [200, pipelines];
+  const statuses: Record<string, unknown>[] = [];
+  const { forge } = await serve(t, ({ method, url, body }) => {
+    const { pathname, searchParams } = new URL(url, 'http://gitlab.test');
+    const last = pathname.split('/').at(-1);
+    if (last === 'pipelines') return listed;
+    if (last === 'statuses')
+      return [200, statuses.filter((one) => one['ref'] === searchParams.get('ref'))];
+    if (method === 'GET') return [200, { parent_ids: ['', last === merge ? COMMIT : older] }];
+    const found = pipelines
+      .filter((one) => one.sha === last && one.ref === body['ref'])
+      .findLast(({ id }) => id === Number(body['pipeline_id'] ?? id));
+    if (found === undefined) return [404];
+    statuses.push({ ...body, pipeline_id: found.id });
+    return [201];
+  });
+  const pullRequest = { number: 7, head: 'topic', base: 'main', isFork: false };
+  const report = { event: 'pull-request', revision: { ref, commit: COMMIT, pullRequest } } as const;
+  const sent = async () => (await send(forge('gitlab'), 'token', report)).type;
+  assert.deepEqual([await sent(), await sent()], ['delivered', 'delivered']);
+  assert.deepEqual(
+    statuses.map((one) => one['pipeline_id']),
+    [1, 6, 5, 4],
+  );
+  listed = [502];
+  assert.equal(await sent(), 'retry');
+  listed = [403];
+  assert.equal(await sent(), 'delivered');
+});
+
+test('a refused list of pull requests is empty only if the repository cannot have any', async (t) => {
+  for (const [kind, status, record, isEmpty] of [
+    ['github', 404, { has_pull_requests: false }, true],
+    ['github', 403, { has_pull_requests: true }, false],
+    ['github', 404, {}, false],
+    ['gitlab', 403, { merge_requests_access_level: 'disabled' }, true],
+    ['gitlab', 403, { merge_requests_access_level: 'private', mirror: true }, false],
+    ['forgejo', 404, { has_pull_requests: true, mirror: true }, true],
+    ['forgejo', 404, { has_pull_requests: true, empty: true }, true],
+    ['forgejo', 404, { has_pull_requests: true, mirror: false, empty: false }, false],
+  ] as const) {
+    const { forge } = await serve(t, ({ url }) => (url.endsWith('app') ? [200, record] : [status]));
+    const listed = listPullRequests(forge(kind), 'token', signal);
+    if (isEmpty) assert.deepEqual(await listed, []);
+    else await assert.rejects(listed, /answered 40[34]/);
+  }
+});
