@@ -11,6 +11,8 @@ export interface FollowedRepository {
   /** The trigger in whose name the token is read. */
   readonly trigger: { readonly name: string; readonly id: string; readonly version: string };
   readonly settings: RepositorySettings;
+  /** Whether nothing waits for the listing, so that its pull requests may be deferred. */
+  readonly isPoll?: boolean;
 }
 
 export interface RepositoryListing {
@@ -20,6 +22,8 @@ export interface RepositoryListing {
   readonly refs: readonly Revision[];
   /** All open pull requests, or why the forge did not list them. */
   readonly pullRequests: readonly Revision[] | Error;
+  /** Whether the pull requests are only left to a later poll, to stay within a rate limit. */
+  readonly isDeferred?: boolean;
 }
 
 export interface BuildRequest extends FollowedRepository {

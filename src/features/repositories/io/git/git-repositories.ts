@@ -9,7 +9,10 @@ import type {
   Repositories,
   RepositoryListing,
 } from '../../../../ports/repositories.ts';
+import type { Revision } from '../../../../records/automation/repository.ts';
 import type { SecretReader } from '../../../../runtime/secrets/trigger-secrets.ts';
+import { queuedPullRequests } from '../forges/merge-queue.ts';
+import { PollBudget } from '../forges/poll-budget.ts';
 import { listPullRequests } from '../forges/pull-requests.ts';
 import { Mirrors } from './mirrors.ts';
 import { prepareBuild, type Preparation } from './prepare.ts';
@@ -35,6 +38,7 @@ export class GitRepositories {
   readonly #mirrors: Mirrors;
   readonly #compile: Preparation['compile'];
   readonly #closed = new AbortController();
+  readonly #budget = new PollBudget();
   #cleaned: Promise<unknown> | undefined;
   #sweeper: NodeJS.Timeout | undefined;
 
@@ -58,16 +62,37 @@ export class GitRepositories {
   }
 
   list(repository: FollowedRepository, abandoned?: AbortSignal): Promise<RepositoryListing> {
-    const { url, forge } = repository.settings;
+    const { url } = repository.settings;
     return this.#with(repository, abandoned, async ({ remote, scratch, signal }) => {
       const { defaultBranch, commits } = await listRefs(await gitFor(remote, scratch, signal), url);
-      const pullRequests =
-        forge === undefined
-          ? []
-          : await listPullRequests(forge, remote.login?.token ?? '', signal).catch(asError);
       const refs = Array.from(commits, ([ref, commit]) => ({ ref, commit }));
-      return { defaultBranch, refs, pullRequests };
+      const token = remote.login?.token ?? '';
+      return {
+        defaultBranch,
+        refs,
+        ...(await this.#pullRequests(repository, refs, token, signal)),
+      };
     });
+  }
+
+  async #pullRequests(
+    { trigger, settings: { forge }, isPoll = false }: FollowedRepository,
+    refs: readonly Revision[],
+    token: string,
+    signal: AbortSignal,
+  ): Promise<Pick<RepositoryListing, 'pullRequests' | 'isDeferred'>> {
+    if (forge === undefined) return { pullRequests: [] };
+    const isBudgeted = isPoll && forge.kind === 'github' && token === '';
+    try {
+      const open = isBudgeted
+        ? await this.#budget.list(trigger, forge, signal, performance.now())
+        : await listPullRequests(forge, token, signal);
+      if (open === undefined)
+        return { pullRequests: new Error('they are left to a later poll'), isDeferred: true };
+      return { pullRequests: [...open, ...queuedPullRequests(forge.kind, refs)] };
+    } catch (error) {
+      return { pullRequests: asError(error) };
+    }
   }
 
   prepare(request: BuildRequest, abandoned?: AbortSignal): Promise<PreparedBuild> {
