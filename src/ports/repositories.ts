@@ -6,6 +6,7 @@ import type {
   RunSpec,
   TriggerSettings,
 } from '../core/cell/spec/types.ts';
+import type { PushCoverage } from '../records/automation/build-queue.ts';
 
 export interface FollowedRepository {
   /** The trigger in whose name the token is read. */
@@ -30,8 +31,10 @@ export interface BuildRequest extends FollowedRepository {
   readonly event: BuildEvent;
   /** Without a commit, the ref's current one is built. The ref `HEAD` is the default branch. */
   readonly revision: Revision;
-  /** The commit that was last handled for this ref, or ''. Path filters compare with it. */
+  /** The commit that was last handled for this ref, or ''. */
   readonly previous: string;
+  /** How far the ref has been tested. By default, only the changes since `previous` count. */
+  readonly coverage?: PushCoverage;
   /** Parameters that replace the registered ones. */
   readonly params?: RepositorySettings['params'];
   /** The registered schedules. Any other in the file causes a warning. */
@@ -45,13 +48,15 @@ export type BuildOutcome =
   /** A filter or `[skip ci]` applies. With `isPassed`, the pull request is reported as passed. */
   | { readonly type: 'ignored'; readonly reason: string; readonly isPassed?: true }
   /** The commit is at fault, so another attempt would not help. The first line is a summary. */
-  | { readonly type: 'invalid'; readonly problem: string };
+  | { readonly type: 'invalid'; readonly problem: string; readonly isFileMissing?: true };
 
 export interface PreparedBuild {
   /** The revision with its full ref and its commit. */
   readonly revision: Revision;
   /** The commit that the ref has on the server now, or '' if it is gone. */
   readonly head: string;
+  /** Set if the commit is an ancestor of the request's `previous`, or if that is unknown. */
+  readonly isRewind?: boolean;
   readonly outcome: BuildOutcome;
   /** What the user should know about the file, such as a schedule that is not registered. */
   readonly warnings: readonly string[];

@@ -1,7 +1,18 @@
 /** Declares what a cell remembers of a followed repository. See src/features/repositories/DESIGN.md. */
 import { GIT_NAME_LENGTH_MAX, NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, flag, list, optional, struct, text, values, whole, type Infer } from '../shape.ts';
-import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, revision } from './repository.ts';
+import {
+  added,
+  choice,
+  flag,
+  list,
+  optional,
+  struct,
+  text,
+  values,
+  whole,
+  type Infer,
+} from '../shape.ts';
+import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, pullRequest, revision } from './repository.ts';
 import { OCCASION_LENGTH_MAX, TRIGGER_TIME_MAX } from './trigger-limits.ts';
 import { fireFields, triggerSettings } from './trigger.ts';
 
@@ -33,6 +44,25 @@ const parts = values(choice('refs', 'pull-requests'), 2);
 /** An entry of the queue that is being retried, and why. */
 const delayed = optional(struct({ id: name, problem: remark }));
 
+/** How far a branch or a pull request has been tested. */
+const coverage = struct({
+  /** The last commit with a verdict, or that of the baseline. It is '' if there is neither. */
+  verdict: commit,
+  /** The later commits that were to be built and have no verdict, newest first. */
+  pending: commits,
+});
+export type Coverage = Infer<typeof coverage>;
+
+/** What a ref's coverage means for one push. */
+export interface PushCoverage {
+  /** The last commit that has a verdict or a run in progress, or ''. */
+  readonly tested: string;
+  /** Whether an earlier commit was to be built and has no verdict. */
+  readonly hasUntestedBuild: boolean;
+  /** Whether a delivery has shown that one push led here from the last handled commit. */
+  readonly isOnePush: boolean;
+}
+
 const knownRef = struct({
   ref: text(GIT_NAME_LENGTH_MAX),
   /** The commit that was handled last, or '' if the ref is gone. */
@@ -43,6 +73,14 @@ const knownRef = struct({
   earlier: commits,
   /** Other handled commits that may be newer than `commit`, such as that of another cell. */
   unordered: commits,
+  /** It is absent for a tag, and until a commit of the ref is handled. */
+  coverage: added(7, coverage),
+  /** The pull request as it was last handled. */
+  pullRequest: added(7, pullRequest),
+  /** Set if merged cells have handled the pull request for different bases. */
+  isBaseInDoubt: added(7, flag),
+  /** Those of `commit` and `unordered` whose fetch has given up. It is never empty. */
+  unfetched: added(7, values(commit, 1 + EARLIER_COMMITS_MAX)),
 });
 export type KnownRef = Infer<typeof knownRef>;
 
@@ -60,6 +98,8 @@ const queuedBuild = struct({
   since: time,
   /** How often it was reported again or merged. What the leader found out before that is outdated. */
   repeats: whole(0, Number.MAX_SAFE_INTEGER),
+  /** The `before` of a delivery. Unlike that of a poll, it is exactly one push away. */
+  pushedFrom: added(7, struct({ commit })),
 });
 export type QueuedBuild = Infer<typeof queuedBuild>;
 

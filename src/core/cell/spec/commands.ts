@@ -828,7 +828,16 @@ export const commands = {
   build: {
     since: 6,
     ...newWork,
-    fields: { now, wall, ...buildFields, legacyKeys, by, isPassed },
+    fields: {
+      now,
+      wall,
+      ...buildFields,
+      legacyKeys,
+      by,
+      isPassed,
+      /** Set if the commit is an ancestor of `previous`, or if that is unknown. */
+      isRewind: added(7, flag),
+    },
     request: { position: 27 },
   },
   /** Makes the commit status of an unfinished run say what it waits for, or why it will fail. */

@@ -115,6 +115,8 @@
  *    - The rows of `runReruns` have a `kind`, and also link a succeeded run to its reruns. A resume
  *      lists the modules that are `repeated`. Nodes know the error code RUN_OUTDATED.
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
+ *    - The refs of a repository have `coverage`, `pullRequest`, `isBaseInDoubt` and `unfetched`.
+ *      A queued commit has `pushedFrom`, and the command `build` has `isRewind`.
  *    - Triggered runs have `tableWarnings`.
  *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
  *    - Manual and scheduled builds wait for a push. A build that other work replaces is notified.
@@ -302,6 +304,8 @@ export const featureLevels = {
   protectedPushes: 7,
   /** A trigger can skip the modules that no node can run. */
   unplaceableInTriggers: 7,
+  /** The refs of a repository record their verdicts, bases and failed fetches. */
+  verdicts: 7,
   /** The message `cellClosed`. */
   closeNotices: 7,
   /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */

@@ -2,7 +2,7 @@
  * Decides whether a reported commit is built, skipped or superseded. A report is only a hint,
  * because it may be late or repeated. The head, which is the commit that the Git server has for
  * the ref, counts for more. `settle.ts` gathers the facts and applies the outcome. A commit that is
- * to be built is still skipped if `io/git/prepare.ts` has found `[skip ci]` or a filter excludes it.
+ * to be built is still skipped if markers (`judge-push.ts`) or a filter exclude it.
  */
 
 export interface CommitFacts {
@@ -40,6 +40,29 @@ export type CommitOutcome =
   | 'confirmHead'
   /** Nothing is built or recorded. */
   | 'ignore';
+
+export interface RepeatFacts extends Pick<CommitFacts, 'head' | 'isLastHandled'> {
+  /** Whether it is a pull request that was last handled for another base. */
+  readonly isRetargeted: boolean;
+  /** Whether an earlier fetch of it has given up. */
+  readonly isUnfetched: boolean;
+  /** Whether a force-push has gone back to it from a commit whose fetch has given up. */
+  readonly undoesUnfetched: boolean;
+}
+
+/** Decides whether a commit is built although it was handled. With `asUsual`, `decideCommit` decides. */
+export function decideRepeat(
+  facts: RepeatFacts,
+): 'build' | 'buildUnordered' | 'ignore' | 'asUsual' {
+  const { head, isRetargeted, isUnfetched } = facts;
+  if (head === 'other') return 'asUsual';
+  if (head === 'same')
+    return isRetargeted || isUnfetched || facts.undoesUnfetched ? 'build' : 'asUsual';
+  // The status for the old base must not outlast a failed fetch.
+  if (isRetargeted && facts.isLastHandled) return 'buildUnordered';
+  // The first failure has been reported.
+  return isUnfetched ? 'ignore' : 'asUsual';
+}
 
 export function decideCommit(facts: CommitFacts): CommitOutcome {
   const { head, hasProblem, isLastHandled, wasSeen, unordered } = facts;

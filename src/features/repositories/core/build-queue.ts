@@ -17,6 +17,7 @@ import { isFired, occasionKey } from '../../../core/cell/state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { isPullRef, repositoryOf, settleRefs, sourceOf } from './known-refs.ts';
+import { tracksBase } from './retargeted.ts';
 
 const none = { queue: [], baselines: [], caughtUpTo: 0, pollProblem: '', warnings: [] };
 
@@ -47,6 +48,13 @@ export function queuedBuild(revision: Revision, since: number, occasion = ''): Q
   const id = new Hasher().text(revision.ref).text(revision.commit).text(occasion).hex();
   const event = revision.ref === 'HEAD' ? 'schedule' : eventOf(revision);
   return { id, event, revision, occasion, since, repeats: 0 };
+}
+
+/** Makes the entry for a reported revision. Each base of a pull request gets an entry of its own. */
+export function reportedBuild(state: CellState, revision: Revision, since: number): QueuedBuild {
+  const entry = queuedBuild(revision, since);
+  if (!tracksBase(state, revision)) return entry;
+  return { ...entry, id: new Hasher().text(entry.id).text(revision.pullRequest!.base).hex() };
 }
 
 /**
@@ -116,7 +124,8 @@ export function settleRepositories(state: CellState): void {
     const current = copies.filter((copy) => copy.source === source);
     const checks = doubtful
       .get(source)!
-      .map(({ ref, commit }) => queuedBuild({ ref, commit }, TRIGGER_TIME_MAX));
+      .map(({ ref, commit, pullRequest }) => ({ ref, commit, ...(pullRequest && { pullRequest }) }))
+      .map((revision) => reportedBuild(state, revision, TRIGGER_TIME_MAX));
     if (checks.length === 0 && copies.length <= 1 && current.length === copies.length) continue;
     if (mutant(state.hooks, 'build-queue-not-merged')) copies.length = 0;
     const entries = [...copies.flatMap(({ queue }) => queue), ...checks];

@@ -15,6 +15,7 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { withVerdict } from './coverage.ts';
 
 /** Deleted refs are kept for a while, so that a merge does not bring them back. */
 const GONE_PER_ROW_MAX = 8;
@@ -58,14 +59,30 @@ export function knownRef(state: CellState, row: Row, ref: string): KnownRef {
   );
 }
 
+export function allKnownRefs(state: CellState, row: Row): KnownRef[] {
+  const source = sourceOf(row);
+  return Array.from({ length: REF_ROWS }, (_, at) => refsAt(state, `${source} ${at}`)).flat();
+}
+
 /** Returns the last handled commit of every ref that exists. */
 export function knownCommits(state: CellState, row: Row): Map<string, string> {
-  const source = sourceOf(row);
-  const commits = new Map<string, string>();
-  for (let at = 0; at < REF_ROWS; at++)
-    for (const { ref, commit } of refsAt(state, `${source} ${at}`))
-      if (commit !== '') commits.set(ref, commit);
-  return commits;
+  const existing = allKnownRefs(state, row).filter(({ commit }) => commit !== '');
+  return new Map(existing.map(({ ref, commit }) => [ref, commit]));
+}
+
+export function isUnfetched({ unfetched = [] }: KnownRef, commit: string): boolean {
+  return unfetched.includes(commit);
+}
+
+/** Sets the commits whose fetch has given up. It keeps only those that may be the ref's head. */
+export function withUnfetched(known: KnownRef, commits: readonly string[]): KnownRef {
+  const { unfetched: _replaced, ...rest } = known;
+  const unfetched = possibleHeads(known).filter((commit) => commits.includes(commit));
+  return unfetched.length === 0 ? rest : { ...rest, unfetched };
+}
+
+function possibleHeads({ commit, unordered }: KnownRef): string[] {
+  return [commit, ...unordered];
 }
 
 /**
@@ -80,10 +97,13 @@ export function moveRef(
   isNewer = true,
 ): void {
   const at = Math.min(Math.max(Math.floor(state.now), known.at + 1), TRIGGER_TIME_MAX);
-  const all = [known.commit, ...known.unordered];
+  const all = possibleHeads(known);
   const earlier = others([...all, ...known.earlier], commit);
   const unordered = isNewer ? [] : others(all, commit);
-  addRefs(state, row, [{ ref: known.ref, commit, at, earlier, unordered }]);
+  // A pull request can be reopened, but a new branch only shares the name of a deleted one.
+  const isForgotten = commit === '' && !isPullRef(known.ref);
+  const kept = isForgotten ? { ref: known.ref } : withUnfetched(known, []);
+  addRefs(state, row, [{ ...kept, commit, at, earlier, unordered }]);
 }
 
 function others(commits: readonly string[], own: string): string[] {
@@ -117,7 +137,7 @@ function store(state: CellState, key: string, all: Iterable<KnownRef>): void {
 
 /**
  * Combines the copies that a merge has left, and drops the refs of all other sources.
- * @returns The branches and tags whose latest commit only the server can tell, by source.
+ * @returns The refs whose latest commit or base only the server can tell, by source.
  */
 export function settleRefs(
   state: CellState,
@@ -133,22 +153,42 @@ export function settleRefs(
       const byRef = Map.groupBy(all.sort(newestFirst), ({ ref }) => ref);
       const refs = Array.from(byRef.values(), (copies) => copies.reduce(combine));
       store(state, key, refs);
-      ofSource.push(
-        ...refs.filter(
-          ({ ref, at, unordered }) => at > 0 && unordered.length > 0 && !isPullRef(ref),
-        ),
-      );
+      ofSource.push(...refs.filter(isDoubtful));
     }
   }
   return doubtful;
 }
 
+function isDoubtful({ ref, commit, at, unordered, isBaseInDoubt }: KnownRef): boolean {
+  if (isPullRef(ref)) return isBaseInDoubt === true && commit !== '';
+  return at > 0 && unordered.length > 0;
+}
+
 /** The clocks of two cells do not prove which commit is newer, so both count as handled. */
 function combine(later: KnownRef, other: KnownRef): KnownRef {
-  const unseen = [other.commit, ...other.unordered].filter((one) => !later.earlier.includes(one));
-  return {
+  const unseen = possibleHeads(other).filter((one) => !later.earlier.includes(one));
+  const pullRequest = later.pullRequest ?? other.pullRequest;
+  const hasOtherBase =
+    other.pullRequest !== undefined && other.pullRequest.base !== pullRequest!.base;
+  // The runs of one commit for two bases may be duplicates, of which either can win.
+  const isBaseInDoubt = hasOtherBase && other.at > 0 && unseen.length > 0;
+  const otherVerdict = hasOtherBase ? '' : (other.coverage?.verdict ?? '');
+  const combined = {
     ...later,
     earlier: others([...later.earlier, ...other.earlier], later.commit),
     unordered: others([...later.unordered, ...unseen], later.commit),
+    ...(later.coverage && { coverage: withVerdict(later.coverage, otherVerdict) }),
+    ...(pullRequest && { pullRequest }),
+    ...(isBaseInDoubt && { isBaseInDoubt }),
   };
+  return withUnfetched(combined, [
+    ...stillUnfetched(later, other),
+    ...stillUnfetched(other, later),
+  ]);
+}
+
+/** Returns the commits that one cell has failed to fetch, unless the other has fetched them. */
+function stillUnfetched({ unfetched = [] }: KnownRef, other: KnownRef): string[] {
+  const handled = other.at > 0 ? possibleHeads(other) : [];
+  return unfetched.filter((commit) => !handled.includes(commit) || isUnfetched(other, commit));
 }

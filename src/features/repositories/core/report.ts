@@ -11,14 +11,16 @@ import {
 import { struct } from '../../../records/shape.ts';
 import {
   laneOf,
-  queuedBuild,
+  reportedBuild,
   repositoryStateOf,
   spaceIn,
   updateRepository,
 } from './build-queue.ts';
 import { addRefs, baselineRef, isPullRef, knownRef, partOf, repositoryOf } from './known-refs.ts';
+import { handledBase, isRetargeted, tracksBase } from './retargeted.ts';
 import { isTriggerPaused, triggerRow } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, rejected, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
@@ -52,6 +54,7 @@ export function reportRevisions(state: CellState, command: Report): Applied {
     return rejected('REQUEST_INVALID', 'a reported revision is not valid');
   const old = repositoryStateOf(state, row);
   if (from === 'baseline') addBaseline(state, row, command);
+  if (from === 'poll') addMissingBases(state, row, command);
   const { queue, isComplete } =
     from === 'baseline' ? { queue: old.queue, isComplete: true } : extended(state, row, command);
   // The next poll finds the rest again, but a delivery must not be acknowledged.
@@ -76,10 +79,28 @@ export function reportRevisions(state: CellState, command: Report): Applied {
 
 function addBaseline(state: CellState, row: Row, { changes }: Report): void {
   const { baselines } = repositoryStateOf(state, row);
-  const refs = changes.flatMap(({ revision: { ref, commit } }) => {
+  const refs = changes.flatMap(({ revision }) => {
+    const { ref, commit, pullRequest } = revision;
     const known = knownRef(state, row, ref);
     const isNew = known.at === 0 && known.commit === '' && !baselines.includes(partOf(ref));
-    return isNew ? baselineRef(ref, commit) : [];
+    if (!isNew) return [];
+    return {
+      ...baselineRef(ref, commit),
+      ...(tracksBase(state, revision) && { pullRequest: pullRequest! }),
+    };
+  });
+  addRefs(state, row, refs);
+}
+
+/** Completes the records from below level 7, so that an upgrade does not build all pull requests. */
+function addMissingBases(state: CellState, row: Row, { changes }: Report): void {
+  const refs = changes.flatMap(({ revision }) => {
+    if (!tracksBase(state, revision)) return [];
+    const known = knownRef(state, row, revision.ref);
+    if (known.pullRequest !== undefined || known.commit !== revision.commit) return [];
+    const listed = revision.pullRequest!;
+    const base = handledBase(state, row, known) ?? listed.base;
+    return { ...known, pullRequest: { ...listed, base } };
   });
   addRefs(state, row, refs);
 }
@@ -95,18 +116,23 @@ function extended(
   const held = heldUntil(state, row.id);
   const since = from === 'poll' && caughtUpTo < held ? 0 : Math.max(wall, held + 1);
   const isPaused = isTriggerPaused(state, row.id);
+  const showsPushes = from === 'delivery' && supports(state.level, 'verdicts');
   let queue = old;
   let isComplete = true;
   for (const { revision, before } of changes) {
     const { ref, commit } = revision;
-    const entry = { ...queuedBuild(revision, since), ...(before && !isPaused && { before }) };
+    const order = {
+      ...(before && !isPaused && { before }),
+      ...(before && showsPushes && { pushedFrom: before }),
+    };
+    const entry = { ...reportedBuild(state, revision, since), ...order };
     const ofRef = queue.filter((one) => one.revision.ref === ref && one.occasion === '');
     const same = ofRef.find(({ id }) => id === entry.id);
     if (same !== undefined) {
       if (from === 'delivery')
         queue = queue.with(queue.indexOf(same), {
           ...same,
-          ...(entry.before && { before: entry.before }),
+          ...order,
           repeats: same.repeats + 1,
         });
       continue;
@@ -114,13 +140,23 @@ function extended(
     const known = knownRef(state, row, ref);
     // The baseline may have been listed between a push and its delivery.
     const isHandled = known.commit === commit && (known.at > 0 || from === 'poll');
-    if (isHandled && ofRef.length === 0) continue;
+    const isBuildOwed = known.unfetched !== undefined || isRetargeted(state, row, known, revision);
+    if (isHandled && !isBuildOwed && ofRef.length === 0) continue;
     // Only the latest commit matters for these, and any entry of the ref leads to it.
-    const kept = queue.filter(
-      (one) => !(ofRef.includes(one) && (isPaused || laneOf(one) === 'fork')),
+    const displaced = ofRef.filter(
+      (one) =>
+        laneOf(one) === 'fork' || (isPaused && !namesOtherBase(state, one.revision, revision)),
     );
+    const kept = queue.filter((one) => !displaced.includes(one));
     if (spaceIn(kept)[laneOf(entry)] > 0) queue = [...kept, entry];
     else isComplete = false;
   }
   return { queue, isComplete };
+}
+
+/** Either report may be the late one, so neither can stand for the other. */
+function namesOtherBase(state: CellState, a: Revision, b: Revision): boolean {
+  return (
+    tracksBase(state, a) && tracksBase(state, b) && a.pullRequest!.base !== b.pullRequest!.base
+  );
 }

@@ -14,17 +14,30 @@ import { struct } from '../../../records/shape.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { oweSkippedStatus } from '../../notifications/core/statuses.ts';
-import { decideCommit, isNextCommit, type CommitFacts } from './build-or-skip-commit.ts';
+import {
+  decideCommit,
+  decideRepeat,
+  isNextCommit,
+  type CommitFacts,
+  type RepeatFacts,
+} from './build-or-skip-commit.ts';
 import {
   enqueue,
   hasRun,
   laneOf,
-  queuedBuild,
+  reportedBuild,
   repositoryStateOf,
   updateRepository,
 } from './build-queue.ts';
 import { decideDeletion, type DeletionFacts } from './deleted-ref.ts';
-import { followedWork, isPullRef, knownRef, moveRef, repositoryOf } from './known-refs.ts';
+import {
+  followedWork,
+  isPullRef,
+  isUnfetched,
+  knownRef,
+  moveRef,
+  repositoryOf,
+} from './known-refs.ts';
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
@@ -40,7 +53,9 @@ import {
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { cancelApprovals } from '../../triggers/core/approvals.ts';
 import { earlierRun, skip } from '../../triggers/core/fire.ts';
+import { movedTo, recordReportedBuild, recordRequestedBuild } from './record-build.ts';
 import { isRevision, skipped } from './report.ts';
+import { isRetargeted } from './retargeted.ts';
 import { fireOf, problemOccasion, startBuild } from './start-build.ts';
 
 type Settle = CommandOf<'build'>;
@@ -79,21 +94,25 @@ export function settleBuild(state: CellState, command: Settle): Applied {
   if (known.commit !== command.previous && known.commit !== revision.commit)
     return skipped('changed');
   updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
-  if (entry === undefined)
+  if (entry === undefined) {
+    recordRequestedBuild(state, row, command);
     return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
+  }
   if (entry.event === 'schedule') return settleTime(state, row, command, entry);
   const applied =
     entry.occasion === ''
       ? settleReported(state, row, command, entry, known)
       : settleApproved(state, row, command, entry);
-  // The latest commit may never be reported, if its delivery is lost and polling is off.
-  if (
-    head !== undefined &&
-    head.commit !== knownRef(state, row, revision.ref).commit &&
-    head.commit !== revision.commit
-  )
-    enqueue(state, row, queuedBuild(head, entry.since));
+  if (head !== undefined && head.commit !== revision.commit)
+    queueHead(state, row, head, entry.since);
   return applied;
+}
+
+/** The latest commit may never be reported, if its delivery is lost and polling is off. */
+function queueHead(state: CellState, row: Row, head: Revision, since: number): void {
+  const known = knownRef(state, row, head.ref);
+  if (head.commit !== known.commit || isRetargeted(state, row, known, head))
+    enqueue(state, row, reportedBuild(state, head, since));
 }
 
 /** Above all, the pipeline of a fork runs only for the very commit that was approved. */
@@ -138,7 +157,7 @@ function settleApproved(state: CellState, row: Row, command: Settle, entry: Queu
   if (isUsed(state, row, id)) return dropped();
   const applied =
     head.commit === revision.commit
-      ? startBuild(state, row, command, { ...entry, kind: 'webhook', id })
+      ? buildApproved(state, row, command, entry)
       : supersede(state, command, id);
   const { reply } = applied;
   if (reply.type === 'skipped') {
@@ -146,6 +165,16 @@ function settleApproved(state: CellState, row: Row, command: Settle, entry: Queu
     oweSkippedStatus(state, row.id, entry, reason);
   }
   return applied;
+}
+
+/** An approval holds for one base. If that has changed, another approval has been requested. */
+function buildApproved(state: CellState, row: Row, command: Settle, entry: QueuedBuild): Applied {
+  const { revision, occasion: id } = entry;
+  const base = knownRef(state, row, revision.ref).pullRequest?.base;
+  if (base !== undefined && base !== revision.pullRequest?.base)
+    return skip(state, fireOf(command, 'webhook', id), 'ignored', { detail: movedTo(base) });
+  recordRequestedBuild(state, row, command);
+  return startBuild(state, row, command, { ...entry, kind: 'webhook', id });
 }
 
 function settleReported(
@@ -161,11 +190,26 @@ function settleReported(
   while (isUsed(state, row, occasionOf(revision, round))) round++;
   const id = occasionOf(revision, round);
   const facts = commitFacts(state, row, command, entry, known, round);
+  const repeat: RepeatFacts = {
+    ...facts,
+    isRetargeted: isRetargeted(state, row, known, revision),
+    isUnfetched: isUnfetched(known, revision.commit),
+    undoesUnfetched:
+      command.isRewind === true &&
+      facts.unordered === 'thisCommit' &&
+      isUnfetched(known, known.commit),
+  };
   const build = (isNewer: boolean): Applied => {
     moveRef(state, row, known, revision.commit, isNewer);
-    return buildOnce(state, row, command, entry, id);
+    recordReportedBuild(state, row, command, entry, known);
+    // The run for the old base is no reason to skip the one for the new base.
+    const overlap = repeat.isRetargeted && command.overlap === 'skip' ? 'queue' : command.overlap;
+    const isRefetched = repeat.isUnfetched && !repeat.isRetargeted && command.outcome === 'run';
+    const occasion = isRefetched ? refetchedOccasion(state, row, revision, round) : id;
+    return buildOnce(state, row, { ...command, overlap }, entry, occasion);
   };
-  switch (decideCommit(facts)) {
+  const outcome = decideRepeat(repeat);
+  switch (outcome === 'asUsual' ? decideCommit(facts) : outcome) {
     case 'build':
       return build(true);
     case 'buildUnordered':
@@ -298,6 +342,12 @@ function leadsToUnbuiltHead(
 function occasionOf({ ref, commit }: Revision, round: number): string {
   const name = ref.length > REF_LENGTH_SHOWN ? new Hasher().text(ref).hex() : ref;
   return `${name}@${commit}${round === FIRST_ROUND ? '' : `#${round + 1}`}`;
+}
+
+/** The run takes the round of the failed fetch, in which another cell may have built the commit. */
+function refetchedOccasion(state: CellState, row: Row, revision: Revision, round: number): string {
+  const failed = occasionOf(revision, Math.max(round - 1, FIRST_ROUND));
+  return hasRun(state, row, 'webhook', failed) ? occasionOf(revision, round) : failed;
 }
 
 function isUsed(state: CellState, row: Row, id: string): boolean {

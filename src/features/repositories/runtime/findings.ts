@@ -1,7 +1,8 @@
 /** Turns what the port `Repositories` has found into the fields of log commands. */
-import { laneOf, queuedBuild, repositoryStateOf, spaceIn } from '../core/build-queue.ts';
-import { partOf } from '../core/known-refs.ts';
+import { laneOf, reportedBuild, repositoryStateOf, spaceIn } from '../core/build-queue.ts';
+import { allKnownRefs, partOf } from '../core/known-refs.ts';
 import { isRevision } from '../core/report.ts';
+import { tracksBase } from '../core/retargeted.ts';
 import { storedRunAt } from '../../../core/cell/occasions/stored-run.ts';
 import { LEVEL } from '../../../core/cell/spec/level.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
@@ -30,7 +31,7 @@ import { encodeRun } from '../../triggers/runtime/encode-run.ts';
 export type Report = Pick<CommandOf<'revisions'>, 'from' | 'changes' | 'listed' | 'file'>;
 export type Finding = Pick<
   CommandOf<'build'>,
-  'revision' | 'head' | 'outcome' | 'spec' | 'overlap' | 'detail' | 'file'
+  'revision' | 'head' | 'outcome' | 'spec' | 'overlap' | 'detail' | 'file' | 'isPassed' | 'isRewind'
 >;
 
 /** What a listing tells. A ref of one of its `parts` that is not in `revisions` is gone. */
@@ -66,7 +67,11 @@ export function findingOfBuild(
     ...(isDefaultBranch && { file: fileOf(warnings) }),
   };
   if (outcome.type === 'ignored')
-    return { ...finding(revision, 'ignored', outcome.reason), ...facts };
+    return {
+      ...finding(revision, 'ignored', outcome.reason),
+      ...facts,
+      ...(outcome.isPassed === true && { isPassed: true }),
+    };
   if (outcome.type === 'invalid')
     return { ...finding(revision, 'problem', outcome.problem), ...facts };
   try {
@@ -141,9 +146,19 @@ export function pollReports(
   const fresh = listed.parts.filter((part) => !baselines.includes(part));
   const gone = [...known.keys()].filter((ref) => !revisions.has(ref));
   const queued = new Set(queue.map(({ id }) => id));
+  const bases = new Map(
+    allKnownRefs(state, row)
+      .filter(
+        ({ pullRequest, isBaseInDoubt }) => pullRequest !== undefined && isBaseInDoubt !== true,
+      )
+      .map(({ ref, pullRequest }) => [ref, pullRequest!.base]),
+  );
+  const hasChanged = (revision: Revision): boolean =>
+    known.get(revision.ref) !== revision.commit ||
+    (tracksBase(state, revision) && bases.get(revision.ref) !== revision.pullRequest!.base);
   const moved = [...revisions.values(), ...gone.map((ref) => ({ ref, commit: '' }))]
-    .filter(({ ref, commit }) => known.get(ref) !== commit && parts.includes(partOf(ref)))
-    .filter((revision) => !queued.has(queuedBuild(revision, 0).id));
+    .filter((revision) => hasChanged(revision) && parts.includes(partOf(revision.ref)))
+    .filter((revision) => !queued.has(reportedBuild(state, revision, 0).id));
   const space = spaceIn(queue);
   const changes = moved
     // A poll finds the rest again, so hundreds of tags leave space for other commits.

@@ -3,9 +3,18 @@
  * replicated: an entry stays queued until its outcome is in the log, so a new leader starts over.
  */
 import { laneOf, repositoryStateOf } from '../core/build-queue.ts';
-import { isPullRef, knownCommits, knownRef, partOf, repositoryOf } from '../core/known-refs.ts';
+import {
+  isPullRef,
+  isUnfetched,
+  knownCommits,
+  knownRef,
+  partOf,
+  repositoryOf,
+} from '../core/known-refs.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { admissionOf } from '../core/settle.ts';
+import { isRetargeted, tracksBase } from '../core/retargeted.ts';
+import { pushCoverage } from '../core/verdicts.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
@@ -18,7 +27,8 @@ import type {
   Repositories,
   RepositoryListing,
 } from '../../../ports/repositories.ts';
-import type { QueuedBuild } from '../../../records/automation/build-queue.ts';
+import type { KnownRef, QueuedBuild } from '../../../records/automation/build-queue.ts';
+import type { Revision } from '../../../records/automation/repository.ts';
 import {
   COMPILE_MS_MAX,
   COMPILE_RETRY_MS_MAX,
@@ -34,6 +44,7 @@ import {
   type Finding,
   type Listed,
 } from './findings.ts';
+import { Refetches } from './refetches.ts';
 
 const CALLS_MAX = 4;
 const CHECKS_PER_LISTING_MAX = 50;
@@ -77,6 +88,7 @@ export class Follower {
   readonly #repository: FollowedRepository;
   readonly #jobs = new Map<string, Job>();
   readonly #calls = new Set<Call>();
+  readonly #refetches: Refetches;
   #pollAt = 0;
   #pollFailures = 0;
   /** No listing begins before this time. It is Infinity during one. */
@@ -86,6 +98,7 @@ export class Follower {
   constructor(init: FollowerInit, name: string, row: Row) {
     this.#init = init;
     this.#row = row;
+    this.#refetches = new Refetches(row);
     const trigger = { name, id: row.id, version: row.versions[0].id };
     this.#repository = { trigger, settings: repositoryOf(row)! };
   }
@@ -103,10 +116,14 @@ export class Follower {
     if (this.calls >= callsMax) return;
     const due = this.#due(now);
     const checks = due.filter(({ entry }) => laneOf(entry) !== 'build');
-    if (now >= this.#listAt && (now >= this.#pollAt || checks.length > 0))
+    const isListingDue = now >= this.#pollAt || checks.length > 0;
+    if (
+      now >= this.#listAt &&
+      (isListingDue || this.#refetches.needsListing(this.#init.state(), now))
+    )
       this.#list(checks.slice(0, CHECKS_PER_LISTING_MAX));
     for (const attempt of due)
-      if (this.calls < callsMax && laneOf(attempt.entry) === 'build') this.#prepare(attempt);
+      if (this.calls < callsMax && laneOf(attempt.entry) === 'build') this.#build(attempt);
   }
 
   stop(): void {
@@ -171,9 +188,11 @@ export class Follower {
           : settings.pollMs;
         this.#pollAt = settings.pollMs === 0 ? Infinity : context.now() + pauseMs;
         this.#listAt = context.now() + PAUSE_MS;
-        if (settings.pollMs !== 0)
-          for (const report of pollReports(this.#init.state(), this.#row, known, listed, baselines))
-            this.#init.propose({ type: 'revisions', ...this.#target, ...report }, () => undefined);
+        const state = this.#init.state();
+        const polled =
+          settings.pollMs === 0 ? [] : pollReports(state, this.#row, known, listed, baselines);
+        for (const report of [...polled, ...this.#refetches.begin(state, context.now(), listed)])
+          this.#init.propose({ type: 'revisions', ...this.#target, ...report }, () => undefined);
         for (const attempt of checks) this.#check(attempt, listed, known, hasFailed);
       },
     );
@@ -193,28 +212,83 @@ export class Follower {
     if (hasFailed && (this.#retries(attempt, listed.problem) || isFork)) return;
     const head = listed.revisions.get(ref) ?? { ref, commit: '' };
     const isListed = listed.parts.includes(partOf(ref));
+    const current = tracksBase(this.#init.state(), revision)
+      ? withBaseOf(head, revision)
+      : revision;
+    if (current !== revision && attempt.job.retries < LAG_RETRIES)
+      return this.#postpone(attempt.job);
     this.#settle(attempt, known, {
-      ...finding(revision, 'listed', listed.problem),
+      ...finding(current, 'listed', listed.problem),
       ...(isListed && { head }),
     });
   }
 
-  #prepare(attempt: Attempt): void {
-    const { event, revision } = attempt.entry;
+  #build(attempt: Attempt): void {
+    const { revision, occasion } = attempt.entry;
     const state = this.#init.state();
-    const { commit } = knownRef(state, this.#row, revision.ref);
+    const known = knownRef(state, this.#row, revision.ref);
+    if (occasion === '' && isRetargeted(state, this.#row, known, revision))
+      this.#confirmBase(attempt, known);
+    else this.#prepare(attempt, revision);
+  }
+
+  /** A late report names an old base, and git knows none. If the forge does not answer, the report is believed. */
+  #confirmBase(attempt: Attempt, { ref, commit }: KnownRef): void {
+    const {
+      job,
+      entry: { revision },
+    } = attempt;
+    job.dueAt = Infinity;
+    this.#call<RepositoryListing>(
+      LISTING_MS_MAX,
+      (done) => this.#init.port.list(this.#repository, done),
+      (listing) => {
+        const { parts, revisions, problem } = readListing(listing, this.#repository.settings);
+        if (!parts.includes('pull-requests')) {
+          if (!this.#retries(attempt, problem)) this.#prepare(attempt, revision);
+          return;
+        }
+        const head = revisions.get(ref);
+        const isConfirmed = head?.pullRequest?.base === revision.pullRequest!.base;
+        if (!isConfirmed && job.retries < LAG_RETRIES) return this.#postpone(job);
+        if (head !== undefined) return this.#prepare(attempt, withBaseOf(head, revision));
+        const closed = { ...finding(revision, 'ignored'), head: { ref, commit: '' } };
+        this.#settle(attempt, new Map([[ref, commit]]), closed);
+      },
+    );
+  }
+
+  /** @param revision That of the entry, with the current base of a pull request. */
+  #prepare(attempt: Attempt, revision: Revision): void {
+    const { entry } = attempt;
+    const { event } = entry;
+    const state = this.#init.state();
+    const last = knownRef(state, this.#row, revision.ref);
     const isTime = event === 'schedule';
-    const known = isTime ? knownCommits(state, this.#row) : new Map([[revision.ref, commit]]);
-    const previous = commit === revision.commit ? (attempt.entry.before?.commit ?? '') : commit;
-    const { schedule: schedules } = triggerValueOf(this.#row.versions[0]).on;
-    const request = { ...this.#repository, event, revision, previous, schedules };
+    const known = isTime ? knownCommits(state, this.#row) : new Map([[revision.ref, last.commit]]);
+    const previous = previousCommit(last, entry);
+    const coverage =
+      isTime || event === 'tag'
+        ? undefined
+        : pushCoverage(state, this.#row, { ...entry, revision }, previous);
+    const { schedule: schedules, expectMs } = triggerValueOf(this.#row.versions[0]).on;
+    const request = {
+      ...this.#repository,
+      event,
+      revision,
+      previous,
+      schedules,
+      expectMs,
+      ...(coverage && { coverage }),
+    };
     attempt.job.dueAt = Infinity;
     this.#call<PreparedBuild>(
       COMPILE_MS_MAX,
       (done) => this.#init.port.prepare(request, done),
       (result) => {
         if (result instanceof Error) {
-          if (!this.#retries(attempt, result.message))
+          // `Refetches` plans the next attempt for such a commit, which must not block newer ones.
+          if (isUnfetched(last, revision.commit) || !this.#retries(attempt, result.message))
             this.#settle(attempt, known, finding(revision, 'problem', result.message));
           return;
         }
@@ -223,7 +297,13 @@ export class Follower {
         // A delivery may have named a tag object. The tag's commit then gets an entry of its own.
         const isOther = result.revision.commit !== revision.commit;
         const other = isOther && finding(revision, 'ignored', 'it is not a commit');
-        this.#settle(attempt, known, { ...found, ...other, revision });
+        const isRewind = result.isRewind === true && isUnfetched(last, previous);
+        this.#settle(attempt, known, {
+          ...found,
+          ...other,
+          revision,
+          ...(isRewind && { isRewind }),
+        });
       },
     );
   }
@@ -268,4 +348,18 @@ export class Follower {
     const { name, id: row, version } = this.#repository.trigger;
     return { name, row, version };
   }
+}
+
+/** Returns the commit that the ref had before that of the entry, or ''. */
+function previousCommit(known: KnownRef, { revision, before }: QueuedBuild): string {
+  if (known.commit !== revision.commit) return known.commit;
+  return (isUnfetched(known, revision.commit) ? known.earlier[0] : before?.commit) ?? '';
+}
+
+/** Returns `reported` itself, unless the forge lists its pull request with another base. */
+function withBaseOf(listed: Revision, reported: Revision): Revision {
+  const { pullRequest } = reported;
+  const base = listed.pullRequest?.base;
+  if (pullRequest === undefined || base === undefined || base === pullRequest.base) return reported;
+  return { ...reported, pullRequest: { ...pullRequest, base } };
 }

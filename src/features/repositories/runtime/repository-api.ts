@@ -35,6 +35,7 @@ import {
   readListing,
   type Report,
 } from './findings.ts';
+import { manualPush } from './manual-push.ts';
 
 const MANUAL_ATTEMPTS_MAX = 3;
 
@@ -125,12 +126,20 @@ export class RepositoryApi {
     const manual = { id: occasion, event, hasOwnParams: Object.keys(params).length > 0 };
     let found = finding(listed, 'listed');
     if (pullRequest?.isFork !== true) {
-      const previous = known.commit === listed.commit ? (known.earlier[0] ?? '') : known.commit;
+      const push = manualPush(known, listed);
       // The listing is older than `known`, so the fetch finds the commit.
       const revision = { ...listed, commit: '' };
       const prepared = await this.#call<PreparedBuild>((port, done) =>
         port.prepare(
-          { ...repository, event, revision, previous, params, schedules: on.schedule },
+          {
+            ...repository,
+            event,
+            revision,
+            ...push,
+            params,
+            schedules: on.schedule,
+            expectMs: on.expectMs,
+          },
           done,
         ),
       );

@@ -1,6 +1,9 @@
 /** Tests what becomes of a reported revision, for every combination of facts. */
 import test from 'node:test';
-import { decideCommit } from '../../../../src/features/repositories/core/build-or-skip-commit.ts';
+import {
+  decideCommit,
+  decideRepeat,
+} from '../../../../src/features/repositories/core/build-or-skip-commit.ts';
 import { decideDeletion } from '../../../../src/features/repositories/core/deleted-ref.ts';
 import { BOOLEANS, checkDecision, expensive } from '../../../support/decision-table.ts';
 
@@ -56,6 +59,39 @@ test('a reported commit is built if it is the head, or is new and not yet overta
         { head: 'unknown', hasProblem: false, isLastHandled: true },
         { head: 'unknown', hasProblem: false, ...seenEarlier },
         { head: ['other', 'unknown'], ...onlyUnordered },
+      ],
+    },
+  });
+});
+
+test('a handled commit is built again for a new base, or after a failed fetch', () => {
+  const sameBase = { isRetargeted: false } as const;
+  const newCommit = { isRetargeted: true, isLastHandled: false } as const;
+  checkDecision(decideRepeat, {
+    facts: {
+      head: ['same', 'other', 'unknown'],
+      isLastHandled: BOOLEANS,
+      isRetargeted: BOOLEANS,
+      isUnfetched: BOOLEANS,
+      undoesUnfetched: BOOLEANS,
+    },
+    combinations: 48,
+    rules: {
+      build: [
+        { head: 'same', isRetargeted: true },
+        { head: 'same', ...sameBase, isUnfetched: true },
+        { head: 'same', ...sameBase, isUnfetched: false, undoesUnfetched: true },
+      ],
+      buildUnordered: [{ head: 'unknown', isRetargeted: true, isLastHandled: true }],
+      ignore: [
+        { head: 'unknown', ...sameBase, isUnfetched: true },
+        { head: 'unknown', ...newCommit, isUnfetched: true },
+      ],
+      asUsual: [
+        { head: 'other' },
+        { head: 'same', ...sameBase, isUnfetched: false, undoesUnfetched: false },
+        { head: 'unknown', ...sameBase, isUnfetched: false },
+        { head: 'unknown', ...newCommit, isUnfetched: false },
       ],
     },
   });

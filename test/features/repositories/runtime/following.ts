@@ -82,9 +82,15 @@ export class FakeServer {
         const head = this.refs.get(ref)?.commit ?? '';
         const revision = { ...request.revision, ref, commit: request.revision.commit || head };
         const outcome = this.outcome(request);
+        // Commits descend from each other in alphabetical order.
+        const isRewind = revision.commit < request.previous;
         return later(
           () =>
-            done(outcome instanceof Error ? outcome : { revision, head, outcome, warnings: [] }),
+            done(
+              outcome instanceof Error
+                ? outcome
+                : { revision, head, isRewind, outcome, warnings: [] },
+            ),
           'prepare',
         );
       },
@@ -99,10 +105,10 @@ export class Following extends Schedules {
   readonly #answers = new Map<() => void, keyof Repositories>();
   #followers: Runner | undefined;
 
-  constructor(server = new FakeServer(), cell?: TestCell) {
+  constructor(server = new FakeServer(), cell?: TestCell, level = LEVEL) {
     super('2026-05-01T02:00', cell);
     this.server = server;
-    this.cell.apply({ type: 'level', level: LEVEL });
+    this.cell.apply({ type: 'level', level });
     this.newLeader();
   }
 

@@ -25,16 +25,8 @@ import { withGiven } from '../../../../pipeline/params/given.ts';
 import { Problems } from '../../../../pipeline/text/problems.ts';
 import type { BuildRequest, PreparedBuild } from '../../../../ports/repositories.ts';
 import type { GitFacts } from '../../../../records/run.ts';
-import {
-  changedFiles,
-  excludesAll,
-  isFiltered,
-  refuseDirectories,
-  whyExcluded,
-  type Comparison,
-} from './filters.ts';
+import { excludesAll, isFiltered, refuseDirectories, skippedBy, whyExcluded } from './filters.ts';
 import { outcomeOfExcluded } from './filtered-request.ts';
-import { localGit } from './remote.ts';
 
 export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'schedules'>> {
   /** The real path of the checkout, which is alone in its parent directory. */
@@ -42,7 +34,12 @@ export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'sche
   readonly file: string;
   readonly git: GitFacts;
   readonly details: Readonly<Record<GitDetail, string>>;
-  readonly comparison: Comparison | undefined;
+  /** The files that path filters apply to, if they are known. */
+  readonly changedFiles: readonly string[] | undefined;
+  /** For a tag, the marker in its commit's message, such as `[skip ci]`. */
+  readonly tagMarker: string | undefined;
+  /** For a pull request, the head of its base. */
+  readonly base: string | undefined;
   readonly lfsFiles: readonly string[];
   readonly passFiltered?: boolean | undefined;
   readonly expectMs?: number | undefined;
@@ -71,11 +68,11 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
   const { root, file, git, params } = task;
   const pipeline = await loadPipeline(file);
   const { on, origin } = pipeline;
+  if (task.tagMarker !== undefined && on?.push?.skipCiTags !== 'run')
+    return { outcome: skippedBy(task.tagMarker), warnings: [] };
   const warnings = new Set(on && unusedEvents(on, task));
   if (on !== undefined && isFiltered(git.event)) refuseDirectories(on, file);
-  const reason = await whyExcluded(on, git, () =>
-    changedFiles(localGit(root), git.commit, task.comparison),
-  );
+  const reason = whyExcluded(on, git, task.changedFiles);
   const excluded = reason === undefined ? undefined : await outcomeOfExcluded(task, on, reason);
   if (excluded !== undefined) return { outcome: excluded, warnings: [...warnings] };
   const problems = new Problems(origin.file, origin.text);
@@ -121,7 +118,9 @@ function unusedEvents(on: PipelineOn, { file, schedules, expectMs }: CommitTask)
     ),
     ...(on.expectMs === undefined || on.expectMs === expectMs
       ? []
-      : [`${file}: \`on.expect\` applies only once the trigger is added with --expect ${exactDuration(on.expectMs)}`]),
+      : [
+          `${file}: \`on.expect\` applies only once the trigger is added with --expect ${exactDuration(on.expectMs)}`,
+        ]),
     ...unused.flatMap(([key, value]) =>
       value === undefined ? [] : `${file}: \`on.${key}\` has no effect in a followed repository`,
     ),

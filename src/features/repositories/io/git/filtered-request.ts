@@ -2,7 +2,7 @@
 import type { PipelineOn } from '../../../../pipeline/fields/pipeline/on/on.ts';
 import type { BuildOutcome } from '../../../../ports/repositories.ts';
 import type { GitFacts } from '../../../../records/run.ts';
-import { whyExcluded, type Comparison } from './filters.ts';
+import { whyExcluded } from './filters.ts';
 import { localGit } from './remote.ts';
 
 interface ExcludedCommit {
@@ -10,7 +10,7 @@ interface ExcludedCommit {
   readonly file: string;
   readonly git: GitFacts;
   /** For a pull request, this is the head of its base. */
-  readonly comparison: Comparison | undefined;
+  readonly base: string | undefined;
   readonly passFiltered?: boolean | undefined;
 }
 
@@ -26,7 +26,7 @@ export async function outcomeOfExcluded(
   const ignored = { type: 'ignored', reason } as const;
   if (commit.passFiltered !== true || commit.git.pullRequest === undefined) return ignored;
   // A pass for a base that is never tested would still be there when the request moves to another.
-  const isOnlyByPaths = (await whyExcluded(on, commit.git, async () => undefined)) === undefined;
+  const isOnlyByPaths = whyExcluded(on, commit.git, undefined) === undefined;
   if (!isOnlyByPaths) return ignored;
   return (await hasFileOfBase(commit)) ? { ...ignored, isPassed: true } : undefined;
 }
@@ -35,10 +35,10 @@ export async function outcomeOfExcluded(
  * Whether the filter is the one that the base has now. The author could otherwise choose it: by
  * editing the file or the target of a link, or by branching from an old commit.
  */
-async function hasFileOfBase({ root, file, git, comparison }: ExcludedCommit): Promise<boolean> {
-  if (comparison?.isBase !== true) return false;
+async function hasFileOfBase({ root, file, git, base }: ExcludedCommit): Promise<boolean> {
+  if (base === undefined) return false;
   const entryIn = (commit: string): Promise<string> =>
     localGit(root)('ls-tree', commit, '--', `./${file}`);
   const own = await entryIn(git.commit);
-  return own.startsWith(REGULAR_FILE_MODE) && own === (await entryIn(comparison.commit));
+  return own.startsWith(REGULAR_FILE_MODE) && own === (await entryIn(base));
 }

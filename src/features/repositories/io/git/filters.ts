@@ -6,19 +6,10 @@ import { isSelected } from '../../../../core/patterns/ref-patterns.ts';
 import { tryOr } from '../../../../errors.ts';
 import { readdirSync } from '../../../../pipeline/disk.ts';
 import type { PipelineOn } from '../../../../pipeline/fields/pipeline/on/on.ts';
-import type { Git } from '../../../../pipeline/git/remote-checkout.ts';
-import { recordsOf } from '../../../../pipeline/git/run-git.ts';
-import { SUBMODULE_MODE } from '../../../../pipeline/git/visible-files.ts';
 import { quote, refuseFile } from '../../../../pipeline/text/problems.ts';
+import type { BuildOutcome } from '../../../../ports/repositories.ts';
 import type { BuildEvent } from '../../../../records/automation/repository.ts';
 import type { GitFacts } from '../../../../records/run.ts';
-
-/** What path filters compare a commit with. */
-export interface Comparison {
-  readonly commit: string;
-  /** Whether only the changes since the merge base count. */
-  readonly isBase: boolean;
-}
 
 /** Schedules and manual runs are never filtered. */
 export function isFiltered(event: BuildEvent | undefined): boolean {
@@ -30,6 +21,10 @@ export function skipMarkerIn(message: string): string | undefined {
   const marker =
     /\[(?:skip[ _-](?:ci|actions)|(?:ci|actions)[ _-]skip|no[ _-]ci)\]|(?<=\n)skip-checks: ?true$/i;
   return marker.exec(message)?.[0];
+}
+
+export function skippedBy(marker: string): BuildOutcome {
+  return { type: 'ignored', reason: `the commit message has ${marker}` };
 }
 
 /** Whether `on` names events, but none that a commit causes. */
@@ -57,13 +52,13 @@ export function refuseDirectories({ push, pullRequest }: PipelineOn, file: strin
 
 /**
  * Returns why `on` excludes a commit, or undefined if it runs.
- * @param changes Lists the changed files, if they are known.
+ * @param changedFiles The files that path filters apply to, if they are known.
  */
-export async function whyExcluded(
+export function whyExcluded(
   on: PipelineOn | undefined,
   { event, branch, tag, pullRequest }: GitFacts,
-  changes: () => Promise<readonly string[] | undefined>,
-): Promise<string | undefined> {
+  changedFiles: readonly string[] | undefined,
+): string | undefined {
   if (on === undefined || !isFiltered(event)) return undefined;
   if (!(on.push ?? on.pullRequest) && !excludesAll(on)) return undefined;
   const [key, filter] = pullRequest ? ['pull-request', on.pullRequest] : ['push', on.push];
@@ -75,31 +70,6 @@ export async function whyExcluded(
   if (paths === undefined || tag !== '') return undefined;
   // As a whole segment, `**` also matches no directory at all.
   const patterns = paths.map((each) => each.replaceAll(/(?<=^!?|[/{,])\*\*\//g, '{,**/}'));
-  const isChanged = (await changes())?.some((file) => isSelected(patterns, file)) ?? true;
+  const isChanged = changedFiles?.some((file) => isSelected(patterns, file)) ?? true;
   return isChanged ? undefined : `no changed file matches \`on.${key}.paths\``;
-}
-
-/** Returns the files that a commit has changed, or undefined if they are unknown. */
-export async function changedFiles(
-  git: Git,
-  commit: string,
-  other: Comparison | undefined,
-): Promise<string[] | undefined> {
-  if (other === undefined) return undefined;
-  try {
-    const since = other.isBase
-      ? (await git('merge-base', other.commit, commit)).trim()
-      : other.commit;
-    // The base may have received the commit after it was pushed.
-    if (since === commit) return undefined;
-    const options = ['-r', '-z', '--no-renames', '--ignore-submodules=none'];
-    const records = recordsOf(await git('diff-tree', ...options, since, commit), '\0');
-    // Each name follows a record that starts with two modes. A submodule may change any file in it.
-    if (records.some((each, at) => at % 2 === 0 && each.slice(0, 14).includes(SUBMODULE_MODE)))
-      return undefined;
-    return records.filter((_each, at) => at % 2 === 1);
-  } catch {
-    // The other commit is gone, or the two have no common history.
-    return undefined;
-  }
 }

@@ -10,3 +10,5 @@ export const CHECKOUT_BYTES_MAX = 16 * 2 ** 30;
 export const COMMIT_COMPILE_MS_MAX = 300_000;
 /** Time for which a node keeps the mirror of a repository that it does not use. @limit triggers */
 export const MIRROR_UNUSED_MS_MAX = 7 * 24 * 3_600_000;
+/** Commits since the last verdict that are searched for `[skip ci]`. Beyond it, none counts as marked. @limit triggers */
+export const UNTESTED_COMMITS_MAX = 10_000;

@@ -14,8 +14,8 @@ import { gitFor, localGit, type Remote } from './remote.ts';
 
 export interface Wanted {
   readonly commit: string;
-  /** A commit to compare with, which the server may no longer have. */
-  readonly other?: string | undefined;
+  /** Commits to compare with, which the server may no longer have. */
+  readonly others?: readonly string[];
   /** Whether to fetch the server's tags. Otherwise a commit that is known needs no request. */
   readonly hasTags?: boolean;
 }
@@ -109,7 +109,7 @@ async function askServer(mirror: string, remote: Remote, signal: AbortSignal): P
 async function fetchInto(
   mirror: string,
   remote: Remote,
-  { commit, other, hasTags = false }: Wanted,
+  { commit, others = [], hasTags = false }: Wanted,
   signal: AbortSignal,
 ): Promise<void> {
   const git = inBareRepository(await gitFor(remote, mirror, signal));
@@ -120,7 +120,7 @@ async function fetchInto(
     return fetchObjects(keepingPacks, { url: remote.url, refspecs, depth: 0 });
   };
   await fetch(commit, ...(hasTags ? ['+refs/tags/*:refs/tags/*'] : []));
-  if (other !== undefined) await succeeds(fetch(other));
+  for (const other of others) await succeeds(fetch(other));
 }
 
 /** A git that was killed leaves locks, which would block every later fetch, and partial packs. */

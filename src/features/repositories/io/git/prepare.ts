@@ -3,12 +3,21 @@ import { lstat } from 'node:fs/promises';
 import path from 'node:path';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../../../errors.ts';
 import { messageOf, repositoryOf } from '../../../../pipeline/git/details.ts';
+import type { Git } from '../../../../pipeline/git/remote-checkout.ts';
 import { isObjectId, isRefName, splitRef } from '../../../../pipeline/text/ref-names.ts';
 import type { BuildOutcome, BuildRequest, PreparedBuild } from '../../../../ports/repositories.ts';
 import type { Revision } from '../../../../records/automation/repository.ts';
+import {
+  judgePush,
+  rangesOf,
+  type CommitRange,
+  type Judgement,
+  type PushRanges,
+} from '../../core/judge-push.ts';
 import { CommitCheckout } from './checkout.ts';
 import type { CommitTask, CompiledCommit } from './compile-commit.ts';
-import { isFiltered, skipMarkerIn, type Comparison } from './filters.ts';
+import { isFiltered, skipMarkerIn, skippedBy } from './filters.ts';
+import { readRanges } from './history.ts';
 import { problemText, relativeTo } from './messages.ts';
 import type { Mirrors } from './mirrors.ts';
 import { gitFor, listRefs, localGit, type Remote, type RemoteRefs } from './remote.ts';
@@ -57,8 +66,8 @@ export async function prepareBuild(
     .replace(/\.json$/, '');
   const root = path.join(scratch, /\w/.test(name) ? name : 'pipeline');
   try {
-    const { outcome, warnings } = await build({ ...request, revision }, refs, root, preparation);
-    return { revision, head, outcome, warnings: warnings.map((each) => relativeTo(root, each)) };
+    const { warnings, ...built } = await build({ ...request, revision }, refs, root, preparation);
+    return { revision, head, ...built, warnings: warnings.map((each) => relativeTo(root, each)) };
   } catch (error) {
     if (!isSkeinError(error) || !commitFaults.includes(error.code))
       throw new Error(relativeTo(root, errorMessage(error)), { cause: error });
@@ -86,15 +95,50 @@ function resolve(revision: Revision, { commits, defaultBranch }: RemoteRefs): Re
   return { ...revision, ref: found, commit: commit || commits.get(found)! };
 }
 
-function comparisonOf(
-  { event, revision: { ref, pullRequest }, previous }: BuildRequest,
+/** Returns undefined for an event that is not judged on its changes. */
+function rangesOfRequest(
+  request: BuildRequest,
   { commits, defaultBranch }: RemoteRefs,
-): Comparison | undefined {
+): PushRanges<CommitRange> | undefined {
+  const { event, revision } = request;
   if (event !== 'push' && event !== 'pull-request') return undefined;
-  if (pullRequest === undefined && isObjectId(previous)) return { commit: previous, isBase: false };
-  const base = `refs/heads/${pullRequest?.base ?? defaultBranch}`;
-  const commit = commits.get(base);
-  return commit === undefined || base === ref ? undefined : { commit, isBase: true };
+  const base = `refs/heads/${revision.pullRequest?.base ?? defaultBranch}`;
+  return rangesOf(request, base === revision.ref ? undefined : commits.get(base));
+}
+
+async function judge(
+  request: BuildRequest,
+  git: Git,
+  ranges: PushRanges<CommitRange> | undefined,
+  isMarked: boolean,
+): Promise<{ judgement: Judgement; isRewind: boolean }> {
+  const anyFile = { type: 'filter', files: undefined } as const;
+  if (ranges === undefined) return { judgement: anyFile, isRewind: false };
+  const { pushed, untested } = await readRanges(git, request.revision.commit, ranges);
+  const judgement = judgePush(request, { isMarked, pushed, untested });
+  // A submodule may have changed any file in it.
+  const submodules = new Set([...pushed.submodules, ...untested.submodules]);
+  const hasSubmodule =
+    judgement.type === 'filter' && judgement.files?.some((file) => submodules.has(file));
+  return {
+    judgement: hasSubmodule ? anyFile : judgement,
+    isRewind: pushed.commits === undefined || pushed.commits.length === 0,
+  };
+}
+
+/** Whether the pipeline file may choose to build the tags of marked commits, even if it is invalid. */
+function mentionsSkipCiTags(git: Git, { revision, settings }: BuildRequest): Promise<boolean> {
+  return git(
+    'grep',
+    '-qF',
+    'skip-ci-tags',
+    revision.commit,
+    '--',
+    `:(literal)${settings.file}`,
+  ).then(
+    () => true,
+    () => false,
+  );
 }
 
 async function build(
@@ -102,44 +146,72 @@ async function build(
   refs: RemoteRefs,
   root: string,
   { remote, mirrors, signal, compile }: Preparation,
-): Promise<CompiledCommit> {
+): Promise<Omit<PreparedBuild, 'revision' | 'head'>> {
   const { event, revision, settings, schedules = [] } = request;
   const { ref, commit, pullRequest } = revision;
   const { defaultBranch } = refs;
   const { file } = settings;
   const { branch, tag } = splitRef(pullRequest ? '' : ref);
-  const comparison = comparisonOf(request, refs);
+  const git = localGit(root, signal);
+  const ranges = rangesOfRequest(request, refs);
+  const compared = new Set(ranges && [...ranges.pushed.excluded, ...ranges.untested.excluded]);
   const checkout = new CommitCheckout(mirrors, signal);
-  const wanted = { commit, other: comparison?.commit, hasTags: true };
+  const wanted = { commit, others: [...compared].filter(isObjectId), hasTags: true };
   const submodules = await mirrors.clone(remote, wanted, root, signal, async () => {
-    const type = (await localGit(root, signal)('cat-file', '-t', commit)).trim();
+    const type = (await git('cat-file', '-t', commit)).trim();
     return type === 'commit' ? checkout.write(root, commit, branch) : type;
   });
   if (typeof submodules === 'string')
     return only({ type: 'invalid', problem: `${ref} names a ${submodules}, not a commit` });
   const message = await messageOf(root);
-  const marker = isFiltered(event) ? skipMarkerIn(message) : undefined;
-  if (marker !== undefined)
-    return only({ type: 'ignored', reason: `the commit message has ${marker}` });
-  const top = path.posix.normalize(file).split('/')[0]!;
-  // A branch without the pipeline, such as gh-pages, must not fail because of its submodules.
-  if (!(await isMissing(path.join(root, top))))
-    await checkout.fill(root, submodules, pullRequest?.isFork ? { url: remote.url } : remote);
-  if (await isMissing(path.join(root, file))) {
-    const reason = `the commit has no ${file}`;
-    const isOptional = isFiltered(event) && ref !== `refs/heads/${defaultBranch}`;
-    return only(isOptional ? { type: 'ignored', reason } : { type: 'invalid', problem: reason });
+  const marker = skipMarkerIn(message);
+  const { judgement, isRewind } = await judge(request, git, ranges, marker !== undefined);
+  if (judgement.type === 'skip') return only(skippedBy(marker!));
+  const tagMarker = event === 'tag' ? marker : undefined;
+  try {
+    const top = path.posix.normalize(file).split('/')[0]!;
+    // A branch without the pipeline, such as gh-pages, must not fail because of its submodules.
+    if (!(await isMissing(path.join(root, top))))
+      await checkout.fill(root, submodules, pullRequest?.isFork ? { url: remote.url } : remote);
+    if (await isMissing(path.join(root, file))) return only(await withoutFile(request, refs, root));
+    const compiled = await compile({
+      root,
+      file,
+      git: { branch, tag, commit, dirty: false, event, ...(pullRequest && { pullRequest, ref }) },
+      details: { defaultBranch, message, repository: repositoryOf(remote.url) },
+      changedFiles: judgement.files,
+      tagMarker,
+      base: pullRequest && refs.commits.get(`refs/heads/${pullRequest.base}`),
+      settings,
+      passFiltered: settings.passFiltered,
+      expectMs: request.expectMs,
+      lfsFiles: checkout.lfsFiles,
+      params: { ...settings.params, ...request.params },
+      schedules,
+    });
+    return { ...compiled, isRewind };
+  } catch (error) {
+    // A tag that is skipped anyway must not fail because of its pipeline or its submodules.
+    if (tagMarker === undefined || (await mentionsSkipCiTags(git, request))) throw error;
+    signal.throwIfAborted();
+    return only(skippedBy(tagMarker));
   }
-  return compile({
-    root,
-    file,
-    git: { branch, tag, commit, dirty: false, event, ...(pullRequest && { pullRequest, ref }) },
-    details: { defaultBranch, message, repository: repositoryOf(remote.url) },
-    comparison,
-    lfsFiles: checkout.lfsFiles,
-    params: { ...settings.params, ...request.params },
-    schedules,
-  });
+}
+
+async function withoutFile(
+  { event, revision, settings }: BuildRequest,
+  { defaultBranch }: RemoteRefs,
+  root: string,
+): Promise<BuildOutcome> {
+  const reason = `the commit has no ${settings.file}`;
+  const isOptional = isFiltered(event) && revision.ref !== `refs/heads/${defaultBranch}`;
+  if (isOptional) return { type: 'ignored', reason };
+  // `skein init` writes this file.
+  const hasUsualFile = !(await isMissing(path.join(root, 'pipeline.yaml')));
+  const advice = hasUsualFile
+    ? ', but it has pipeline.yaml; to run that, add the trigger again with --file pipeline.yaml'
+    : '';
+  return { type: 'invalid', problem: reason + advice, isFileMissing: true };
 }
 
 function isMissing(file: string): Promise<boolean> {

@@ -14,6 +14,7 @@ import {
   triggerIdOf,
 } from '../../../../core/cell/state/trigger-runs.ts';
 import { queueIfApproved } from '../../../repositories/core/build-queue.ts';
+import { recordVerdict } from '../../../repositories/core/verdicts.ts';
 import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';
 import { noteResult } from './ran-times.ts';
 import { overlapOf, triggerRow, triggerValueOf } from '../../../../core/cell/occasions/rows.ts';
@@ -97,6 +98,7 @@ export function recordResult(state: CellState, run: RunRecord): void {
   const row = triggerRow(state, name, trigger);
   if (row === undefined) return;
   if (isApprovalRun(run)) return queueIfApproved(state, row, run);
+  recordVerdict(state, row, run);
   // A backfill does not show that the schedule works.
   if (run.phase === 'succeeded' && run.spec.trigger!.backfill !== true)
     recordSuccess(state, trigger, Math.min(Math.max(run.finishedAt, time), TRIGGER_TIME_MAX));

@@ -152,7 +152,8 @@ export class WebhookReceiver {
     const json = parse(payloadOf(delivery));
     const revisions = revisionsOfDelivery(forge, eventOf(forge.kind, delivery, json), json);
     if (typeof revisions === 'string') return { status: 'ignored', reason: revisions };
-    const before = textOf(json, 'before');
+    // GitLab has its own field for a push to a merge request.
+    const before = textOf(json, 'before') || textOf(json, 'object_attributes.oldrev');
     const request = { trigger, revisions, ...(isObjectId(before) && { before }) };
     const answer = await this.#retried(() => this.#init.triggers.report!(request));
     if (answer === 'removed') throw notAuthenticated();

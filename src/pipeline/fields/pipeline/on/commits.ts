@@ -1,4 +1,5 @@
 /** Reads `on.push` and `on.pull-request`, which select the commits of a followed repository. */
+import type { Json } from '../../../../records/json.ts';
 import { Fields } from '../../../text/map-reader.ts';
 import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
@@ -9,8 +10,16 @@ export type CommitFilter = Readonly<
   Partial<Record<'branches' | 'tags' | 'paths', readonly string[]>>
 >;
 
+const SKIP_CI_TAGS = 'skip-ci-tags';
+const skipCiChoices = ['skip', 'run'] as const;
+
+export interface PushFilter extends CommitFilter {
+  /** What becomes of a tag whose commit has a marker such as `[skip ci]`. By default it is skipped. */
+  readonly skipCiTags?: (typeof skipCiChoices)[number];
+}
+
 export interface CommitEvents {
-  readonly push?: CommitFilter;
+  readonly push?: PushFilter;
   readonly pullRequest?: CommitFilter;
 }
 
@@ -39,6 +48,11 @@ const pushType = types.map({
     default: 'all, unless `branches` is set',
   },
   paths,
+  [SKIP_CI_TAGS]: {
+    type: types.choice(skipCiChoices),
+    description: 'Whether a tag runs although the message of its commit has `[skip ci]`.',
+    default: '`skip`',
+  },
 });
 const pullRequestType = types.map({
   branches: {
@@ -73,17 +87,21 @@ export const commitsKind = defineTriggerKind<CommitEvents>({
     return { ...(push && { push }), ...(pullRequest && { pullRequest }) };
   },
   toJson: ({ push, pullRequest }) => ({
-    ...(push && { push }),
+    ...(push && { push: pushToJson(push) }),
     ...(pullRequest && { 'pull-request': pullRequest }),
   }),
 });
+
+function pushToJson({ skipCiTags, ...filter }: PushFilter): Json {
+  return { ...filter, ...(skipCiTags && { [SKIP_CI_TAGS]: skipCiTags }) };
+}
 
 function readFilter(
   on: Fields,
   event: string,
   known: readonly string[],
   problems: Problems,
-): CommitFilter | undefined {
+): PushFilter | undefined {
   const node = on.get(event);
   if (node === undefined) return undefined;
   if (node.kind === 'scalar' && node.value === null) return {};
@@ -93,9 +111,19 @@ function readFilter(
     });
   const map = new Fields(node, on.label(event), { known, foreign }, problems);
   return Object.fromEntries(
-    map.keys.map((key) => [
-      key,
-      readList(map, key, key === 'paths' ? pathForm : refForm, problems),
-    ]),
+    map.keys.map((key) =>
+      key === SKIP_CI_TAGS
+        ? ['skipCiTags', readSkipCiTags(map)]
+        : [key, readList(map, key, key === 'paths' ? pathForm : refForm, problems)],
+    ),
+  );
+}
+
+function readSkipCiTags(push: Fields): PushFilter['skipCiTags'] {
+  const node = push.get(SKIP_CI_TAGS)!;
+  const written = node.kind === 'scalar' ? node.source : '';
+  return (
+    skipCiChoices.find((word) => word === written) ??
+    push.wrong(node, SKIP_CI_TAGS, 'has an unknown value', { allowed: skipCiChoices.join(', ') })
   );
 }

@@ -80,7 +80,7 @@ function follow(t: TestContext, directory: string, url: string) {
 
 async function said(prepared: Promise<PreparedBuild>): Promise<string> {
   const { outcome } = await prepared;
-  return outcome.type === 'run' ? 'run' : Object.values(outcome).join(': ');
+  return outcome.type === 'run' ? 'run' : Object.values(outcome).slice(0, 2).join(': ');
 }
 
 function pull(app: string, isFork: boolean): Partial<BuildRequest> {
@@ -140,6 +140,41 @@ test(
     assert.deepEqual([late.revision, late.head], [refs[0], git(app, 'rev-parse', 'HEAD')]);
   },
 );
+
+test('a marked head runs for an untested change before it [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  const app = checkout(folder, 'app', {
+    'skein.yaml': `on: { push: { paths: src/** } }\n${MODULES}`,
+  });
+  const { prepare } = follow(t, `${folder}/node`, app);
+  const tested = git(app, 'rev-parse', 'HEAD');
+  commit(app, { 'src/a': 'a' });
+  const previous = git(app, 'rev-parse', 'HEAD');
+  commit(app, { '[skip ci]': '' });
+  const coverage = { tested, hasUntestedBuild: true, isOnePush: false };
+  const forward = await prepare('main', { previous, coverage });
+  assert.deepEqual([forward.outcome.type, forward.isRewind], ['run', false]);
+  git(app, 'reset', '-q', '--hard', tested);
+  const back = await prepare('main', { previous, coverage });
+  assert.deepEqual([back.outcome.type, back.isRewind], ['run', true]);
+});
+
+test('a tag on a marked commit runs only with `skip-ci-tags` [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  const app = checkout(folder, 'app', { a: '' });
+  const { prepare } = follow(t, `${folder}/node`, app);
+  for (const [push, expected] of [
+    ['{ tags: v* }', /^ignored: .*skip ci/],
+    ['{ typo: v* }', /^ignored: .*skip ci/],
+    ['{ skip-ci-tags: run }', /^run$/],
+    ['{ skip-ci-tags: run, tags: other }', /^ignored: .*does not select/],
+    ['{ skip-ci-tags: yes }', /^invalid: .*unknown value/],
+  ] as const) {
+    commit(app, { '[skip ci]': '', 'skein.yaml': `on: { push: ${push} }\n${MODULES}` });
+    git(app, 'tag', '-f', 'v1');
+    assert.match(await said(prepare('v1', { event: 'tag' })), expected, push);
+  }
+});
 
 test('a filter that silently excludes every push is reported [full]', { skip }, async (t) => {
   const folder = await home(t);

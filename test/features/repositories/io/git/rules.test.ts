@@ -29,7 +29,7 @@ const load = (top: string) =>
 
 async function runsFor(written: string, changed?: string[]): Promise<string> {
   const { on } = await load(`on: ${written}`);
-  const reasons = await Promise.all(events.map((git) => whyExcluded(on, git, async () => changed)));
+  const reasons = events.map((git) => whyExcluded(on, git, changed));
   return events.flatMap(({ event }, at) => (reasons[at] === undefined ? event : [])).join(' ');
 }
 
