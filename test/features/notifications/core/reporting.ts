@@ -22,9 +22,9 @@ export function runOf(reply: Reply): number {
 }
 
 export class Reporting extends Schedules {
-  constructor(kind: Forge['kind'] = 'gitea') {
+  constructor(kind: Forge['kind'] = 'gitea', level = 6) {
     super('2026-05-01T02:50');
-    this.cell.apply({ type: 'level', level: 6 });
+    this.cell.apply({ type: 'level', level });
     const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
     this.cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
     const repository = {
@@ -42,10 +42,13 @@ export class Reporting extends Schedules {
   }
 
   build(revision = branch('main'), more: Partial<CommandOf<'build'>> = {}): number {
+    return runOf(this.settle(revision, more));
+  }
+
+  settle(revision: Revision, more: Partial<CommandOf<'build'>>): Reply {
     const { cell, wall } = this;
     const { id: row, versions } = cell.state.tables.triggers.rows.get('t')![0]!;
-    return runOf(
-      cell.apply({
+    return cell.apply({
         type: 'build',
         wall,
         name: 't',
@@ -63,8 +66,7 @@ export class Reporting extends Schedules {
         overlap: 'allow',
         detail: '',
         ...more,
-      }),
-    );
+      });
   }
 
   end(run: number, outcome: Outcome, position = 0): void {

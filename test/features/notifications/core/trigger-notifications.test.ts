@@ -136,9 +136,9 @@ test('reports nothing for a paused trigger, and no missed time at level 5', () =
   }
 });
 
-for (const [overlap, title] of [
-  ['skip', 'Trigger t is blocked'],
-  ['replace', 'Trigger t keeps replacing runs before they finish'],
+for (const [overlap, title, titleOfOne] of [
+  ['skip', 'Trigger t is blocked', 'Trigger t is blocked'],
+  ['replace', 'Trigger t keeps replacing runs before they finish', 'Trigger t replaced an unfinished run'],
 ] as const) {
   test(`a hanging job with \`overlap: ${overlap}\` is reported at the third lost time in a row`, () => {
     const clock = new Watched({ ...cron('* * * * *'), overlap });
@@ -159,16 +159,16 @@ for (const [overlap, title] of [
   });
 
   test(`a weekly job with \`overlap: ${overlap}\` is reported at the first lost time, and a nightly one at the second`, () => {
-    for (const [text, quietDays] of [
-      ['0 3 * * 5', 6],
-      ['0 3 * * *', 1],
+    for (const [text, quietDays, expected] of [
+      ['0 3 * * 5', 6, titleOfOne],
+      ['0 3 * * *', 1, title],
     ] as const) {
       const clock = new Watched({ ...cron(text), overlap });
       clock.pass(10 * MINUTE);
       clock.pass(quietDays * DAY, DAY);
       assert.deepEqual(clock.titles(), []);
       clock.pass(DAY);
-      assert.deepEqual(clock.titles(), [title]);
+      assert.deepEqual(clock.titles(), [expected]);
     }
   });
 }
