@@ -45,7 +45,8 @@ export async function sendStatus(
   report: StatusReport,
   signal: AbortSignal,
 ): Promise<SendResult> {
-  const link = webUrl && `${webUrl.replace(/\/+$/, '')}/runs/${encodeURIComponent(report.runId)}`;
+  const hasLink = webUrl !== '' && report.runId !== '';
+  const link = hasLink ? `${webUrl.replace(/\/+$/, '')}/runs/${encodeURIComponent(report.runId)}` : '';
   const send = forge.kind === 'gitlab' ? setOnGitLab : set;
   const { failure } = await send({ forge, token, signal }, report, link);
   return failure ?? { type: 'delivered' };
@@ -110,7 +111,8 @@ async function set(
   const state = ref === undefined ? usual : gitlab;
   const context = plain(`skein/${report.trigger}/${report.event}`);
   const subject = `Run ${report.shortId} `;
-  const description = cut(plain(subject + words + (report.reason && `: ${report.reason}`)));
+  const summary = report.runId === '' ? 'Not run' : subject + words;
+  const description = cut(plain(summary + (report.reason && `: ${report.reason}`)));
   const read = await request(
     access,
     ref === undefined
