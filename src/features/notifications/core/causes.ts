@@ -36,7 +36,8 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (isApprovalRun(run)) return;
-  if (state.tables.undelivered.rows.size > 0 && listsReceivers(state, run)) forgetUnlisted(state, run);
+  if (state.tables.undelivered.rows.size > 0 && listsReceivers(state, run))
+    forgetUnlisted(state, run);
   if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;

@@ -199,7 +199,10 @@ interface Slot {
 }
 
 /** Returns where a build's status goes, or undefined if it gets none. */
-export function slotOf(state: CellState, { name, trigger, build }: BuildOfTrigger): Slot | undefined {
+export function slotOf(
+  state: CellState,
+  { name, trigger, build }: BuildOfTrigger,
+): Slot | undefined {
   const { event, revision, hasOwnParams } = build;
   const target = statusTarget(state, name, trigger);
   if (target === undefined || revision.commit === '' || hasOwnParams === true) return undefined;
@@ -330,7 +333,9 @@ export function withdrawStatus(
     earlier: requestsOf(status).slice(-EARLIER_REQUESTS_MAX),
   });
   updateRuns(state, trigger, build, (runs) =>
-    runs.map((one) => (one.revision.ref === revision.ref && isOutdated(one) ? withdrawn(one) : one)),
+    runs.map((one) =>
+      one.revision.ref === revision.ref && isOutdated(one) ? withdrawn(one) : one,
+    ),
   );
 }
 

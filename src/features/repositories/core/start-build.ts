@@ -6,7 +6,10 @@ import {
 } from '../../../records/automation/repository.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { owePassedStatus, withdrawPassedStatus } from '../../notifications/core/filtered-statuses.ts';
+import {
+  owePassedStatus,
+  withdrawPassedStatus,
+} from '../../notifications/core/filtered-statuses.ts';
 import { repositoryOf } from './known-refs.ts';
 import { overlapOf, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import {

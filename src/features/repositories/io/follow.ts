@@ -47,7 +47,13 @@ export function follower({ triggers, repositories, secrets, secretOf, urls }: Fo
     for (const secret of secretsOfRepository(settings))
       if ((await secrets.limitOf(secret)) === undefined) await secretOf(secret);
       else limited.add(secret);
-    const on = { schedule, overlap: 'default', catchUpMs: 0, repository: settings, ...(expectMs !== undefined && { expectMs }) } as const;
+    const on = {
+      schedule,
+      overlap: 'default',
+      catchUpMs: 0,
+      repository: settings,
+      ...(expectMs !== undefined && { expectMs }),
+    } as const;
     const options = { ...withTarget(write, name), ...(id !== undefined && { id }) };
     const tryAs = (trigger: BuildRequest['trigger'], tried = settings): Promise<Trial> =>
       tryRepository(repositories, { trigger, settings: tried, schedules: schedule, expectMs });

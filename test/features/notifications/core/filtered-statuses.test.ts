@@ -102,7 +102,9 @@ test('a cluster at level 6 refuses `passFiltered` instead of dropping it', () =>
   const isAccepted = (settings: { passFiltered?: true }): boolean => {
     const { tables } = new Following().follow(settings).cell.state;
     const { value } = tables.triggers.rows.get('t')![0]!.versions[0];
-    return supportedAt(6, { type: 'trigger', action: 'put', name: 't', row: '', value }) !== undefined;
+    return (
+      supportedAt(6, { type: 'trigger', action: 'put', name: 't', row: '', value }) !== undefined
+    );
   };
   assert.deepEqual([{}, { passFiltered: true } as const].map(isAccepted), [true, false]);
 });

@@ -49,24 +49,24 @@ export class Reporting extends Schedules {
     const { cell, wall } = this;
     const { id: row, versions } = cell.state.tables.triggers.rows.get('t')![0]!;
     return cell.apply({
-        type: 'build',
-        wall,
-        name: 't',
-        row,
-        version: versions[0].id,
-        manual: {
-          id: `${cell.state.cellId} ${cell.index}`,
-          event: revision.pullRequest ? 'pull-request' : 'manual',
-          hasOwnParams: false,
-        },
-        revision,
-        previous: '',
-        outcome: 'run',
-        spec: encodeStoredRun(spec([module('a')])),
-        overlap: 'allow',
-        detail: '',
-        ...more,
-      });
+      type: 'build',
+      wall,
+      name: 't',
+      row,
+      version: versions[0].id,
+      manual: {
+        id: `${cell.state.cellId} ${cell.index}`,
+        event: revision.pullRequest ? 'pull-request' : 'manual',
+        hasOwnParams: false,
+      },
+      revision,
+      previous: '',
+      outcome: 'run',
+      spec: encodeStoredRun(spec([module('a')])),
+      overlap: 'allow',
+      detail: '',
+      ...more,
+    });
   }
 
   end(run: number, outcome: Outcome, position = 0): void {

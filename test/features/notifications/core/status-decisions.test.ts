@@ -151,7 +151,11 @@ test('the precedence of a run follows from its role and its state', () => {
       running: [{ runId: 'a1', role: builds, state: 'running' }],
       succeeded: [{ runId: 'a1', role: builds, state: 'succeeded' }],
       inconclusive: [
-        { runId: 'a1', role: builds, state: ['waiting', 'approved', 'replaced', 'cancelled', 'skipped'] },
+        {
+          runId: 'a1',
+          role: builds,
+          state: ['waiting', 'approved', 'replaced', 'cancelled', 'skipped'],
+        },
       ],
       pendingApproval: [{ runId: 'a1', role: 'approval', state: pending }],
       endedApproval: [{ runId: 'a1', role: 'approval', state: [...runResults, 'skipped'] }],

@@ -138,7 +138,11 @@ test('reports nothing for a paused trigger, and no missed time at level 5', () =
 
 for (const [overlap, title, titleOfOne] of [
   ['skip', 'Trigger t is blocked', 'Trigger t is blocked'],
-  ['replace', 'Trigger t keeps replacing runs before they finish', 'Trigger t replaced an unfinished run'],
+  [
+    'replace',
+    'Trigger t keeps replacing runs before they finish',
+    'Trigger t replaced an unfinished run',
+  ],
 ] as const) {
   test(`a hanging job with \`overlap: ${overlap}\` is reported at the third lost time in a row`, () => {
     const clock = new Watched({ ...cron('* * * * *'), overlap });

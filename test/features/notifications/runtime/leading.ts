@@ -2,7 +2,11 @@
 import type { Notification, SendResult, StatusReport } from '../../../../src/ports/notifier.ts';
 import { decodeCommand, encodeCommand } from '../../../../src/protocol/command-codec.ts';
 import type { Duty } from '../../../../src/runtime/leader/duties/duty.ts';
-import { stamped, type Leadership, type Unstamped } from '../../../../src/runtime/leader/duties/leadership.ts';
+import {
+  stamped,
+  type Leadership,
+  type Unstamped,
+} from '../../../../src/runtime/leader/duties/leadership.ts';
 import type { Schedules } from '../../triggers/runtime/schedules.ts';
 
 const CHECK_MS = 5000;
@@ -36,7 +40,13 @@ export function leading(
       sealer: { open: (text: string) => text, keyId: () => 'key', earlierKeyIds: () => [] },
     },
   };
-  const replica = { state: cell.state, mayPlan: () => true, stamp: () => cell.now, logNow: 0, wall: 0 };
+  const replica = {
+    state: cell.state,
+    mayPlan: () => true,
+    stamp: () => cell.now,
+    logNow: 0,
+    wall: 0,
+  };
   const propose = (unstamped: Unstamped, done?: (answer: object) => void): void => {
     const command = decodeCommand(encodeCommand(stamped(unstamped, replica, () => false)));
     // Every write may be sent twice.

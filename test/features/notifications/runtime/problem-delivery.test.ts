@@ -9,7 +9,11 @@ import { StallWatch } from '../../../../src/features/notifications/runtime/stall
 import { openAlerts } from '../../../../src/features/triggers/core/alerts.ts';
 import { TriggerWatch } from '../../../../src/features/triggers/runtime/trigger-watch.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../src/records/automation/trigger-limits.ts';
-import { problemCodes, REJECTIONS_MAX, type ProblemCode } from '../../../../src/records/automation/trigger-problems.ts';
+import {
+  problemCodes,
+  REJECTIONS_MAX,
+  type ProblemCode,
+} from '../../../../src/records/automation/trigger-problems.ts';
 import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { goOn } from '../../../core/cell/support/halves.ts';
@@ -19,11 +23,26 @@ import { Reporting } from '../core/reporting.ts';
 import { leading } from './leading.ts';
 
 const node = nodeId('a');
-const files = { path: '/in', glob: ['*'], settledMs: 1000, pollMs: 1000, param: 'f', labels: [], node };
+const files = {
+  path: '/in',
+  glob: ['*'],
+  settledMs: 1000,
+  pollMs: 1000,
+  param: 'f',
+  labels: [],
+  node,
+};
 
 function listen({ cell }: Schedules, pipeline = ''): void {
   const on = ['failure', 'stalled'] as const;
-  const value = encodeValue('receivers', { sealed: '0.key.url', display: '', format: 'json', on, pipeline, by: '' });
+  const value = encodeValue('receivers', {
+    sealed: '0.key.url',
+    display: '',
+    format: 'json',
+    on,
+    pipeline,
+    by: '',
+  });
   cell.apply({ type: 'put', table: 'receivers', key: `ops${pipeline}`, row: '', value });
 }
 
@@ -39,7 +58,12 @@ function watched(pipeline = ''): Following {
 
 /** Returns the titles that the receivers get, one per line. */
 function received(ci: Schedules, ms = 3 * MINUTE): string {
-  const hooks = { state: () => ci.cell.state, lacksLeader: () => false, isCutOff: () => false, cutOffFrom: () => [] };
+  const hooks = {
+    state: () => ci.cell.state,
+    lacksLeader: () => false,
+    isCutOff: () => false,
+    cutOffFrom: () => [],
+  };
   const { notifications, pass } = leading(ci, (leader) => [
     new TriggerWatch(leader),
     new Delivery(leader),
@@ -122,7 +146,10 @@ for (const code of problemCodes)
     const ci = watched();
     const title = causes[code](ci);
     const titles = received(ci);
-    assert.deepEqual(openAlerts(ci.cell.state).map((alert) => alert.code), [code]);
+    assert.deepEqual(
+      openAlerts(ci.cell.state).map((alert) => alert.code),
+      [code],
+    );
     assert.match(titles, title);
     assert.doesNotMatch(titles, /\n/);
   });
@@ -143,7 +170,10 @@ test("a repository's problems are filed under the pipeline's name, and reach its
   ci.server.outcome = () => ({ type: 'invalid', problem: 'unknown key' });
   ci.push(branch('d')).work();
   causes['poll-failed'](ci);
-  assert.deepEqual(ci.runs.map((run) => run.spec.name), ['shop', 'proposed', 'shop']);
+  assert.deepEqual(
+    ci.runs.map((run) => run.spec.name),
+    ['shop', 'proposed', 'shop'],
+  );
   assert.match(received(ci), /^shop failed.*\nTrigger t cannot poll its repository$/);
 });
 

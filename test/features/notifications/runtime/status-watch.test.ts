@@ -20,7 +20,10 @@ function watch(modules: ModuleSpec[], level = LEVEL) {
   const ci = new Reporting('gitea', level);
   const session = ci.cell.open('a', { capabilities: { tools: { [LIMITED_SECRETS_TOOL]: '1' } } });
   const run = ci.build(branch('main'), { spec: encodeStoredRun(spec(modules)) });
-  const { statuses, pass } = leading(ci, (leader) => [new StatusWatch(leader), new StatusDelivery(leader)]);
+  const { statuses, pass } = leading(ci, (leader) => [
+    new StatusWatch(leader),
+    new StatusDelivery(leader),
+  ]);
   const shownAfter = (ms = MINUTE): string => {
     pass(ms);
     const { state, reason } = statuses.at(-1)!;

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { limitationsOf, settingsOf } from '../../../../src/features/repositories/io/follow-settings.ts';
+import {
+  limitationsOf,
+  settingsOf,
+} from '../../../../src/features/repositories/io/follow-settings.ts';
 
 const request = { url: 'https://git.example.org/a/b', forge: 'gitea', tokenSecret: 'T' } as const;
 

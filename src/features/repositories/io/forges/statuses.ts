@@ -46,7 +46,9 @@ export async function sendStatus(
   signal: AbortSignal,
 ): Promise<SendResult> {
   const hasLink = webUrl !== '' && report.runId !== '';
-  const link = hasLink ? `${webUrl.replace(/\/+$/, '')}/runs/${encodeURIComponent(report.runId)}` : '';
+  const link = hasLink
+    ? `${webUrl.replace(/\/+$/, '')}/runs/${encodeURIComponent(report.runId)}`
+    : '';
   const send = forge.kind === 'gitlab' ? setOnGitLab : set;
   const { failure } = await send({ forge, token, signal }, report, link);
   return failure ?? { type: 'delivered' };
