@@ -117,6 +117,8 @@ const ci = `# Lints and tests the project in this directory in parallel, then pa
 name: ci
 # Each module gets its own copy of this directory, without the files that .gitignore excludes.
 source: [., "!results"]
+# A new run cancels the previous one of the same repository and branch, tag or pull request.
+concurrency: { group: "\${{ run.name }}-\${{ git.ref-key }}", cancel-in-progress: true }
 modules:
   lint:
     timeout: 10m

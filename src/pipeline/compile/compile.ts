@@ -51,6 +51,7 @@ import { cacheHintsOf } from './cache-hints.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
+import { withRefKey } from './ref-key.ts';
 import { withTodos } from './todo.ts';
 import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
@@ -252,7 +253,13 @@ async function compileWith(
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const generated = onlyModules(await expandPipeline(pipeline, params), only, params);
   Object.assign(params, await addedParams(generated, params, reader, given));
-  const { pipeline: withGit, git } = await resolveGit(generated, {
+  const keyed = await withRefKey(
+    generated,
+    reader,
+    files.repositoryUrl ?? whole.remote?.url,
+    onDoubt,
+  );
+  const { pipeline: withGit, git } = await resolveGit(keyed, {
     reader,
     recordsGit: files.recordsGit ?? (source !== undefined && !isOnlySeen),
     isRepeated: beside !== undefined,

@@ -22,6 +22,8 @@ export interface GitContextOptions {
    * @default read from the checkout of the pipeline file
    */
   readonly git?: GitFacts;
+  /** The URL of a followed repository, from which `git.ref-key` is derived. */
+  readonly repositoryUrl?: string;
   /** Reads the details that `git` lacks, if the pipeline needs them. */
   readonly readGitDetail?: (detail: 'defaultBranch' | 'repository' | 'message') => Promise<string>;
   /**

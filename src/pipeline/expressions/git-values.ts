@@ -37,6 +37,9 @@ export const gitNames: readonly string[] = [
   ...eventNames,
 ];
 
+/** The property that only the name of a concurrency group may read (`compile/ref-key.ts`). */
+export const REF_KEY = 'ref-key';
+
 export function gitValues(facts: GitFacts): Readonly<Record<string, string | number | boolean>> {
   const { branch, tag, commit, dirty } = facts;
   const details = Object.entries(gitDetails).map(

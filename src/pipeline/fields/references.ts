@@ -21,7 +21,7 @@ import {
   type Reference,
   type TemplatePart,
 } from '../expressions/syntax.ts';
-import { gitNames } from '../expressions/git-values.ts';
+import { gitNames, REF_KEY } from '../expressions/git-values.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
 import { isFileType } from '../params/given-files.ts';
 import type { ParamSpecs, ParamType } from '../params/spec.ts';
@@ -63,6 +63,8 @@ export interface Scope {
   readonly refusedOutputs?: ReadonlySet<string>;
   /** Whether the text is a cache key, where `hashFiles()` is available. */
   readonly isCacheKey?: true;
+  /** Whether the text names a concurrency group, where `git.ref-key` is available. */
+  readonly isGroupName?: true;
   /** Whether `secrets` is available, because the value is neither stored nor shown. */
   readonly allowsSecrets?: true;
   /** Whether the value belongs to no execution, so that `paths`, `module` and `node` have none. */
@@ -298,7 +300,13 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
     case 'run':
       return known('run property', path[0], new Set(['id', 'name']), offset);
     case 'git':
-      return known('git property', path[0], new Set(gitNames), offset);
+      if (path[0] !== REF_KEY) return known('git property', path[0], new Set(gitNames), offset);
+      if (scope.isGroupName) return;
+      throw new ExpressionProblem(
+        '`git.ref-key` is available only in the name of a `concurrency` group',
+        offset,
+        'use `git.repository` and `git.ref`',
+      );
     case 'trigger':
       return known('trigger property', path[0], new Set(['name', 'kind', 'time']), offset);
     case 'paths':

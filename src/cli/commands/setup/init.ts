@@ -27,7 +27,7 @@ export const initCommand = defineCommand({
     ['Write a parameter sweep into a new directory', 'skein init sweep --dir experiment'],
   ],
   options: { '--dir <dir>': 'Write to this directory instead of the current one' },
-  run({ io, flags: { dir = '.' } }, template = 'hello') {
+  async run({ io, flags: { dir = '.' } }, template = 'hello') {
     const name = template as TemplateName;
     const file = resolve(io.cwd, dir, 'pipeline.yaml');
     const inside = relative(io.cwd, file);
@@ -50,11 +50,30 @@ export const initCommand = defineCommand({
       `\nIf no node is running, start \`${programName()}\` in another terminal. Then run:`,
     );
     line(io.stdout, `  ${programName()} run ${quoted(shown)} --logs --out results`);
+    if (name !== 'ci') return;
+    const { url, prefix } = await repositoryAround(dirname(file));
+    const options = `--repo ${quoted(url)} --file ${quoted(`${prefix}pipeline.yaml`)}`;
+    line(io.stdout, '\nTo run it for every push, commit and push it. Then run:');
+    line(io.stdout, `  ${programName()} trigger add ${options}`);
+    line(io.stdout, 'For pull requests and commit statuses, add --forge and --token-secret.');
   },
 });
 
+/** Returns the URL of a checkout's origin, or a placeholder, and the directory's path from its top. */
+async function repositoryAround(
+  directory: string,
+): Promise<{ readonly url: string; readonly prefix: string }> {
+  const { runGit } = await import('../../../pipeline/git/run-git.ts');
+  const read = async (...args: string[]): Promise<string> =>
+    (await runGit(directory, args).catch(() => '')).trimEnd();
+  const origin = await read('config', '--get', 'remote.origin.url');
+  // The URL of a clone may contain a token.
+  const url = origin.replace(/^(https?:\/\/)[^/]*@/i, '$1');
+  return { url: url || 'URL', prefix: await read('rev-parse', '--show-prefix') };
+}
+
 /** Quotes a path for the user's shell, if it needs quotes. */
 function quoted(path: string): string {
-  if (/^[\w./-]+$/.test(path)) return path;
+  if (/^[\w./:@-]+$/.test(path)) return path;
   return process.platform === 'win32' ? `"${path}"` : singleQuote(path);
 }

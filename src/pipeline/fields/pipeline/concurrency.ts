@@ -45,7 +45,8 @@ const groupType = types.nonEmptyText();
 const concurrencyType = types.map({
   group: {
     type: groupType,
-    description: 'The name of the group. Expressions may use `params`, `git` and `run`.',
+    description:
+      'The name of the group. Expressions may use `params`, `git` and `run`. `git.ref-key` is unique for each repository and ref.',
     required: true,
     expressions: true,
   },
@@ -129,7 +130,7 @@ class Reader {
   }
 
   #group(node: InputNode, name: string): string {
-    this.#checkExpressions(name, node.span);
+    this.#checkExpressions(name, node.span, { ...this.#scope, isGroupName: true });
     const isSound =
       name.trim() !== '' &&
       (name.length <= NAME_LENGTH_MAX || hasExpression(name)) &&
@@ -148,7 +149,7 @@ class Reader {
     const value = node?.kind === 'scalar' ? node.value : undefined;
     if (node === undefined || typeof value !== 'string' || !/^\s*\$\{\{.*\}\}\s*$/s.test(value))
       return map.flag('cancel-in-progress') ?? false;
-    this.#checkExpressions(value, node.span);
+    this.#checkExpressions(value, node.span, this.#scope);
     return value;
   }
 
@@ -167,10 +168,10 @@ class Reader {
   }
 
   /** The expressions are evaluated at submission, so they may use only `params`, `git` and `run`. */
-  #checkExpressions(template: string, span: Span): void {
+  #checkExpressions(template: string, span: Span, scope: Scope): void {
     const unknown = unknownYet(template);
     if (unknown === undefined)
-      return checkTemplate(template, span, this.#text, this.#scope, this.#problems);
+      return checkTemplate(template, span, this.#text, scope, this.#problems);
     this.#problems.add(
       span,
       `\`concurrency\`: \`${unknown}\` is not known when a run is submitted`,

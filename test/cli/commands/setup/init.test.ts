@@ -4,6 +4,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { templates } from '../../../../src/pipeline/templates.ts';
+import { checkout, git, home, skip } from '../../../pipeline/git/checkout.ts';
 import { TestBed } from '../../harness.ts';
 
 test('every `skein init` template validates without warnings', async (t) => {
@@ -41,3 +42,17 @@ test('`skein init` reports an unknown template or unusable directory as a usage 
     assert.match(stderr, message);
   }
 });
+
+test(
+  '`skein init ci` prints the matching `trigger add`, without credentials',
+  { skip },
+  async (t) => {
+    const bed = new TestBed(t);
+    assert.match((await bed.run(['init', 'ci'])).stdout, /add --repo URL --file pipeline\.yaml$/m);
+    const repository = checkout(await home(t), 'app', { 'README.md': '' });
+    git(repository, 'remote', 'add', 'origin', 'https://me:hidden@forge.test/team/app.git');
+    const { stdout } = await bed.run(['init', 'ci', '--dir', join(repository, 'web')]);
+    const command = 'trigger add --repo https://forge.test/team/app.git --file web/pipeline.yaml\n';
+    assert.ok(stdout.includes(command), stdout);
+  },
+);

@@ -21,6 +21,8 @@ import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { BlobPlace } from '../../../../pipeline/files/param-files.ts';
 import { isLfsPointer } from '../../../../pipeline/files/source-warnings.ts';
 import { loadPipeline } from '../../../../pipeline/load.ts';
+import type { Pipeline } from '../../../../pipeline/model.ts';
+import { namesOf } from '../../../../pipeline/expressions/renaming.ts';
 import { withGiven } from '../../../../pipeline/params/given.ts';
 import { Problems } from '../../../../pipeline/text/problems.ts';
 import type { BuildRequest, PreparedBuild } from '../../../../ports/repositories.ts';
@@ -28,7 +30,9 @@ import type { GitFacts } from '../../../../records/run.ts';
 import { excludesAll, isFiltered, refuseDirectories, skippedBy, whyExcluded } from './filters.ts';
 import { outcomeOfExcluded } from './filtered-request.ts';
 
-export interface CommitTask extends Required<Pick<BuildRequest, 'params' | 'schedules'>> {
+export interface CommitTask extends Required<
+  Pick<BuildRequest, 'params' | 'schedules' | 'settings'>
+> {
   /** The real path of the checkout, which is alone in its parent directory. */
   readonly root: string;
   readonly file: string;
@@ -86,14 +90,29 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
     directory: root,
     git,
     readGitDetail: async (detail) => task.details[detail],
+    repositoryUrl: task.settings.url,
     trigger: 'deferred',
     onDoubt: (doubt) => void warnings.add(doubt),
   });
+  if (task.settings.forge !== undefined && groupsAllPullRequests(pipeline))
+    warnings.add(
+      `${file}: all pull requests share one concurrency group and cancel each other, because they have no \`git.branch\`; use \`git.ref-key\``,
+    );
   const spec = await withOrigin(withGiven(compiled, params), pipeline, params, place);
   return {
     outcome: { type: 'run', spec, overlap: on?.overlap ?? 'default' },
     warnings: [...warnings],
   };
+}
+
+/** Whether a group that cancels runs is named after the branch, and after nothing that a pull request has. */
+function groupsAllPullRequests(pipeline: Pipeline): boolean {
+  const { on, concurrency } = pipeline;
+  const runsPullRequests = on?.push === undefined || on.pullRequest !== undefined;
+  if (!runsPullRequests || concurrency === null || concurrency.queue === 'max') return false;
+  const read = namesOf(concurrency.group).map(({ context, path }) => `${context}.${path[0]}`);
+  const common = ['git.branch', 'git.tag', 'git.event', 'git.repository', 'run.name'];
+  return read.includes('git.branch') && read.every((name) => common.includes(name));
 }
 
 function unusedEvents(on: PipelineOn, { file, schedules, expectMs }: CommitTask): string[] {
