@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { importPipeline } from '../../src/import/import-definition.ts';
+import { skippedRunWarning } from '../../src/pipeline/check/skipped-run.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { compileRegistration } from '../../src/pipeline/compile/registration.ts';
 import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
@@ -222,4 +223,24 @@ test("a schedule is left out if its runs would see a pull request's branches", (
     const grouped = `${on}\nconcurrency: '\${{ github.head_ref || github.run_id }}'`;
     assert.match(imported(grouped), /overlap: allow/);
   }
+});
+
+test('a schedule runs on the branch or tag that it was registered from', async () => {
+  const schedule = 'schedule: [{ cron: 0 3 * * * }]';
+  for (const on of [`{ ${schedule} }`, `{ ${schedule}, push: { branches: [main] } }`])
+    for (const ref of [
+      { branch: 'move', tag: '' },
+      { branch: '', tag: 'v1' },
+    ]) {
+      const git = { ...ref, defaultBranch: 'main', commit: 'a', dirty: false };
+      const pipeline = await load(imported(on));
+      const { spec } = await compileRegistration(pipeline, {}, { git, place: new DryRunUploads() });
+      assert.equal(skippedRunWarning(spec, 'nightly'), undefined);
+      const options = { git: { ...git, event: 'manual' }, trigger: 'deferred' } as const;
+      const followed = await compileRun(pipeline, {}, options);
+      assert.match(
+        skippedRunWarning(followed, 'app')!,
+        /every module would be skipped on (move|v1)/,
+      );
+    }
 });

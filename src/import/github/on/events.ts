@@ -20,6 +20,8 @@ const CALL = 'workflow_call';
 const REVIEWS = ['pull_request', 'pull_request_target', 'merge_group'];
 /** The activities of a review event that check new code. */
 const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
+/** A stored pipeline runs on its schedule, whichever branch or tag it was registered from. */
+const IS_STORED = "trigger.name != '' && git.event == ''";
 
 export interface Events {
   readonly schedule: InputNode | undefined;
@@ -125,7 +127,7 @@ function gateOf(
   const ref = scope.github('ref', on);
   const pushed = refSelection(ref, { ...filters, ...(events.has('release') && { tags: ['**'] }) });
   const main = events.has('schedule') && scope.github('event.repository.default_branch', on);
-  const scheduled = main && `equals(${ref}, format('refs/heads/{0}', ${main}))`;
+  const scheduled = main && `equals(${ref}, format('refs/heads/{0}', ${main})) || ${IS_STORED}`;
   return [pushed, scheduled].filter(Boolean).join(' || ') || 'false';
 }
 
