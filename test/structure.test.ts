@@ -43,7 +43,7 @@ const layers = {
   'src/executor':
     'shared process capabilities workdir hooks drivers supervisor node isolation'.split(' '),
   'src/pipeline':
-    'text shell expressions params fields git files python reusable check print tables compile'.split(
+    'text shell expressions params fields git files python reusable check print tables compile placement'.split(
       ' ',
     ),
 };

@@ -1,11 +1,12 @@
 /** The port that compiles a trigger's pipeline with its shares and remote `source` as they are now. */
-import type { RunSpec } from '../core/cell/spec/types.ts';
+import type { RunSpec, TriggerSettings } from '../core/cell/spec/types.ts';
 
 export interface StoredTrigger {
   readonly name: string;
   readonly id: string;
   readonly version: string;
   readonly spec: RunSpec;
+  readonly on?: TriggerSettings;
   readonly placeholders?: readonly string[];
   readonly given?: readonly string[];
 }

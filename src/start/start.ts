@@ -24,6 +24,7 @@ import type { NodeApi } from '../runtime/api.ts';
 import { AuditOutbox } from '../runtime/audit/outbox.ts';
 import { createNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
+import { everyNodeView } from '../runtime/client/views/node-views.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
 import { settle, type Basis, type StartExtras } from './basis.ts';
 import { serveHttp, type NodeServices } from './http.ts';
@@ -155,6 +156,10 @@ async function startServices(
     ...common,
     place,
     secrets,
+    cluster: {
+      nodes: async () => everyNodeView(runtime),
+      findTools: (tools) => api.findTools(tools),
+    },
     urls: () => ({
       // The first address is the one for this host, so the second suits other people better.
       web: runtime.context.capabilities.httpUrls?.slice(0, 2).at(-1),

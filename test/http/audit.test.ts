@@ -62,6 +62,7 @@ function serveWithoutFollowUp(cluster: Cluster, node: SimNode) {
       list: async () => ({ defaultBranch: '', refs: [], pullRequests: [] }),
       prepare: () => assert.fail('the repository is empty'),
     },
+    cluster: { nodes: async () => [], findTools: async () => [] },
     secrets: { limitOf: async () => undefined },
     secretOf: async () => '',
     urls: () => ({}),

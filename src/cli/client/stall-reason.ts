@@ -56,7 +56,7 @@ export async function canSkipUnplaceable(
   run: string,
   known: RunSpec | undefined,
 ): Promise<boolean> {
-  const { skipUnplaceable } = await import('../../pipeline/compile/skip-unplaceable.ts');
+  const { skipUnplaceable } = await import('../../pipeline/placement/skip-unplaceable.ts');
   const spec = known ?? (await client.call('GET /api/v1/runs/{run}/spec', { run }));
   const { nodes } = await client.call('GET /api/v1/nodes');
   return skipUnplaceable(spec, nodes) !== spec;

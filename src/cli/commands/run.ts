@@ -283,7 +283,7 @@ async function preparer(
 
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
   const { assertSomethingRuns, skipUnplaceable } =
-    await import('../../pipeline/compile/skip-unplaceable.ts');
+    await import('../../pipeline/placement/skip-unplaceable.ts');
   const { probedNodes } = await import('../client/probed-nodes.ts');
   const placeable = skipUnplaceable(spec, await probedNodes(client, spec));
   assertSomethingRuns(placeable);

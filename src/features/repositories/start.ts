@@ -4,7 +4,7 @@ import { SubmissionThreads } from '../../http/submissions/threads.ts';
 import type { SubmissionStore } from '../../io/submissions/compile-text.ts';
 import type { Repositories } from '../../ports/repositories.ts';
 import { follower, type Follow, type FollowInit } from './io/follow.ts';
-import { GitRepositories } from './io/git/git-repositories.ts';
+import { PlaceableBuilds } from './io/setup/placeable-builds.ts';
 import { COMMIT_COMPILE_MS_MAX } from './io/git/limits.ts';
 
 export interface RepositoriesInit extends Omit<FollowInit, 'repositories'> {
@@ -21,7 +21,9 @@ export interface FollowedRepositories {
 export function startRepositories(init: RepositoriesInit): FollowedRepositories {
   // Commits have their own threads, so that they cannot hold up users' submissions.
   const threads = new SubmissionThreads({ place: init.place, readMsMax: COMMIT_COMPILE_MS_MAX });
-  const repositories = new GitRepositories({
+  const repositories = new PlaceableBuilds({
+    triggers: init.triggers,
+    cluster: init.cluster,
     directory: join(init.dataDir, 'repositories'),
     compile: (task) => threads.compileCommit(task),
     secretOf: init.secretOf,

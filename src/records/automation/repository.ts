@@ -71,6 +71,8 @@ export const repositorySettings = struct({
   webUrl: added(6, text(URL_LENGTH_MAX, 1)),
   /** Whether a pull request that the path filter excludes gets the status of a success. */
   passFiltered: added(7, flag),
+  /** Set if builds skip the modules whose requirements are in the trigger's `unplaceable`. */
+  skipsUnplaceable: added(7, flag),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 

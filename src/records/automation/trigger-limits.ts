@@ -58,3 +58,5 @@ export const BACKFILLS_MAX = 100;
 export const TIME_SERIES_MAX = 256;
 /** The number of pauses and other withdrawn periods that a trigger remembers for merges. */
 export const WITHDRAWALS_MAX = 128;
+/** Different requirements for which a trigger can skip modules. @limit triggers */
+export const UNMET_REQUIREMENTS_MAX = 64;

@@ -1,6 +1,6 @@
 /** Declares the records of triggers. See src/features/triggers/DESIGN.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
-import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../limits.ts';
+import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../limits.ts';
 import {
   added,
   choice,
@@ -28,6 +28,7 @@ import {
   TRIGGER_PATH_LENGTH_MAX,
   TRIGGER_SPEC_LENGTH_MAX,
   TRIGGER_TIME_MAX,
+  UNMET_REQUIREMENTS_MAX,
   WITHDRAWALS_MAX,
   FIRED_SPEC_LENGTH_MAX,
 } from './trigger-limits.ts';
@@ -50,6 +51,15 @@ const schedule = struct({
 });
 export type Schedule = Infer<typeof schedule>;
 
+/** Requirements that no node met when a trigger was added. */
+const unmetRequirement = struct({
+  /** Identifies the requirements (`pipeline/placement/unmet-requirements.ts`). */
+  digest: name,
+  /** What the closest node lacked. */
+  lacks: text(UNPLACEABLE_TEXT_LENGTH_MAX, 1),
+});
+export type UnmetRequirement = Infer<typeof unmetRequirement>;
+
 /** The compiled `on` key of a pipeline. */
 export const triggerSettings = struct({
   schedule: list(schedule, SCHEDULES_PER_TRIGGER_MAX),
@@ -67,6 +77,8 @@ export const triggerSettings = struct({
   expectMs: added(6, whole(EXPECT_MIN_MS, EXPECT_MAX_MS)),
   /** Present if each run has the pipeline of a commit. The stored run is then only a stand-in. */
   repository: added(6, repositorySettings),
+  /** Runs skip the modules that have these requirements (`--skip-unplaceable`). */
+  unplaceable: added(7, list(unmetRequirement, UNMET_REQUIREMENTS_MAX)),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 

@@ -15,6 +15,7 @@ const subjects = {
   history: 'summaries of expired runs',
   repositories: 'triggers that follow a repository',
   passFiltered: 'triggers with --pass-filtered',
+  unplaceableInTriggers: 'triggers with --skip-unplaceable',
   backfills: 'backfills',
   placement: 'placement policies',
   fenceTimeout: 'fence timeouts',

@@ -16,7 +16,7 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import {
   assertSomethingRuns,
   skipUnplaceable,
-} from '../../../src/pipeline/compile/skip-unplaceable.ts';
+} from '../../../src/pipeline/placement/skip-unplaceable.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { runResults } from '../../../src/runtime/client/views/results.ts';

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { formatDuration } from '../../../core/text/duration.ts';
-import { usageError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import type { FollowedJson } from '../http/repositories.ts';
 import { checkTriggerName, nameOfRepository } from '../../../pipeline/compile/trigger-name.ts';
 import { paramsAsText } from '../../../pipeline/params/as-text.ts';
@@ -69,7 +69,11 @@ export const repositoryOptions = {
 } as const;
 
 type AddSession = Session<typeof repositoryOptions & typeof paramOptions & typeof writeOptions> & {
-  readonly flags: { readonly name?: string; readonly id?: string };
+  readonly flags: {
+    readonly name?: string;
+    readonly id?: string;
+    readonly skipUnplaceable?: boolean;
+  };
 };
 
 /** @throws SkeinError OPTION_INVALID if one of the options is given with a pipeline file. */
@@ -98,13 +102,10 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
   checkTriggerName(name);
   const before = await triggerBefore(client, name, id);
   // Two repositories, or two files of one, easily have the same default name.
-  const old = before?.on.repository;
-  if (
-    before !== undefined &&
-    flags.name === undefined &&
-    (old?.url !== url || old.file !== posix.normalize(file ?? 'skein.yaml'))
-  )
-    throw nameTaken(before);
+  const taken = flags.name === undefined ? before : undefined;
+  const old = taken?.on.repository;
+  if (taken !== undefined && old?.url !== url) throw nameTaken(taken);
+  const changesFile = old !== undefined && old.file !== posix.normalize(file ?? 'skein.yaml');
   const settings = { url, file, forge, forgeApi, tokenSecret, webhookSecret };
   const write = fetchingWriter(io, flags);
   const added = await write('POST /api/v1/triggers:follow', {
@@ -120,7 +121,13 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
       grants: flags.allowSecret,
       approvers: flags.approver,
       params: paramsAsText(await givenParams(flags, io)),
+      ...(flags.skipUnplaceable === true && { skipsUnplaceable: true }),
+      ...(changesFile && { ifFileMissing: true }),
     },
+  }).catch((error: unknown) => {
+    const isOlderNode = isSkeinError(error) && error.message.includes('"ifFileMissing"');
+    const isRefused = isOlderNode || isSkeinError(error, 'TRIGGER_CHANGED');
+    throw changesFile && isRefused ? nameTaken(taken!) : error;
   });
   const lines = [`${outcomeText(before, added)}. It follows ${url}.`, ...nextSteps(added)];
   print(added, name, lines.join('\n'));

@@ -34,6 +34,11 @@ export const followSchema = z
     forgeApi: schemaOf(forge.fields.api, z.never()),
     schedule: schemaOf(triggerSettings.fields.schedule, z.never()),
     expectMs: z.int().min(EXPECT_MIN_MS).max(EXPECT_MAX_MS),
+    ifFileMissing: z
+      .boolean()
+      .meta({
+        description: 'Replaces a trigger for another file only if the repository lacks that file',
+      }),
   })
   .partial()
   .extend({ url: schemaOf(repositorySettings.fields.url, z.never()) }) as unknown as z.ZodType<
@@ -61,6 +66,7 @@ export function settingsOf(request: FollowRequest, ownUrl: string | undefined): 
     approvers: request.approvers ?? [],
     params: request.params ?? {},
     ...(known && webUrl && { webUrl }),
+    ...(request.skipsUnplaceable === true && { skipsUnplaceable: true }),
     ...(request.passFiltered === true && { passFiltered: true }),
   };
   const ofSchedules = request.schedule?.map((one) =>

@@ -10,6 +10,8 @@ export interface FollowRequest extends Partial<Omit<RepositorySettings, 'forge'>
   readonly name?: string;
   /** Selects one of several triggers with this name. */
   readonly id?: string;
+  /** Replaces a trigger for another file only if the repository lacks that file. */
+  readonly ifFileMissing?: boolean;
   readonly forge?: Forge['kind'];
   readonly forgeApi?: string;
   readonly schedule?: readonly Schedule[];

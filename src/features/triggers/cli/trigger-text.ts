@@ -114,6 +114,7 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['Problem', problemLines(trigger)],
     ['Rejected', rejectedLines(trigger)],
     ['Expect', on.expectMs === undefined ? [] : [`a success every ${formatDuration(on.expectMs)}`]],
+    ['Skips', (on.unplaceable ?? []).map(({ lacks }) => `modules that need ${lacks}`)],
     ['Overlap', repository ? [] : [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
     ['Succeeded', trigger.lastSuccessAt === undefined ? [] : [localTime(trigger.lastSuccessAt)]],

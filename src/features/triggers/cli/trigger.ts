@@ -17,6 +17,7 @@ import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/follo
 import { line, type CliIo } from '../../../cli/io.ts';
 import { oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
+import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
 import { givenParams } from '../../../cli/params.ts';
 import { backfillCommand, latestBackfillText } from './backfill.ts';
 import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
@@ -52,6 +53,8 @@ const add = defineCommand({
     '--name <name>':
       "Set the trigger's name; the default is that of the pipeline or the repository",
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
+    '--skip-unplaceable':
+      'Skip the modules and matrix items that no node of the cluster can run now, instead of waiting',
     ...paramOptions,
     ...repositoryOptions,
     ...writeOptions,
@@ -64,14 +67,15 @@ const add = defineCommand({
     const { name = pipeline.name, id } = flags;
     checkTriggerName(name);
     const given = await givenParams(flags, io);
-    const [{ compileRegistration }, { runWarnings }] = await Promise.all([
+    const [{ compileRegistration }, { runWarnings }, { reviewRegistration }] = await Promise.all([
       import('../../../pipeline/compile/registration.ts'),
       import('../../../pipeline/check/warnings.ts'),
+      import('./review-registration.ts'),
     ]);
     const before = await triggerBefore(client, name, id);
     if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
     const doubts: string[] = [];
-    const registration = await uploading(io, client, (place, meter) =>
+    const compiled = await uploading(io, client, (place, meter) =>
       compileRegistration(pipeline, given, {
         place,
         directory: io.cwd,
@@ -79,6 +83,12 @@ const add = defineCommand({
         onDoubt: (doubt) => void doubts.push(doubt),
       }),
     );
+    const registration = await reviewRegistration(client, compiled, {
+      name,
+      isSkipping: flags.skipUnplaceable === true,
+      warn: (warning) => line(io.stderr, `warning: ${oneLine(warning)}`),
+    });
+    for (const warning of unplaceableWarnings(registration.spec)) line(io.stderr, warning);
     doubts.push(...(await olderNodeWarnings(client, registration.spec)));
     for (const doubt of runWarnings(registration.spec, doubts))
       line(io.stderr, `warning: ${doubt}`);

@@ -1,6 +1,6 @@
 /** Keeps the few facts about a trigger's run that the leader checks often, without the whole run. */
 import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
-import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import type { TriggerSettings, TriggerValue } from '../../../records/automation/trigger.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
@@ -57,4 +57,9 @@ export function needsCompiledTriggers({
 }: Pick<TriggerValue, 'on' | 'placeholders'>): boolean {
   const fetches = on.schedule.length > 0 && placeholders.some(isSourceParam);
   return fetches || isSharePath(on.files?.path ?? '');
+}
+
+/** Whether a trigger was added with `--skip-unplaceable`. */
+export function skipsUnplaceable({ unplaceable, repository }: TriggerSettings): boolean {
+  return unplaceable !== undefined || repository?.skipsUnplaceable === true;
 }

@@ -68,6 +68,10 @@ const summaryShape = {
       overlap: z.string(),
       catchUpMs: count,
       expectMs: count.exactOptional(),
+      unplaceable: z
+        .array(z.strictObject({ digest: z.string(), lacks: z.string() }))
+        .readonly()
+        .exactOptional(),
       repository: (
         schemaOf(repositorySettings, z.never()) as z.ZodType<RepositorySettings, RepositorySettings>
       ).exactOptional(),

@@ -17,7 +17,8 @@ import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { textOfRun } from '../../../io/submissions/run-origin.ts';
 import { keptParams, withGiven } from '../../../pipeline/params/given.ts';
 import { TABLE_WARNING_LENGTH_MAX, TABLE_WARNINGS_MAX } from '../../../records/limits.ts';
-import type { TriggerView } from '../../../runtime/api.ts';
+import { skipUnmet } from '../../../pipeline/placement/unmet-requirements.ts';
+import type { StoredTrigger } from '../../../ports/trigger-compiler.ts';
 import { warnProcess } from '../../../terminal/process-warning.ts';
 import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';
 
@@ -37,7 +38,7 @@ export interface Changes {
   readonly fetch?: (remote: RemoteSource) => Promise<FetchOptions>;
 }
 
-type Registered = Pick<TriggerView, 'spec' | 'placeholders' | 'given'>;
+type Registered = Pick<StoredTrigger, 'spec' | 'placeholders' | 'given' | 'on'>;
 
 /** @throws SkeinError PARAM_INVALID, PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_… */
 export async function recompile(
@@ -63,7 +64,8 @@ export async function recompile(
     ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
   return orPlainNumbers({ ...kept, ...params }, plainParams, async (given) => {
-    const spec = withGiven(await compileRun(pipeline, given, options), given, beside.defaultFiles);
+    const compiled = skipUnmet(await compileRun(pipeline, given, options), trigger.on?.unplaceable);
+    const spec = withGiven(compiled, given, beside.defaultFiles);
     return withOrigin(withTableWarnings(spec, [...warnings]), pipeline, given, blobs);
   });
 }

@@ -5,7 +5,7 @@ import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
-import { needsCompiledTriggers } from '../core/outline.ts';
+import { needsCompiledTriggers, skipsUnplaceable } from '../core/outline.ts';
 import { hasOneWatcher } from '../core/watchers.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../../core/schedule/cron.ts';
@@ -76,6 +76,12 @@ export class RuntimeTriggerApi implements TriggerApi {
         `trigger ${name} cannot list its shares for each run, because it has no pipeline file`,
         { hint: 'Write the pipeline in YAML or JSON, and add it with `skein trigger add`.' },
       );
+    // An older leader would store the trigger without the setting.
+    if (
+      skipsUnplaceable(definition.on) &&
+      !supports(this.#runtime.cellLevel, 'unplaceableInTriggers')
+    )
+      throw unavailable('unplaceableInTriggers');
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
     const sent = encodeDefinition(name, released);

@@ -58,6 +58,18 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   );
 }
 
+/** Like `nodeViews`, but also has the nodes that have just connected and sent no beacon yet. */
+export function everyNodeView(runtime: NodeRuntime): NodeView[] {
+  const views = nodeViews(runtime);
+  const state = runtime.shown?.state;
+  if (state === undefined) return views;
+  const listed = new Set(views.map(({ nodeId }) => nodeId));
+  const others = ([...state.tables.nodes.rows.keys()] as NodeId[]).filter(
+    (node) => !listed.has(node),
+  );
+  return [...views, ...others.map((node) => offlineView(runtime, joinedNode(state, node)!))];
+}
+
 export function ownBuild({ context: { init, level } }: NodeRuntime): Build {
   const { version, commit = '' } = init;
   return { version, ...(commit !== '' && { commit }), level };

@@ -9,7 +9,7 @@ import { refuseLostFiles } from '../../../../src/executor/node/execution-message
 import { executionOf, filesOfClaim } from '../../../../src/runtime/worker/execution.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { skipUnplaceable } from '../../../../src/pipeline/compile/skip-unplaceable.ts';
+import { skipUnplaceable } from '../../../../src/pipeline/placement/skip-unplaceable.ts';
 import {
   compileCondition,
   evaluateCondition,

@@ -154,3 +154,77 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     assert.match(String(seen[0]), /^Basic /);
   });
 });
+
+test('`skein trigger add` says what would not run [full]', { skip }, async (t) => {
+  const bed = new TestBed(t);
+  const root = await home(t);
+  await startNode(t, bed.env);
+  const skein = async (command: string, succeeds = true): Promise<string> => {
+    const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
+    assert.equal(code === 0, succeeds, `${command}: ${stdout}${stderr}`);
+    return stdout + stderr;
+  };
+  const follow = (repository: string): string => `trigger add --poll off --repo ${repository}`;
+  const withPipeline = (name: string, text: string): string =>
+    checkout(root, name, { 'skein.yaml': text });
+
+  await t.test('names pipeline.yaml, and accepts the corrected path without --name', async () => {
+    const add = follow(checkout(root, 'fresh', { 'pipeline.yaml': PIPELINE }));
+    assert.match(await skein(add), /no skein\.yaml.*--file pipeline\.yaml/);
+    assert.match(await skein(`${add} --file pipeline.yaml`), /^Updated.*on main is valid/s);
+    assert.match(await skein(add, false), /fresh exists, and runs pipeline\.yaml/);
+  });
+
+  await t.test('warns only about a shared group that cancels', async () => {
+    for (const [name, concurrency, isShared] of [
+      ['branch', '"ci-${{ git.branch }}"', true],
+      ['keyed', '"ci-${{ git.ref-key }}"', false],
+      ['turns', '{ group: deploy, queue: max }', false],
+    ] as const) {
+      const text = `${PIPELINE}concurrency: ${concurrency}`;
+      assert.doesNotMatch(await skein(follow(withPipeline(`${name}1`, text))), /group/);
+      const output = await skein(follow(withPipeline(`${name}2`, text)));
+      assert.equal(output.includes(`is shared with ${name}1,`), isShared, output);
+    }
+  });
+
+  await t.test('warns if all pull requests would share a group', async () => {
+    const text = 'concurrency: pulls-${{ git.branch }}\nmodules: { a: { run: make } }';
+    assert.match(await skein(follow(withPipeline('pulls', text))), /all pull requests share one/);
+  });
+
+  await t.test('warns if every module would be skipped', async () => {
+    const text = `modules: { a: { run: make, if: "git.event == 'push'" }, b: { run: make, needs: a } }`;
+    const repository = withPipeline('pushes', text);
+    assert.doesNotMatch(await skein(follow(repository)), /skipped/);
+    assert.match(
+      await skein(`${follow(repository)} --schedule @yearly`),
+      /for a schedule, every module/,
+    );
+    assert.match(
+      await skein(`trigger add ${repository}/skein.yaml --name idle`),
+      /every module would be skipped on main/,
+    );
+  });
+
+  await t.test('names the modules that no node can run, and skips them on request', async () => {
+    const installer = '  installer: { run: make, requires: { labels: [signing] } }';
+    const repository = withPipeline('signed', PIPELINE + installer);
+    for (const [name, add] of [
+      ['signed', follow(repository)],
+      ['stored', `trigger add ${repository}/skein.yaml --name stored`],
+    ] as const) {
+      assert.match(
+        await skein(add),
+        /signing, so runs will wait for installer.*--skip-unplaceable/,
+      );
+      assert.match(await skein(`${add} --skip-unplaceable`), /runs will skip installer/);
+      assert.match(await skein(`${add} --skip-unplaceable`), /is unchanged/);
+      assert.match(await skein(`trigger view ${name}`), /modules that need .*signing/);
+      for (const params of ['', ' -p word=other'])
+        assert.match(await skein(`trigger run ${name}${params}`), /installer skipped: no node/);
+    }
+    commit(repository, { 'skein.yaml': `modules:\n${installer}` });
+    assert.match(await skein('trigger run signed', false), /would skip every module/);
+  });
+});

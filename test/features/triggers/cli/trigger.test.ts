@@ -303,10 +303,10 @@ test('omits unsupported fields when sending a trigger to an older node [full]', 
   const bed = new TestBed(t);
   await startNode(t, bed.env);
   const request = t.mock.method(Client.prototype, 'request');
-  // The first request lists the triggers.
+  // The first two requests list the triggers and the nodes.
   request.mock.mockImplementationOnce(
     () => Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
-    1,
+    2,
   );
   writeFileSync(join(bed.home, 'part.yaml'), 'modules: { one: { run: echo } }');
   writeFileSync(

@@ -94,7 +94,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
     trigger: 'deferred',
     onDoubt: (doubt) => void warnings.add(doubt),
   });
-  if (task.settings.forge !== undefined && groupsAllPullRequests(pipeline))
+  if (groupsAllPullRequests(pipeline))
     warnings.add(
       `${file}: all pull requests share one concurrency group and cancel each other, because they have no \`git.branch\`; use \`git.ref-key\``,
     );

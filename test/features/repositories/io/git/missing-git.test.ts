@@ -19,6 +19,7 @@ test('following a repository without git advises installing it', async (t) => {
   const follow = follower({
     triggers: {} as TriggerApi,
     repositories,
+    cluster: { nodes: async () => [], findTools: async () => [] },
     secrets: { limitOf: async () => undefined },
     secretOf,
     urls: () => ({}),

@@ -7,8 +7,9 @@ import {
   assertSomethingRuns,
   skipUnplaceable,
   type ListedNode,
-} from '../../../src/pipeline/compile/skip-unplaceable.ts';
+} from '../../../src/pipeline/placement/skip-unplaceable.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { findUnmet, skipUnmet } from '../../../src/pipeline/placement/unmet-requirements.ts';
 
 function node(os: string, version = '1', slots = 2): ListedNode {
   const nothing = { memory: 0, gpus: [], tools: {}, labels: {}, functions: [] };
@@ -88,4 +89,22 @@ test('skipping a module that no node can run also skips dependents that need it 
   assert.deepEqual(unplaceableWarnings(placeable), [
     'warning: these effectful modules may run without what was skipped: clean',
   ]);
+});
+
+test('a trigger skips only what no node could run when it was added', async () => {
+  const compile = async (modules: string) =>
+    compileRun(await loadPipeline({ text: `modules: { ${modules} }`, directory: null }));
+  const others = 'unit: { run: a }, mac: { run: a, requires: { os: darwin } }';
+  const windows = 'win: { run: a, requires: { os: win32 } }';
+  const unmet = findUnmet(await compile(`${others}, ${windows}`), [
+    node('linux'),
+    node('darwin', ''),
+  ]);
+  const later = await compile(`${others}, renamed: { run: a, requires: { os: win32, cpu: 2 } }`);
+  const skipped = (...nodes: ListedNode[]): unknown =>
+    skipUnmet(later, unmet, nodes).unplaceable?.map(({ name }) => name);
+  assert.deepEqual(skipped(node('linux')), ['renamed'], 'the cluster has forgotten the Mac');
+  assert.equal(skipped(node('linux'), node('win32', '')), undefined);
+  const nothingLeft = await compile(`${windows}, ship: { run: a, needs: win }`);
+  assert.throws(() => skipUnmet(nothingLeft, unmet), /would skip every module/);
 });

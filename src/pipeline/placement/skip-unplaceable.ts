@@ -11,9 +11,10 @@ import { countingNeeds, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/
 import { SkeinError, usageError } from '../../errors.ts';
 import { UNPLACEABLE_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax.ts';
-import { dependentsOf, reachable } from './dependents.ts';
-import { itemTitles, withItems } from './only-items.ts';
-import { withBuiltinTools } from './builtin-tools.ts';
+import { skipsEverything } from '../check/skipped-run.ts';
+import { dependentsOf, reachable } from '../compile/dependents.ts';
+import { itemTitles, withItems } from '../compile/only-items.ts';
+import { withBuiltinTools } from '../compile/builtin-tools.ts';
 import { compileCondition } from '../expressions/condition.ts';
 
 export interface ListedNode {
@@ -24,6 +25,9 @@ export interface ListedNode {
   readonly missingTools?: readonly string[];
 }
 
+/** Says what is lacking for a module or an item, or returns '' if it is not to be skipped. */
+export type LacksOf = (action: ModuleSpec['action'], requires: Requires) => string;
+
 const NEVER = { text: 'false', under: 0, open: false, written: '' };
 
 /**
@@ -31,7 +35,11 @@ const NEVER = { text: 'false', under: 0, open: false, written: '' };
  * @throws SkeinError LIMIT_EXCEEDED
  */
 export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): RunSpec {
-  const lacksOf = unmetRequirements(nodes.filter(({ capabilities }) => capabilities.slots > 0));
+  return skipLacking(spec, lacksAmong(nodes));
+}
+
+/** @throws SkeinError LIMIT_EXCEEDED */
+export function skipLacking(spec: RunSpec, lacksOf: LacksOf): RunSpec {
   const unplaceable: { name: string; lacks: string }[] = [];
   const causes = new Map<number, string>();
   const placeable = spec.modules.map((module, position): ModuleSpec => {
@@ -132,8 +140,7 @@ function runsAfterFailure(
  */
 export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
   const [first] = unplaceable ?? [];
-  const hasWork = modules.some(({ condition, publishes }) => condition?.under !== 0 && !publishes);
-  if (first === undefined || hasWork) return;
+  if (first === undefined || !skipsEverything(modules)) return;
   throw usageError(
     `--skip-unplaceable would skip every module; for example, ${first.name} needs ${first.lacks}`,
     'Add a node that meets the requirements, or change `requires`.',
@@ -145,9 +152,8 @@ export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
  * if there is none to judge by. A tool counts only if the worker has reported its version or its
  * absence, because a node looks for most tools only on request.
  */
-function unmetRequirements(
-  workers: readonly ListedNode[],
-): (action: ModuleSpec['action'], requires: Requires) => string {
+export function lacksAmong(nodes: readonly ListedNode[]): LacksOf {
+  const workers = nodes.filter(({ capabilities }) => capabilities.slots > 0);
   const known = new Map<string, string>();
   return (action, requires) => {
     const { key } = requirementOf({ action, requires });
