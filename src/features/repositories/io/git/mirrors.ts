@@ -51,15 +51,17 @@ export class Mirrors {
       await mkdir(mirror, { recursive: true, mode: 0o700 });
       await utimes(mirror, new Date(), new Date());
       await removeLeftovers(mirror);
-      const git = inBareRepository(localGit(mirror, signal));
+      // `init` fails on an existing mirror if git's default for refs has changed. In older
+      // versions, `clone` does not detect the hash of a mirror without branches or tags.
+      const formats = { GIT_DEFAULT_REF_FORMAT: 'files', GIT_DEFAULT_HASH: format };
+      const git = inBareRepository(localGit(mirror, signal, formats));
       const withServer = (task: (server: Remote) => Promise<void>): Promise<void> =>
         followingRedirects(remote, this.#directory, signal, task);
       try {
         await git('init', '--quiet', '--bare', '--template=', `--object-format=${format}`);
         await git('-c', 'gc.autoDetach=false', 'gc', '--auto', '--quiet');
         await withServer((server) => fetchInto(mirror, server, wanted, signal));
-        // Older versions of git do not detect the format of a mirror without branches or tags.
-        const outside = localGit(this.#directory, signal, { GIT_DEFAULT_HASH: format });
+        const outside = localGit(this.#directory, signal, formats);
         await outside('clone', '--quiet', '--no-checkout', '--template=', '--', mirror, target);
         return await use();
       } catch (error) {
