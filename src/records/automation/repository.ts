@@ -97,6 +97,11 @@ export const revision = struct({
 });
 export type Revision = Infer<typeof revision>;
 
+/** Whether a ref stands for a branch of GitHub's merge queue in its role as a pull request. */
+export function isMergeQueueRef(ref: string): boolean {
+  return ref.startsWith('refs/gh-readonly-queue/');
+}
+
 export const buildEvent = choice('push', 'tag', 'pull-request', 'schedule', 'manual');
 export type BuildEvent = Infer<typeof buildEvent>;
 

@@ -100,7 +100,7 @@ export function readListing(
     // Without a forge they get no baseline, or adding one would build them all.
     parts: hasFailed || forge === undefined ? ['refs'] : ['refs', 'pull-requests'],
     problem:
-      hasFailed && forge !== undefined
+      hasFailed && forge !== undefined && listing.isDeferred !== true
         ? remark(`its pull requests were not listed: ${pullRequests.message}`)
         : '',
   };

@@ -173,11 +173,12 @@ export class Follower {
     const { settings } = this.#repository;
     const known = knownCommits(this.#init.state(), this.#row);
     const { baselines } = repositoryStateOf(this.#init.state(), this.#row);
+    const isPoll = checks.length === 0;
     this.#listAt = Infinity;
     for (const { job } of checks) job.dueAt = Infinity;
     this.#call<RepositoryListing>(
       LISTING_MS_MAX,
-      (done) => port.list(this.#repository, done),
+      (done) => port.list({ ...this.#repository, isPoll }, done),
       (listing) => {
         const listed = readListing(listing, settings);
         const hasFailed = listing instanceof Error;

@@ -11,7 +11,7 @@ import type {
   RepositoryListing,
 } from '../../../ports/repositories.ts';
 import type { ClientRequest } from '../../../protocol/messages.ts';
-import type { Revision } from '../../../records/automation/repository.ts';
+import { isMergeQueueRef, type Revision } from '../../../records/automation/repository.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { WriteOptions } from '../../../runtime/api/requests.ts';
 import type {
@@ -194,7 +194,10 @@ function findRevision(
     : [`refs/heads/${wanted}`, `refs/tags/${wanted}`];
   const found = [...refs, ...(pullRequests instanceof Error ? [] : pullRequests)].filter(
     ({ ref, pullRequest }) =>
-      names.includes(ref) || (pullRequest !== undefined && wanted === `pull/${pullRequest.number}`),
+      names.includes(ref) ||
+      (pullRequest !== undefined &&
+        !isMergeQueueRef(ref) &&
+        wanted === `pull/${pullRequest.number}`),
   );
   if (found.length === 1) return found[0]!;
   const quoted = JSON.stringify(wanted.slice(0, NAME_LENGTH_MAX));

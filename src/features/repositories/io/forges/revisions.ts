@@ -5,6 +5,7 @@ import type { Forge, Revision } from '../../../../records/automation/repository.
 import type { Json } from '../../../../records/json.ts';
 import { GIT_NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { fieldOf, quoted } from '../../../triggers/io/webhooks/read-delivery.ts';
+import { queuedPullRequests } from './merge-queue.ts';
 
 const EVENTS = ['push', 'tag_push', 'delete', 'pull_request', 'merge_request'];
 
@@ -35,7 +36,7 @@ export function revisionsOfDelivery(
   const found = event.endsWith('_request')
     ? revisionOfPullRequest(kind, fieldOf(json, isGitLab ? 'object_attributes' : 'pull_request'))
     : revisionOfRef(json, event === 'delete', isGitLab ? 'checkout_sha' : 'head_commit.id');
-  return typeof found === 'string' ? found : [found];
+  return typeof found === 'string' ? found : [found, ...queuedPullRequests(kind, [found])];
 }
 
 /** @param peeled The field with the commit of a tag. `after` may be the ID of the tag object. */

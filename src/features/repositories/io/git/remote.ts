@@ -4,6 +4,7 @@ import path from 'node:path';
 import { remoteGit, type Git } from '../../../../pipeline/git/remote-checkout.ts';
 import { recordsOf, runGit } from '../../../../pipeline/git/run-git.ts';
 import { isObjectId, isRefName } from '../../../../pipeline/text/ref-names.ts';
+import { isMergeQueueRef } from '../../../../records/automation/repository.ts';
 
 export interface Remote {
   readonly url: string;
@@ -72,6 +73,11 @@ export async function listRefs(git: Git, url: string, ...extra: string[]): Promi
     const [object = '', ref = ''] = line.replace(/\^\{\}$/, '').split('\t');
     const isWanted = /^refs\/(?:heads|tags)\//.test(ref) || extra.includes(ref);
     if (isWanted && isObjectId(object) && isRefName(ref)) commits.set(ref, object);
+  }
+  // The server has only the branch that such a ref stands for.
+  for (const ref of extra.filter(isMergeQueueRef)) {
+    const commit = commits.get(ref.replace('refs/', 'refs/heads/'));
+    if (commit !== undefined) commits.set(ref, commit);
   }
   return { defaultBranch: /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(listed)?.[1] ?? '', commits };
 }

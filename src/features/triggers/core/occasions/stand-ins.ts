@@ -1,8 +1,9 @@
 /** The runs of a followed repository that have no pipeline file. Their texts are stored. */
-import type {
-  Build,
-  RepositorySettings,
-  Revision,
+import {
+  isMergeQueueRef,
+  type Build,
+  type RepositorySettings,
+  type Revision,
 } from '../../../../records/automation/repository.ts';
 import { WAIT_MESSAGE_LENGTH_MAX } from '../../../../records/automation/wait-limits.ts';
 import { shellQuote } from '../../../../core/text/shell-quote.ts';
@@ -70,7 +71,7 @@ export function withGitFacts(spec: RunSpec, { event, revision }: Build): RunSpec
 
 /** Returns the `--ref` of `skein trigger run` that repeats a build with the ref's latest commit. */
 export function rebuildRefOf({ event, revision: { ref, pullRequest } }: Build): string {
-  if (pullRequest !== undefined) return `pull/${pullRequest.number}`;
+  if (pullRequest !== undefined && !isMergeQueueRef(ref)) return `pull/${pullRequest.number}`;
   return event === 'push' || event === 'tag' ? `push:${ref}` : ref;
 }
 

@@ -60,6 +60,12 @@ test("reads GitHub's deliveries, and ignores those of another repository", () =>
   assert.deepEqual(read('delete', { ref: 'v1', ref_type: 'tag' }), [{ ref, commit: '' }]);
   assert.equal(read('push', { ...push, head_commit: null }), 'the tag "v1" names no commit');
   assert.equal(read('push', push, 'x/b'), 'the delivery is for the repository "x/b", not "a/b"');
+  const head = `gh-readonly-queue/main/pr-7-${TAG_OBJECT}`;
+  const pullRequest = { number: 7, head, base: 'main', isFork: false };
+  assert.deepEqual(read('push', { ref: `refs/heads/${head}`, after: COMMIT }), [
+    { ref: `refs/heads/${head}`, commit: COMMIT },
+    { ref: `refs/${head}`, commit: COMMIT, pullRequest },
+  ]);
   assert.equal(read('issues', {}), 'the event "issues" starts no run');
   assert.throws(() => read('push', { ...push, after: 'main' }), /full commit ID/);
   assert.throws(() => read('pull_request', {}), /lacks its number/);
