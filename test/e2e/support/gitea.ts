@@ -22,6 +22,8 @@ export interface GiteaUser {
   api<T = unknown>(method: string, path: string, body?: object): Promise<T>;
   /** Returns the URL of a repository with this user's credentials, for `git push`. */
   remote(project: string): string;
+  /** Revokes `token`, and gives it a new value. */
+  replaceToken(): Promise<void>;
 }
 
 interface GiteaStatus {
@@ -83,8 +85,12 @@ export async function startGitea(extra = ''): Promise<Gitea> {
 }
 
 async function logIn(url: string, name: string): Promise<GiteaUser> {
-  let authorization = `Basic ${btoa(`${name}:${PASSWORD}`)}`;
-  const api = async <T>(method: string, path: string, body?: object): Promise<T> => {
+  const call = async <T>(
+    authorization: string,
+    method: string,
+    path: string,
+    body?: object,
+  ): Promise<T> => {
     const headers = { authorization, 'content-type': 'application/json' };
     const request = { method, headers, ...(body && { body: JSON.stringify(body) }) };
     const reply = await fetch(`${url}/api/v1${path}`, request);
@@ -92,11 +98,23 @@ async function logIn(url: string, name: string): Promise<GiteaUser> {
     if (!reply.ok) throw new Error(`${method} ${path}: ${reply.status} ${text}`);
     return JSON.parse(text || 'null') as T;
   };
-  const wanted = { name: 'test', scopes: ['all'] };
-  const { sha1: token } = await api<{ sha1: string }>('POST', `/users/${name}/tokens`, wanted);
-  authorization = `token ${token}`;
-  const site = url.replace('//', `//${name}:${token}@`);
-  return { token, api, remote: (project) => `${site}/${project}.git` };
+  const password = `Basic ${btoa(`${name}:${PASSWORD}`)}`;
+  const tokens = `/users/${name}/tokens`;
+  const newToken = async (): Promise<string> =>
+    (await call<{ sha1: string }>(password, 'POST', tokens, { name: 'test', scopes: ['all'] }))
+      .sha1;
+  let token = await newToken();
+  return {
+    get token() {
+      return token;
+    },
+    api: (method, path, body) => call(`token ${token}`, method, path, body),
+    remote: (project) => `${url.replace('//', `//${name}:${token}@`)}/${project}.git`,
+    async replaceToken() {
+      await call(password, 'DELETE', `${tokens}/test`);
+      token = await newToken();
+    },
+  };
 }
 
 function configuration(home: string, port: number): string {
