@@ -299,12 +299,26 @@ export class Follower {
         const isOther = result.revision.commit !== revision.commit;
         const other = isOther && finding(revision, 'ignored', 'it is not a commit');
         const isRewind = result.isRewind === true && isUnfetched(last, previous);
-        this.#settle(attempt, known, {
-          ...found,
-          ...other,
-          revision,
-          ...(isRewind && { isRewind }),
-        });
+        const settled = { ...found, ...other, revision, ...(isRewind && { isRewind }) };
+        const isHeadNew = result.head !== revision.commit && result.head !== last.commit;
+        const { head } = found;
+        if (isHeadNew && head !== undefined && tracksBase(state, head))
+          this.#withListedBase(head, (listed) =>
+            this.#settle(attempt, known, { ...settled, head: listed }),
+          );
+        else this.#settle(attempt, known, settled);
+      },
+    );
+  }
+
+  /** The head of a pull request must not inherit its base from the late report of an older commit. */
+  #withListedBase(head: Revision, use: (head: Revision) => void): void {
+    this.#call<RepositoryListing>(
+      LISTING_MS_MAX,
+      (done) => this.#init.port.list(this.#repository, done),
+      (listing) => {
+        const { revisions } = readListing(listing, this.#repository.settings);
+        use(withBaseOf(revisions.get(head.ref) ?? head, head));
       },
     );
   }

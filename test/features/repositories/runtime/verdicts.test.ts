@@ -155,6 +155,13 @@ test('deliveries out of order end with a run for the current base', () => {
   assert.equal(bases(ci.work()), 'main');
 });
 
+test('a head that is found through a late delivery runs for its own base', () => {
+  const ci = follow(0);
+  ci.server.push({ ...request('main'), commit: 'c' });
+  ci.deliver(request('lower'));
+  assert.equal(bases(ci.work()), 'main');
+});
+
 test('a moved pull request loses its green status, even if nothing runs', () => {
   const ci = follow(0);
   end(push(ci, request('lower')), 0);

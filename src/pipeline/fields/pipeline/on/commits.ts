@@ -67,7 +67,7 @@ const foreign = {
   'branches-ignore': 'write `branches: ["**", "!NAME"]`',
   'tags-ignore': 'write `tags: ["**", "!NAME"]`',
   'paths-ignore': 'write `paths: ["**", "!PATTERN"]`',
-  types: 'remove it; a pull request runs when it is opened and for each new commit',
+  types: 'remove it; a pull request runs when it is opened and for each new commit or base',
 };
 
 export const commitsKind = defineTriggerKind<CommitEvents>({
