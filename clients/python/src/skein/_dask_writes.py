@@ -87,7 +87,9 @@ class DaskWrite:
             f"Dask's output does not reach {str(directory)!r} on this machine, because a node does"
             f" not share that directory. {_WRITER_HINT}"
         )
-        if _is_missing_target(error, directory):
+        # A Zarr array's metadata is written here, so it would open and read as its fill value.
+        is_split = _zarr_store(self._target) is not None
+        if is_split or _is_missing_target(error, directory):
             raise ConfigurationError(text)
         # The path may be that of a share which only the nodes have mounted.
         advise(text)
@@ -130,8 +132,7 @@ def _is_missing_target(error: BaseException | None, directory: Path) -> bool:
     """Returns whether a write has failed because its node lacks the target."""
     if isinstance(error, FileNotFoundError) and isinstance(error.filename, str):
         return Path(error.filename).is_relative_to(directory)
-    # Zarr 2 reads the array's metadata again on the node.
-    return type(error).__name__ == "ArrayNotFoundError"
+    return False
 
 
 def _zarr_store(target: Any) -> Any:

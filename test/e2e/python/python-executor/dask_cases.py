@@ -88,11 +88,13 @@ class Dask(unittest.TestCase):
     @unittest.skipUnless(os.path.exists(UNSHARED), "needs /proc")
     def test_writers_warn_if_only_the_node_has_their_directory(self):
         for name, write in WRITERS.items():
-            if name == "zarr" and zarr.__version__ < "3":
-                # It cannot write without the metadata.
-                continue
             os.symlink(UNSHARED, name)
-            path = os.path.abspath("zarr/array" if name == "zarr" else name)
+            path = os.path.abspath(name)
+            if name == "zarr":
+                # The metadata would be here, and the chunks on the node.
+                with self.assertRaisesRegex(skein.ConfigurationError, "zarr/array.*not share"):
+                    write(f"{path}/array")
+                continue
             with self.subTest(name), self.assertWarnsRegex(RuntimeWarning, f"/{name}.*not share"):
                 write(path)
         with self.assertWarnsRegex(RuntimeWarning, "does not share"):
