@@ -45,6 +45,8 @@ import {
   rowEnd,
   skipsFailedRow,
 } from '../../core/cell/state/lists/same-row.ts';
+import { hashedConversions } from '../../core/cell/cache/scope.ts';
+import { appliedConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts';
 
 /**
@@ -54,6 +56,8 @@ import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts
 const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 /** The maximum number of claims in one message. */
 const ITEMS_PER_MESSAGE_MAX = 256;
+const MISREADS_BOOLEANS =
+  'its node has an older version, which would test TRUE or FALSE in this row as text; upgrade that node, or declare the column as `boolean`';
 
 interface Assignment {
   readonly item: AssignItem;
@@ -119,6 +123,8 @@ export class Assigner {
     const whole = withItemText(assignItemOf(state, module, fence));
     this.#pacer.count(whole.item?.text?.length ?? 0);
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
+    if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
+      return this.#init.refused(whole, MISREADS_BOOLEANS);
     const bytes = claimBytes(whole, level);
     if (typeof bytes === 'string') return this.#init.refused(whole, bytes);
     const mayShare = session.node !== this.#context.self && supports(level, 'longLists');
@@ -252,6 +258,15 @@ export class Assigner {
     const assign = { type: 'assign', cell: this.#cell, session: id, items } as const;
     return ahead.length === 0 ? assign : { ...assign, ahead };
   }
+}
+
+/** Whether the result of a row depends on its worker's reading of `booleanColumns`. */
+function testsBooleanCell(module: ModuleRecord, { item, booleanColumns }: AssignItem): boolean {
+  if (booleanColumns === undefined || item?.source.type !== 'value') return false;
+  const inEffect = hashedConversions(specOf(module)).filter(({ column }) =>
+    booleanColumns.includes(column),
+  );
+  return appliedConversions(inEffect, item.source.value) !== '';
 }
 
 /** Describes a claim on a module whose dependencies have all ended. */

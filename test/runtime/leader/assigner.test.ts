@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { conversionText } from '../../../src/core/cell/spec/lists/cell-conversions.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { decodeWork } from '../../../src/protocol/work-codec.ts';
 import { Assigner } from '../../../src/runtime/leader/assigner.ts';
@@ -38,6 +39,31 @@ test('a claim that was granted ahead is marked as such, also if it is sent in pa
     });
     assert.deepEqual(marks, [[claimed.fence]], `${length} bytes`);
   }
+});
+
+test('an older node does not get a row whose FALSE it would test as text', () => {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  const session = cell.open('a');
+  const env = { SKIP: `\${{ !${conversionText('item.use', 'use', ['FALSE'], true)} }}` };
+  const each = { ...module('each', [0], over(valueOf(0))), env, rows: { param: '' } };
+  const run = cell.submit([module('make'), each]);
+  end(cell, run, 0, session, succeeded({ list: [{ use: 'TRUE' }, { use: 'FALSE' }] }));
+
+  const { context, connected, levels } = new FakeContext();
+  const node = nodeId('a');
+  connected.add(node);
+  levels.set(node, 6);
+  const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
+  const refused: number[] = [];
+  const assigner = new Assigner({
+    context,
+    cell: cellName,
+    refused: (item) => void refused.push(item.module),
+  });
+  for (const index of [2, 3])
+    assigner.assign(cell.state, soft, cell.module(run, index), cell.claim(run, index, session));
+  assert.deepEqual(refused, [3]);
 });
 
 test('large items are sent in separate turns, unless their claims have ended meanwhile', () => {
