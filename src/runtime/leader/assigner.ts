@@ -45,8 +45,10 @@ import {
   rowEnd,
   skipsFailedRow,
 } from '../../core/cell/state/lists/same-row.ts';
-import { hashedConversions } from '../../core/cell/cache/scope.ts';
-import { appliedConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
+import {
+  appliedConversions,
+  executedConversions,
+} from '../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts';
 
 /**
@@ -263,7 +265,7 @@ export class Assigner {
 /** Whether the result of a row depends on its worker's reading of `booleanColumns`. */
 function testsBooleanCell(module: ModuleRecord, { item, booleanColumns }: AssignItem): boolean {
   if (booleanColumns === undefined || item?.source.type !== 'value') return false;
-  const inEffect = hashedConversions(specOf(module)).filter(({ column }) =>
+  const inEffect = executedConversions(specOf(module)).filter(({ column }) =>
     booleanColumns.includes(column),
   );
   return appliedConversions(inEffect, item.source.value) !== '';

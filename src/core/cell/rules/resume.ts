@@ -31,7 +31,7 @@ import { isRepeated } from '../cache/bypass.ts';
 import { nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 import { gathersNeed, isRowNeed, matchingItems } from '../state/lists/same-row.ts';
 import { gathersRows, matchingIndexes, rowsOfGroups } from '../spec/lists/groups.ts';
-import { hashedConversions } from '../cache/scope.ts';
+import { executedConversions } from '../spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../state/lists/boolean-columns.ts';
 
 /**
@@ -302,7 +302,7 @@ function isSameDependency(
     // Another row can change whether an unchanged TRUE or FALSE is tested as a boolean.
     const booleansNow = booleanColumnsOf(level, run, spec);
     const booleansThen = booleanColumnsOf(level, before, spec, earlier);
-    return hashedConversions(spec).every(
+    return executedConversions(spec).every(
       ({ column }) => booleansNow.includes(column) === booleansThen.includes(column),
     );
   }

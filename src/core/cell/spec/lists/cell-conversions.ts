@@ -80,13 +80,29 @@ const pendingByModule = new WeakMap<ModuleSpec, readonly string[]>();
 export function pendingColumns(module: ModuleSpec): readonly string[] {
   if (module.rows === undefined) return [];
   return getOrCreate(pendingByModule, module, () => {
-    const columns = new Set<string>();
-    withTexts(module, (text) => {
-      for (const { column, isPending } of conversionsIn(text)) if (isPending) columns.add(column);
-      return text;
-    });
-    return [...columns].sort();
+    const pending = conversionsOf(module).filter(({ isPending }) => isPending);
+    return [...new Set(pending.map(({ column }) => column))].sort();
   });
+}
+
+const conversionsByModule = new WeakMap<ModuleSpec, readonly CellConversion[]>();
+
+/** Returns the conversions outside a module's condition, which only selects the rows that run. */
+export function executedConversions(module: ModuleSpec): readonly CellConversion[] {
+  if (module.rows === undefined) return [];
+  return getOrCreate(conversionsByModule, module, () => {
+    const { condition: _condition, ...executed } = module;
+    return conversionsOf(executed);
+  });
+}
+
+function conversionsOf(module: ModuleSpec): CellConversion[] {
+  const conversions: CellConversion[] = [];
+  withTexts(module, (text) => {
+    conversions.push(...conversionsIn(text));
+    return text;
+  });
+  return conversions;
 }
 
 /** Returns the module with the pending conversions of some columns in effect. */
