@@ -26,6 +26,7 @@ const LONG = [
   'e2e/releases/upgrade',
   'e2e/releases/released-pipelines',
   'e2e/releases/install',
+  'e2e/releases/mac',
   'e2e/web/simulator',
   'e2e/files/lost-files',
   'e2e/files/blobs',

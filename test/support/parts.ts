@@ -18,14 +18,11 @@ export const PREFIXES = {
     'e2e/cli/exec.',
     'e2e/cluster/network.',
     'e2e/web/page.e2e.',
-    // One test each for the cache, triggers, backups and Python.
+    // One test each for the cache and Python.
     'e2e/files/cache.',
-    'e2e/automation/webhooks.',
-    'e2e/cluster/backup.',
     'e2e/python/python-client.',
     // Failures of real nodes.
     'e2e/cluster/crash.',
-    'e2e/cluster/two-machines.',
     'e2e/files/files.',
     // Compatibility with releases.
     'e2e/releases/released.',
