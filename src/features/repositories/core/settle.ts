@@ -9,7 +9,10 @@ import {
   type QueuedBuild,
 } from '../../../records/automation/build-queue.ts';
 import type { Revision } from '../../../records/automation/repository.ts';
-import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
+import {
+  LIVE_RUNS_PER_TRIGGER_MAX,
+  TRIGGER_TIME_MAX,
+} from '../../../records/automation/trigger-limits.ts';
 import { struct } from '../../../records/shape.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
@@ -95,6 +98,7 @@ export function settleBuild(state: CellState, command: Settle): Applied {
     return skipped('changed');
   updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
   if (entry === undefined) {
+    if (command.outcome === 'listed') queueUnreportedMove(state, row, known, revision);
     recordRequestedBuild(state, row, command);
     return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
   }
@@ -113,6 +117,13 @@ function queueHead(state: CellState, row: Row, head: Revision, since: number): v
   const known = knownRef(state, row, head.ref);
   if (head.commit !== known.commit || isRetargeted(state, row, known, head))
     enqueue(state, row, reportedBuild(state, head, since));
+}
+
+/** An approval counts only for the recorded base, which a lost delivery leaves out of date. */
+function queueUnreportedMove(state: CellState, row: Row, known: KnownRef, listed: Revision): void {
+  const base = known.pullRequest?.base;
+  if (base !== undefined && base !== listed.pullRequest?.base)
+    enqueue(state, row, reportedBuild(state, listed, TRIGGER_TIME_MAX));
 }
 
 /** Above all, the pipeline of a fork runs only for the very commit that was approved. */

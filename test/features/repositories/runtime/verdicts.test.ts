@@ -5,6 +5,7 @@ import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { statusAt } from '../../../../src/features/notifications/core/statuses.ts';
+import { finding } from '../../../../src/features/repositories/runtime/findings.ts';
 import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
@@ -174,6 +175,18 @@ test('a moved pull request from a fork needs a new approval', () => {
   end(ci, 1);
   assert.equal(statuses(push(ci, request('main', true))), 'waiting');
   assert.equal(bases(ci.answer('approve').work(3)), 'lower,lower,main,main');
+});
+
+test("a user can build a fork's pull request whose move was never reported", () => {
+  const ci = push(follow(0), request('lower', true));
+  const found = finding(ci.server.push(request('main', true)), 'listed');
+  const { name, id: row, version } = ci.view();
+  const manual = { id: 'by hand', event: 'pull-request', hasOwnParams: false } as const;
+  const basis = { name, row, version, manual, previous: 'b' };
+  ci.cell.apply({ type: 'build', wall: ci.wall, ...basis, ...found });
+  ci.work(3).answer('approve').work(3);
+  const { role, revision } = ci.runs.at(-1)!.spec.occasion!.build!;
+  assert.deepEqual([role, revision.pullRequest!.base], ['pipeline', 'main']);
 });
 
 test('a pull request that two sides built for different bases runs again after the merge', () => {
