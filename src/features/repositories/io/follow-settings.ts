@@ -34,11 +34,9 @@ export const followSchema = z
     forgeApi: schemaOf(forge.fields.api, z.never()),
     schedule: schemaOf(triggerSettings.fields.schedule, z.never()),
     expectMs: z.int().min(EXPECT_MIN_MS).max(EXPECT_MAX_MS),
-    ifFileMissing: z
-      .boolean()
-      .meta({
-        description: 'Replaces a trigger for another file only if the repository lacks that file',
-      }),
+    ifFileMissing: z.boolean().meta({
+      description: 'Replaces a trigger for another file only if the repository lacks that file',
+    }),
   })
   .partial()
   .extend({ url: schemaOf(repositorySettings.fields.url, z.never()) }) as unknown as z.ZodType<
