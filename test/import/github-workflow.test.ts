@@ -53,10 +53,13 @@ test('an imported workflow runs only for refs that match its triggers [full]', (
   ] as const) {
     const { a, attention } = imported(`on: { ${on} }\n${job('name: A')}`);
     const holds = (ref: string): Json =>
-      evaluateOverParams((a['if'] as string | undefined)?.replaceAll('git.event', "''") ?? 'true', {
-        github_ref: `refs/${ref}`,
-        github_event_repository_default_branch: 'main',
-      }).value;
+      evaluateOverParams(
+        (a['if'] as string | undefined)?.replaceAll(/git\.event|trigger\.name/g, "''") ?? 'true',
+        {
+          github_ref: `refs/${ref}`,
+          github_event_repository_default_branch: 'main',
+        },
+      ).value;
     assert.deepEqual([refs.filter(holds), attention], [expected, ''], on);
   }
 });
