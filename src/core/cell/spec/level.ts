@@ -310,7 +310,7 @@ export const featureLevels = {
   closeNotices: 7,
   /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */
   cacheAge: 7,
-  /** A failing poll is notified, and a repository's problems are filed under its pipeline's name. */
+  /** A failing poll is notified, and a repository's problems reach its pipeline's receivers. */
   repositoryAlerts: 7,
   /** Commit statuses follow the command `runProgress`, and the base of a pull request. */
   statusProgress: 7,

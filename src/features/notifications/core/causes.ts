@@ -14,6 +14,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import { isApprovalRun, isFired } from '../../../core/cell/state/trigger-runs.ts';
+import { pipelineOfProblem } from '../../triggers/core/occasions/pipeline-name.ts';
 import { occasionText, subjectOf } from '../../triggers/core/occasions/subject.ts';
 import { describe, failureDetails, type Details } from './occurrences.ts';
 import { owe } from './outbox.ts';
@@ -42,8 +43,9 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;
   const details = run.phase === 'failed' ? failureDetails(state, run) : {};
-  for (const receiver of receiversOf(state, run)) {
-    const [event, counts] = verdictOf(state, run, receiver);
+  const standsFor = pipelineOfProblem(state, run);
+  for (const receiver of receiversOf(state, { spec: run.spec, standsFor })) {
+    const [event, counts] = verdictOf(state, run, receiver, standsFor ?? run.spec.name);
     if (counts === undefined || !receiver.on.includes(event)) continue;
     // The occasion is the phase, because one cell's success may be another cell's recovery.
     const occurrence = describe(event, state.now, { ...details, ...counts }, run);
@@ -54,7 +56,13 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
 /** The event of a finished run, and its counts. They are undefined if the event is not reported. */
 type Verdict = readonly [event: EventName, counts: Details | undefined];
 
-function verdictOf(state: CellState, run: RunRecord, receiver: Receiver): Verdict {
+/** @param pipeline The pipeline whose next success is the recovery from a failure. */
+function verdictOf(
+  state: CellState,
+  run: RunRecord,
+  receiver: Receiver,
+  pipeline: string,
+): Verdict {
   if (run.phase === 'succeeded') {
     const failures = endStreaks(state, run, receiver);
     const isRecovery = failures !== undefined && receiver.on.includes('recovery');
@@ -73,7 +81,7 @@ function verdictOf(state: CellState, run: RunRecord, receiver: Receiver): Verdic
     isNew: kind === 'files',
     isCounted: run.hasFailed,
   };
-  return ['failure', extendStreak(state, streakOf(state, run), receiver, failure)];
+  return ['failure', extendStreak(state, { ...streakOf(state, run), pipeline }, receiver, failure)];
 }
 
 /** Whether a run has its pipeline's `notify`. A fork's has lost it, and a problem run never had it. */

@@ -15,6 +15,8 @@ export interface Receiver extends Omit<Owed, 'occurrence'> {
 /** A run, or one that a trigger could not start. */
 export interface Subject {
   readonly spec: Pick<RunSpec, 'name' | 'notify'>;
+  /** The name of a followed repository's pipeline, if `spec` only has that of the trigger. */
+  readonly standsFor?: string | undefined;
 }
 
 /** Whether any receiver might want to hear of this run. It takes constant time. */
@@ -28,7 +30,8 @@ export function receiversOf(state: CellState, run: Subject | undefined): Receive
   for (const [name, rows] of state.tables.receivers.rows)
     for (const row of rows) {
       const { on, pipeline } = valueOf('receivers', row);
-      if (run === undefined || pipeline === '' || pipeline === run.spec.name)
+      const isNamed = pipeline === run?.spec.name || pipeline === run?.standsFor;
+      if (run === undefined || pipeline === '' || isNamed)
         found.set(row.id, { receiver: row.id, name, on });
     }
   for (const listed of run?.spec.notify ?? []) {

@@ -140,9 +140,7 @@ function reportSkipped(
   )?.time;
   report(
     state,
-    {
-      spec: isValid ? { ...stored, name: pipelineNameOf(state, row) ?? stored.name } : { name: '' },
-    },
+    { spec: isValid ? stored : { name: '' }, standsFor: pipelineNameOf(state, row) },
     {
       ...entry,
       ...workOfOccasion(command, given, stored),
@@ -283,7 +281,7 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
   const pipeline = run.spec.name;
   const fault = what.fault ?? faults[cause]!;
   const streak = hasResults
-    ? { pipeline, trigger, branch: subject.branch, work, fault }
+    ? { pipeline: run.standsFor ?? pipeline, trigger, branch: subject.branch, work, fault }
     : { pipeline, trigger, branch: '', work: '', fault };
   const named = { trigger, triggerId, pipeline, occasion: `${kind} ${id}` };
   const details = hasResults

@@ -18,7 +18,6 @@ import {
   standInRun,
   withGitFacts,
 } from '../../triggers/core/occasions/stand-ins.ts';
-import { pipelineNameOf } from '../../triggers/core/occasions/pipeline-name.ts';
 import { encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { endModule, failRun } from '../../../core/cell/rules/finish.ts';
 import { ownFailure } from '../../../core/cell/rules/outcome.ts';
@@ -87,8 +86,7 @@ export function startBuild(
   };
   const fail = (code: string, message: string): Applied => {
     const problem = clip(message, BUILD_PROBLEM_LENGTH_MAX);
-    const spec = standInRun(pipelineNameOf(state, row) ?? name);
-    return failed(state, startStandIn(spec, 'problem', problem), code, problem);
+    return failed(state, startStandIn(standInRun(name), 'problem', problem), code, problem);
   };
   const unbuilt = { name, trigger: row.id, build: facts, manualId: command.manual?.id };
   switch (outcome) {

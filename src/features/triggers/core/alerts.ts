@@ -78,12 +78,7 @@ function quietMsOf(state: CellState, row: Row, code: ProblemCode): number | unde
 
 /** A receiver may be limited to a followed repository by the name of its trigger or its pipeline. */
 function receiversOfTrigger(state: CellState, row: Row): Receiver[] {
-  const own = receiversOf(state, outlineOf(row));
-  const name = pipelineNameOf(state, row);
-  if (name === undefined) return own;
-  const known = new Set(own.map(({ receiver }) => receiver));
-  const ofPipeline = receiversOf(state, { spec: { name } });
-  return [...own, ...ofPipeline.filter(({ receiver }) => !known.has(receiver))];
+  return receiversOf(state, { spec: outlineOf(row).spec, standsFor: pipelineNameOf(state, row) });
 }
 
 function alertOf(state: CellState, id: string, code: ProblemCode): TriggerAlert | undefined {
@@ -147,7 +142,7 @@ function isPutOff(state: CellState, row: Row, alert: TriggerAlert): boolean {
 function storeAlert(state: CellState, row: Row, alert: TriggerAlert, wall: number): void {
   const { trigger, code, message } = alert;
   const due = dueNotification(state, row, alert, wall);
-  const pipeline = pipelineNameOf(state, row) ?? outlineOf(row).spec.name;
+  const pipeline = outlineOf(row).spec.name;
   const unstarted = { trigger, triggerId: row.id, pipeline, occasion: code };
   const reason = alert.isOpen ? message : `the problem returned, and has ended since: ${message}`;
   const details = { reason, unstarted, problem: code };

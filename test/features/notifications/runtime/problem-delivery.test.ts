@@ -15,7 +15,7 @@ import {
   type ProblemCode,
 } from '../../../../src/records/automation/trigger-problems.ts';
 import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
-import { module, spec } from '../../../core/cell/support/cells.ts';
+import { module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { goOn } from '../../../core/cell/support/halves.ts';
 import { branch, Following, pull } from '../../repositories/runtime/following.ts';
 import { cron, HOUR, MINUTE, type Schedules } from '../../triggers/runtime/schedules.ts';
@@ -34,7 +34,7 @@ const files = {
 };
 
 function listen({ cell }: Schedules, pipeline = ''): void {
-  const on = ['failure', 'stalled'] as const;
+  const on = ['failure', 'recovery', 'stalled'] as const;
   const value = encodeValue('receivers', {
     sealed: '0.key.url',
     display: '',
@@ -160,30 +160,37 @@ test('a repository at its limit of runs reaches a receiver, although it skips no
   assert.equal(received(ci.work(), HOUR + MINUTE), 'Trigger t is blocked');
 });
 
-test("a repository's problems are filed under the pipeline's name, and reach its receivers", () => {
-  const ci = watched('shop').follow();
-  ci.server.outcome = ({ revision }) => {
-    const name = revision.pullRequest ? 'proposed' : 'shop';
-    return { type: 'run', spec: { ...spec([module('a')]), name }, overlap: 'default' };
-  };
-  ci.push(branch('b')).work().push(pull('c', false)).work();
-  ci.server.outcome = () => ({ type: 'invalid', problem: 'unknown key' });
-  ci.push(branch('d')).work();
-  causes['poll-failed'](ci);
-  assert.deepEqual(
-    ci.runs.map((run) => run.spec.name),
-    ['shop', 'proposed', 'shop'],
-  );
-  assert.match(received(ci), /^shop failed.*\nTrigger t cannot poll its repository$/);
+for (const [kind, selected] of Object.entries({ trigger: 't', pipeline: 'shop' }))
+  test(`a repository's problems reach a receiver that names its ${kind}`, () => {
+    const ci = watched(selected).follow();
+    ci.server.outcome = ({ revision }) => {
+      const name = revision.pullRequest ? 'proposed' : 'shop';
+      return { type: 'run', spec: { ...spec([module('a')]), name }, overlap: 'default' };
+    };
+    ci.push(branch('b')).work().push(pull('c', false)).work();
+    ci.server.outcome = () => ({ type: 'invalid', problem: 'unknown key' });
+    ci.push(branch('d')).work();
+    causes['poll-failed'](ci);
+    assert.deepEqual(
+      ci.runs.map((run) => run.spec.name),
+      ['shop', 'proposed', 't'],
+    );
+    assert.match(received(ci), /^t failed.*\nTrigger t cannot poll its repository$/);
+  });
+
+test('the first success after an invalid file is a recovery', () => {
+  const ci = new Reporting('gitea', 7);
+  listen(ci, 'pipeline');
+  ci.end(ci.build(branch('b')), succeeded());
+  ci.build(branch('c'), { outcome: 'problem', detail: 'invalid' });
+  ci.end(ci.build(branch('d')), succeeded());
+  assert.match(received(ci), /^t failed.*\npipeline .*recovered/);
 });
 
-test('a log of level 6 replays without the notification and the name', () => {
+test('a log of level 6 replays without the notification', () => {
   const ci = new Reporting();
   listen(ci);
   const target = { wall: ci.wall, name: 't', row: ci.view().id };
   ci.cell.apply({ type: 'triggerAlert', ...target, code: 'poll-failed', message: 'expired' });
   assert.equal(ci.cell.state.tables.outbox.rows.size, 0);
-  ci.build();
-  const run = ci.build(branch('b'), { outcome: 'problem', detail: 'invalid' });
-  assert.equal(ci.cell.state.runs.get(run)!.spec.name, 't');
 });

@@ -1,5 +1,5 @@
 /** Finds the name of a followed repository's pipeline, which only its commits contain. */
-import { triggerValueOf } from '../../../../core/cell/occasions/rows.ts';
+import { triggerRow, triggerValueOf } from '../../../../core/cell/occasions/rows.ts';
 import { supports } from '../../../../core/cell/spec/level.ts';
 import type { CellState, RunRecord } from '../../../../core/cell/state/state.ts';
 import type { Row } from '../../../../core/cell/tables/table.ts';
@@ -14,22 +14,25 @@ export function pipelineNameOf(state: CellState, row: Row): string | undefined {
   let best: RunRecord | undefined;
   for (const run of state.runs.values()) {
     const { trigger, build } = run.spec.occasion ?? {};
-    if (trigger !== row.id || build === undefined || build.revision.pullRequest?.isFork) continue;
+    if (trigger !== row.id || build?.role !== 'pipeline' || build.revision.pullRequest?.isFork)
+      continue;
     if (best === undefined || isBetterSource(run, best)) best = run;
   }
   return best?.spec.name;
 }
 
-/** The best source is first. A problem run has inherited its name, and may outlast its source. */
-const SOURCES = ['push', 'pullRequest', 'problem'] as const;
+/** Returns the pipeline that an invalid file or a failed fetch has kept from running, if it is known. */
+export function pipelineOfProblem(state: CellState, { spec }: RunRecord): string | undefined {
+  if (spec.occasion?.build?.role !== 'problem' || spec.trigger === undefined) return undefined;
+  const row = triggerRow(state, spec.trigger.name, spec.occasion.trigger);
+  return row && pipelineNameOf(state, row);
+}
 
-function sourceOf({ spec }: RunRecord): (typeof SOURCES)[number] {
-  const { role, revision } = spec.occasion!.build!;
-  if (role !== 'pipeline') return 'problem';
-  return revision.pullRequest === undefined ? 'push' : 'pullRequest';
+function isPullRequest({ spec }: RunRecord): boolean {
+  return spec.occasion?.build?.revision.pullRequest !== undefined;
 }
 
 function isBetterSource(run: RunRecord, other: RunRecord): boolean {
-  const lead = SOURCES.indexOf(sourceOf(other)) - SOURCES.indexOf(sourceOf(run));
-  return lead === 0 ? run.number > other.number : lead > 0;
+  if (isPullRequest(run) !== isPullRequest(other)) return isPullRequest(other);
+  return run.number > other.number;
 }
