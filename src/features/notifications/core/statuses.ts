@@ -339,10 +339,26 @@ export function withdrawStatus(
   );
 }
 
+/**
+ * The sides of a partition may have run one scheduled time on different commits, or one commit for
+ * different bases. Those runs are duplicates, but neither has tested what the other has.
+ */
+function speaksFor({ level }: CellState, { spec }: RunRecord, { revision }: RunStatus): boolean {
+  if (!supports(level, 'statusProgress')) return true;
+  const built = spec.occasion?.build?.revision;
+  return (
+    built?.commit === revision.commit && built.pullRequest?.base === revision.pullRequest?.base
+  );
+}
+
 function withResult(state: CellState, status: RunStatus, run: RunRecord): RunStatus {
   if (status.request !== requestDigest(run) || status.state === 'skipped') return status;
-  const runs = [run, ...runsOfKey(state, run.requestKey)];
-  const result = resultOf(runs);
+  const duplicates = [run, ...runsOfKey(state, run.requestKey)];
+  const runs = duplicates.filter((one) => speaksFor(state, one, status));
+  if (runs.length === 0) return status;
+  const hasGivenWay =
+    runs.length < duplicates.length && runs.every(({ phase }) => isRunFinal(phase));
+  const result = resultOf(runs) ?? (hasGivenWay ? 'replaced' : undefined);
   const unfinished =
     result === undefined ? runs.find(({ phase }) => !isRunFinal(phase)) : undefined;
   const outcome = decideResult({
@@ -351,7 +367,7 @@ function withResult(state: CellState, status: RunStatus, run: RunRecord): RunSta
     result: result ?? (unfinished === undefined ? 'none' : 'unfinished'),
   });
   const show = (next: StatusState): RunStatus => {
-    const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? run;
+    const { runId, shortId, spec, reason } = runs.find(({ phase }) => phase === result) ?? runs[0]!;
     const why = next === 'failed' ? spec.occasion?.build?.problem.split('\n')[0] || reason : '';
     return {
       ...status,
