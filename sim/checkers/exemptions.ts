@@ -122,6 +122,10 @@ export const exemptions = {
     'lost-segment': 'A fault destroyed a segment before the checker could read its runs.',
   },
   S171: { 'stale-plan': 'Claims have just ended, which the planner could not know.' },
+  S190: {
+    'base-in-doubt':
+      'The sides of a partition recorded different bases for a pull request, so it runs once more after the merge.',
+  },
   S193: {
     'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
     'changed-inputs': 'The earlier execution had other inputs, so it was different work.',

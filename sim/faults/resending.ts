@@ -17,7 +17,11 @@ const RARE_FACTOR = 10;
 
 const needsWriteId = new Set(['sessionOpen', 'cancel', 'runPause', 'queuePause', 'nodeDrain']);
 
-export function startResending(bench: FaultContext): void {
+interface ResendingContext extends Pick<FaultContext, 'cluster' | 'random' | 'after' | 'count'> {
+  readonly mix: Pick<FaultContext['mix'], 'resendRate'>;
+}
+
+export function startResending(bench: ResendingContext): void {
   const { cluster, mix } = bench;
   if (mix.resendRate === 0) return;
   const random = bench.random.fork('resends');

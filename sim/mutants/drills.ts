@@ -13,6 +13,7 @@ import { levelDrills } from './drills-levels.ts';
 import { logDrills } from './drills-log.ts';
 import { conditionDrills } from './drills-conditions.ts';
 import { policyDrills } from './drills-policies.ts';
+import { repositoryDrills } from './drills-repositories.ts';
 import { workDrills } from './drills-work.ts';
 import { waitDrills } from './drills-waits.ts';
 import { fenceTimeoutApart } from '../scenarios/stalls/fence-timeout-apart.ts';
@@ -34,6 +35,7 @@ export const drills = {
   ...cellDrills,
   ...fileDrills,
   ...waitDrills,
+  ...repositoryDrills,
   workerPollClosed,
   workerFailover,
   workerLateResult,

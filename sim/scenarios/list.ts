@@ -64,6 +64,7 @@ import { sleepApart } from './partitions/sleep-apart.ts';
 import { noInbound } from './consensus/no-inbound.ts';
 import { notifiedAgain } from './automation/notified-again.ts';
 import { replacedVoter } from './automation/replaced-voter.ts';
+import { rewindAfterFailedFetch } from './automation/rewind-after-failed-fetch.ts';
 import { followedRepository } from './automation/followed-repository.ts';
 import { triggersInTrouble } from './automation/triggers-in-trouble.ts';
 import { notifiedApart } from './automation/notified-apart.ts';
@@ -262,6 +263,7 @@ export const scenarios: readonly Scenario[] = [
   notifiedApart,
   triggersInTrouble,
   followedRepository,
+  rewindAfterFailedFetch,
   replacedVoter,
   cancelResent,
   publishedApart,

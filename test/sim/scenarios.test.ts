@@ -84,6 +84,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'restart-every-order',
   'resume-apart',
   'retry-elsewhere',
+  'rewind-after-failed-fetch',
   'roaming-laptop',
   'secret-limits-apart',
   'sleep-apart',

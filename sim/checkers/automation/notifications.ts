@@ -8,6 +8,7 @@
  */
 import { parseKey } from '../../../src/features/notifications/core/outbox.ts';
 import { valueOf } from '../../../src/features/notifications/core/rows.ts';
+import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
@@ -98,7 +99,14 @@ export class NotificationChecker implements Checker {
       if (reply?.type === 'skipped') this.#noteAttempt(state, command, reply.reason);
       if (missed !== undefined) this.#outcomes.add(`${row} ${kind} ${missed.last} late`);
     }
+    if (command?.type === 'build' && reply?.type === 'skipped') this.#noteUnbuilt(state, command);
     if (command?.type === 'notified') this.#recorded(state, command, entry.index);
+  }
+
+  /** The command `build` does not name its occasion, so the history is consulted. */
+  #noteUnbuilt(state: CellState, { row }: CommandOf<'build'>): void {
+    for (const { kind, id, outcome } of progressOf(state, row).history)
+      if (outcome in endings) this.#outcomes.add(`${row} ${kind} ${id} ${endings[outcome]}`);
   }
 
   /** Each fetch begins an attempt, and so does the first delivery that a cell skips without one. */

@@ -11,15 +11,15 @@ import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { Build, Revision } from '../../../src/records/automation/repository.ts';
 import type { Ledger } from '../../ledger.ts';
-import { MAIN, type SimForge } from '../../repositories/forge.ts';
+import type { SimForge } from '../../repositories/forge.ts';
+import { MAIN } from '../../repositories/pipeline-file.ts';
+import { EXCLUDED } from '../../repositories/prepare.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 
 /** If the refs of a commit have different results, the earliest in this list wins. */
 const PRECEDENCE = ['failed', 'succeeded', 'waiting', 'void'];
 
 export class RepositoryChecker implements Checker {
-  /** The pushes whose delivery was acknowledged. */
-  readonly delivered = new Set<Revision>();
   /** The commits that somebody has tried to approve. */
   readonly approved = new Set<string>();
   readonly #report: Report;
@@ -30,8 +30,13 @@ export class RepositoryChecker implements Checker {
   readonly #predecessors = new Map<string, Set<string>>();
   /** The revisions for which a history has given a reason. */
   readonly #explained = new Set<string>();
+  /** The revisions that a filter or a marker has left out. L42 checks whether that was right. */
+  readonly #filtered = new Set<string>();
+  /** The IDs of reruns, with which a person may deploy an old commit. */
+  readonly #reruns = new Set<string>();
   /** The position of the latest push that each ref is known to have deployed. */
   readonly #deployed = new Map<string, number>();
+  #takeovers = 0;
 
   constructor(report: Report, ledger: Ledger, forge: SimForge) {
     this.#report = report;
@@ -46,63 +51,86 @@ export class RepositoryChecker implements Checker {
 
   applied({ node, command, reply, first, inherited }: Applied): void {
     const state = node.replica?.state;
-    if (!first || state === undefined || (command?.type !== 'build' && !inherited)) return;
+    const mayStartRun = command?.type === 'build' || command?.type === 'rerun';
+    if (!first || state === undefined || !(mayStartRun || inherited)) return;
+    if (inherited !== undefined && command?.type !== 'adopt') this.#takeovers++;
     for (const trigger of state.tables.triggerProgress.rows.keys())
-      for (const { id, detail } of progressOf(state, trigger).history)
-        if (detail !== '') this.#explained.add(id.split('#')[0]!);
-    if (command?.type !== 'build' || reply?.type !== 'run') return;
-    const run = state.runs.get(reply.run)!;
+      for (const { id, detail } of progressOf(state, trigger).history) {
+        const name = /^[^@]*@c\d+/.exec(id)?.[0] ?? '';
+        if (detail !== '') this.#explained.add(name);
+        if (detail === EXCLUDED) this.#filtered.add(name);
+      }
+    for (const { runId, spec } of state.runs.values())
+      if (spec.occasion?.rerunOf !== '') this.#reruns.add(runId);
+    if (mayStartRun && reply?.type === 'run' && !reply.duplicate)
+      this.#created(state, state.runs.get(reply.run)!);
+  }
+
+  #created(state: CellState, run: RunRecord): void {
+    // Once the trigger is removed, a rerun is an ordinary run.
+    if (run.spec.occasion?.build === undefined) return;
     const { revision, role } = buildOf(run);
     const name = nameOf(revision);
-    const earlier = [...state.runs.values()].filter(
+    const earlier = buildsIn(state).filter(
       (one) => one !== run && nameOf(buildOf(one).revision) === name,
     );
     this.#predecessors.set(run.requestKey, new Set(earlier.map(({ requestKey }) => requestKey)));
-    if (role !== 'pipeline') return;
+    const isPushed = run.spec.trigger!.kind === 'webhook' && run.spec.occasion!.rerunOf === '';
+    if (role !== 'pipeline' || !isPushed) return;
     const keys = (this.#keys.get(name) ?? new Set<string>()).add(run.requestKey);
     this.#keys.set(name, keys);
     const { length } = this.#positionsOf(revision);
-    if (keys.size > length)
-      this.#report('S190', `${name} has ${keys.size} runs for ${length} pushes`);
+    if (keys.size <= length) return;
+    const isInDoubt = this.#hasMoved(revision) && keys.size <= length + this.#takeovers;
+    this.#report(
+      'S190',
+      `${name} has ${keys.size} runs for ${length} pushes`,
+      isInDoubt ? 'base-in-doubt' : undefined,
+    );
   }
 
   #positionsOf(revision: Revision): number[] {
-    return this.#forge.pushes.flatMap((one, at) => (nameOf(one) === nameOf(revision) ? at : []));
+    return this.#forge.pushes.flatMap((one, at) =>
+      nameOf(one.revision) === nameOf(revision) ? at : [],
+    );
   }
 
   #demandApproval(revision: Revision, what: string): void {
-    const { pullRequest } = this.#forge.pushes[this.#positionsOf(revision)[0]!]!;
+    const { pullRequest } = this.#forge.pushes[this.#positionsOf(revision)[0]!]!.revision;
     if (pullRequest?.isFork === true && !this.approved.has(revision.commit))
       this.#report('S191', `${nameOf(revision)} of a fork ${what} without an approval`);
   }
 
-  #started({ spec: { env, effectful }, secrets = [] }: Execution): void {
-    const revision = { ref: env['REF']!, commit: env['COMMIT']! };
+  #started({ runId, spec: { env, effectful }, secrets = [] }: Execution): void {
+    if (env['REF'] === undefined) return;
+    const revision = { ref: env['REF'], commit: env['COMMIT']! };
     this.#demandApproval(revision, 'ran');
     if (secrets.length !== Number(revision.ref === MAIN))
       this.#report('S191', `${nameOf(revision)} got ${secrets.length} secrets`);
-    if (!effectful) return;
+    if (!effectful || this.#reruns.has(runId)) return;
     const last = this.#deployed.get(revision.ref) ?? 0;
     const position = this.#positionsOf(revision).find((at) => at >= last);
     if (position !== undefined) this.#deployed.set(revision.ref, position);
     else
       this.#report(
         'S192',
-        `${nameOf(revision)} was deployed after ${this.#forge.pushes[last]!.commit}`,
+        `${nameOf(revision)} was deployed after ${this.#forge.pushes[last]!.revision.commit}`,
       );
   }
 
   /** @param state The state of the merged cell, once it is idle. */
   demandBuilds(state: CellState, isPolled: boolean): void {
-    const built = new Set(Array.from(state.runs.values(), (run) => nameOf(buildOf(run).revision)));
-    for (const revision of [...this.delivered, ...(isPolled ? this.#forge.heads.values() : [])]) {
+    const pushed = buildsIn(state)
+      .map(buildOf)
+      .filter(({ event }) => event !== 'schedule' && event !== 'manual');
+    const built = new Set(pushed.map(({ revision }) => nameOf(revision)));
+    for (const { revision, delivery } of this.#forge.pushes) {
       const { ref, commit, pullRequest } = revision;
-      if (commit === '' || built.has(nameOf(revision))) continue;
-      const isExplained = this.#explained.has(nameOf(revision));
       const isHead = this.#forge.heads.get(ref) === revision;
+      const isKnown = delivery === 'acknowledged' || (isPolled && isHead);
+      if (!isKnown || commit === '' || built.has(nameOf(revision))) continue;
       // The only valid reason not to run the head of a ref is that its pipeline filters it out.
-      if (isExplained && (!isHead || this.#forge.commits.get(commit)!.kind === 'filtered'))
-        continue;
+      if ((isHead ? this.#filtered : this.#explained).has(nameOf(revision))) continue;
       this.#report(
         'L40',
         `${nameOf(revision)} has neither a run nor a reason`,
@@ -111,15 +139,22 @@ export class RepositoryChecker implements Checker {
     }
   }
 
-  demandStatuses({ runs }: CellState): void {
+  demandStatuses(state: CellState): void {
     const contexts = Map.groupBy(
-      runs.values(),
+      buildsIn(state),
       (run) => `${buildOf(run).revision.commit} ${buildOf(run).event}`,
     );
     for (const key of new Set([...contexts.keys(), ...this.#forge.statuses.keys()])) {
-      const refs = Map.groupBy(contexts.get(key) ?? [], (run) => buildOf(run).revision.ref);
+      const status = this.#forge.statuses.get(key);
+      const all = contexts.get(key) ?? [];
+      // A pull request loses the results of its runs when it moves. S195 checks a filter's pass.
+      const isUntested = all.every((run) => buildOf(run).role !== 'pipeline');
+      if (status?.runId === '' && (isUntested || this.#hasMoved(status.revision))) continue;
+      const base = status?.revision.pullRequest?.base;
+      const runs = all.filter((run) => buildOf(run).revision.pullRequest?.base === base);
+      const refs = Map.groupBy(runs, (run) => buildOf(run).revision.ref);
       const results = Array.from(refs.values(), (ofRef) => this.#latestResults(ofRef));
-      const state = this.#forge.statuses.get(key)?.state ?? 'missing';
+      const state = status?.state ?? 'missing';
       const shown = ['cancelled', 'replaced', 'skipped'].includes(state) ? 'void' : state;
       const yields = (result: string): boolean =>
         PRECEDENCE.indexOf(result) >= PRECEDENCE.indexOf(shown);
@@ -129,6 +164,26 @@ export class RepositoryChecker implements Checker {
           `the status of ${key} is ${state}, but its runs are ${results.join('; ')}`,
         );
     }
+  }
+
+  /** Checks that no pull request is green for a base that it is known to have left. */
+  demandCurrentBases(isPolled: boolean): void {
+    for (const { revision, delivery } of this.#forge.pushes) {
+      const { ref, commit, pullRequest } = revision;
+      if (pullRequest === undefined || this.#forge.heads.get(ref) !== revision) continue;
+      const status = this.#forge.statuses.get(`${commit} pull-request`);
+      if (status?.state !== 'succeeded' || !(isPolled || delivery === 'acknowledged')) continue;
+      if (status.revision.pullRequest!.base !== pullRequest.base)
+        this.#report('L41', `${nameOf(revision)} is still green for its old base`);
+    }
+  }
+
+  /** Whether the ref is a pull request that has had several bases. */
+  #hasMoved({ ref }: Revision): boolean {
+    const bases = this.#forge.pushes
+      .filter(({ revision }) => revision.ref === ref)
+      .map(({ revision }) => revision.pullRequest?.base);
+    return new Set(bases).size > 1;
   }
 
   /** Returns several results if the sides of a partition made different runs, which have no order. */
@@ -147,6 +202,10 @@ export class RepositoryChecker implements Checker {
         return phases.has('failed') ? 'failed' : 'void';
       });
   }
+}
+
+function buildsIn({ runs }: CellState): RunRecord[] {
+  return [...runs.values()].filter(({ spec }) => spec.occasion?.build !== undefined);
 }
 
 function buildOf({ spec }: RunRecord): Build {

@@ -18,7 +18,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../../src/core/cell/state/state.ts';
-import { isBackfilled, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { isBackfilled, isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import { decodeValue } from '../../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { triggerRow, triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
@@ -197,7 +197,8 @@ export class TriggerChecker implements Checker, LogListener {
     );
     if (queued && isFirstClaim && ahead !== undefined)
       this.#report('S62', `run ${run.runId} started before run ${ahead.runId} had ended`);
-    if (!specOf(module).effectful || kind === 'manual') return;
+    // A run that a person has started, or rerun, exists only in its own cell.
+    if (!specOf(module).effectful || kind === 'manual' || !isFired(run)) return;
     if (waitsForAnotherCell(state))
       this.#report('S61', `${workOf(module)} was claimed although another cell may run it`);
     const successes = this.#effects.get(workOf(module)) ?? [];

@@ -777,6 +777,56 @@ export const triggerMutants = [
     breaks: "One branch's success hides another's failure at the same commit.",
   },
   {
+    name: 'marker-hides-earlier-push',
+    rule: 'triggers',
+    breaks: 'A marked head skips the earlier pushes that the same poll has found.',
+  },
+  {
+    name: 'handled-commit-is-verdict',
+    rule: 'triggers',
+    breaks: 'Path filters forget the changes of a skipped push.',
+  },
+  {
+    name: 'problem-is-verdict',
+    rule: 'triggers',
+    breaks: 'Path filters forget the changes of a commit with an invalid file.',
+  },
+  {
+    name: 'replaced-run-is-verdict',
+    rule: 'triggers',
+    breaks: 'Path filters forget the changes of a replaced run.',
+  },
+  {
+    name: 'group-cancel-not-notified',
+    rule: 'triggers',
+    breaks: 'A concurrency group cancels the run of a push, and nobody is notified.',
+  },
+  {
+    name: 'manual-run-replaces-push',
+    rule: 'triggers',
+    breaks: 'A manual build cancels the run of a push.',
+  },
+  {
+    name: 'retarget-ignored',
+    rule: 'triggers',
+    breaks: 'A pull request does not run for its new base.',
+  },
+  {
+    name: 'retarget-keeps-status',
+    rule: 'triggers',
+    breaks: 'A pull request stays green for a base that it has left.',
+  },
+  {
+    name: 'failed-fetch-not-retried',
+    rule: 'triggers',
+    breaks: 'A ref forgets that the fetch of its last commit has given up.',
+  },
+  {
+    name: 'poll-failure-not-notified',
+    rule: 'triggers',
+    breaks: 'A repository cannot be polled, and nobody is notified.',
+  },
+  {
     name: 'equal-triggers-both-fire',
     rule: 'triggers',
     breaks: 'Two equal triggers with one name both fire after a merge.',

@@ -2,83 +2,109 @@
  * Developers work on a followed repository while nodes crash, the cluster splits and the forge fails.
  * The seed decides all of it. With two nodes both sides of a partition build, and with three one yields.
  */
-import { standInRun } from '../../../src/features/triggers/core/occasions/stand-ins.ts';
-import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { isRunFinal, type CellState } from '../../../src/core/cell/state/state.ts';
-import { isApprovalRun, refOf } from '../../../src/core/cell/state/trigger-runs.ts';
-import { copiesAt } from '../../../src/core/cell/tables/combined.ts';
-import { COMPILE_RETRY_MS_MAX } from '../../../src/records/automation/trigger-limits.ts';
-import { RepositoryChecker } from '../../checkers/automation/repositories.ts';
+import { refOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { startResending } from '../../faults/resending.ts';
 import type { Prng } from '../../kernel/prng.ts';
-import { Developers, TRIGGER } from '../../repositories/developers.ts';
-import { LATE_STATUS_MS, MAIN, repositorySettings, SimForge } from '../../repositories/forge.ts';
-import { setSecret } from '../../workload/secrets.ts';
-import { TriggerClient } from '../../workload/triggering.ts';
-import { send } from '../apart.ts';
+import { every } from '../../ports/schedule.ts';
+import { TRIGGER } from '../../repositories/client.ts';
+import { Developers } from '../../repositories/developers.ts';
+import { LATE_STATUS_MS, type SimForge } from '../../repositories/forge.ts';
+import { MAIN } from '../../repositories/pipeline-file.ts';
+import {
+  BUILD_NODES,
+  LONG_OUTAGE_MS,
+  Project,
+  type ProjectSettings,
+} from '../../repositories/project.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 
-const FAULTS = 4;
-const IDLE_WITHIN_SECONDS = 300;
+const FAULTS_MAX = 3;
+/** A later run hides a change that was missed, so the commits are checked after each short spell of work. */
+const SPELLS = 2;
+const ACTIONS_PER_SPELL = 5;
 
 export const followedRepository: Scenario = {
   name: 'followed-repository',
   description:
-    'commits run once and get their status despite random crashes, partitions and outages',
+    'every change is tested once or notified, and gets its status, despite random crashes, partitions and outages',
   proof: { mutants: ['unapproved-fork-runs'], invariants: ['S191'] },
-  scenery: {
-    nodes: 3,
-    absent: 1,
-    takeover: 'two',
-    capabilities: { tools: ownTools },
-    // Fewer heartbeats make a seed cheaper.
-    timing: { heartbeatMs: 330 },
-  },
-  play(scene) {
-    const { cluster } = scene;
-    const random = cluster.random.fork('repository');
-    const forge = new SimForge(cluster);
-    const checker = new RepositoryChecker(cluster.report.bind(cluster), cluster.ledger, forge);
-    const developers = new Developers(cluster, forge, checker);
-    const client = new TriggerClient();
-    const pollMs = random.pick([0, 2000, 10_000]);
-    cluster.checkers.watch(checker);
-    if (random.chance(0.4)) scene.bootAll();
-    follow(scene, client, pollMs);
-
-    forge.slowRate = random.pick([0, 0.1, 0.3]);
-    developers.start();
-    for (let fault = 0; fault < FAULTS; fault++) injectFault(scene, forge, random);
-    developers.stop();
-    forge.slowRate = 0;
-    const isRemoved = random.chance(0.15);
-    if (isRemoved) client.change(scene.newLeader(), 'remove', TRIGGER);
-    // This outage is long enough for the leader to give up its fetches.
-    if (random.chance(0.05)) {
-      for (const node of cluster.nodes) forge.unreachableFrom.add(node);
-      scene.run(COMPILE_RETRY_MS_MAX + 60_000);
-      forge.unreachableFrom.clear();
-    }
-    scene.run(LATE_STATUS_MS);
-    awaitIdle(scene, developers);
-    checker.demandStatuses(stateOf(scene));
-    if (isRemoved) return;
-    checker.demandBuilds(stateOf(scene), pollMs > 0);
-    if (pollMs > 0) demandRollback(scene, forge, developers);
-  },
+  scenery: { ...BUILD_NODES, nodes: 3, absent: 1, takeover: 'two' },
+  play: (scene) => void developAtRandom(scene),
 };
 
-function stateOf(scene: Scene): CellState {
-  return scene.replica(scene.newLeader()).state;
+export function developAtRandom(scene: Scene): Project {
+  const random = scene.cluster.random.fork('repository');
+  const project = new Project(scene, drawSettings(random));
+  const developers = new Developers(project);
+  const isPolled = project.settings.pollMs > 0;
+  const hasWebhook = !isPolled || random.chance(0.75);
+  if (random.chance(0.4)) scene.bootAll();
+  project.follow();
+
+  developers.webhook = hasWebhook ? 'late' : 'off';
+  workUnderFaults(project, developers, random);
+  const isRemoved = random.chance(0.1);
+  if (isRemoved) project.triggers.change(scene.newLeader(), 'remove', TRIGGER);
+  else project.triggers.clearSchedules(scene.newLeader());
+  if (random.chance(0.03)) {
+    for (const node of scene.cluster.nodes) project.forge.unreachableFrom.add(node);
+    scene.run(LONG_OUTAGE_MS);
+    project.forge.unreachableFrom.clear();
+  }
+  scene.run(LATE_STATUS_MS);
+  project.demandStatuses();
+  if (isRemoved) return project;
+  project.settle();
+
+  developers.webhook = hasWebhook ? 'lossy' : 'off';
+  if (random.chance(0.02)) project.withExpiredToken(() => developers.pushChanges());
+  for (let spell = 0; spell < SPELLS; spell++) {
+    for (let action = 0; action < ACTIONS_PER_SPELL; action++) {
+      scene.pause(1000);
+      developers.act();
+    }
+    project.settle();
+  }
+  if (isPolled) demandRollback(project, developers);
+  return project;
 }
 
-function follow(scene: Scene, client: TriggerClient, pollMs: number): void {
-  scene.until('protocol level 6', () => stateOf(scene).level >= 6, 60_000, 10);
-  const { leader } = scene;
-  for (const [at, name] of ['TOKEN', 'DEPLOY'].entries())
-    send(scene, leader, setSecret(leader, name, at));
-  client.put(leader, TRIGGER, { repository: repositorySettings(pollMs) }, standInRun(TRIGGER));
-  scene.run(3000);
+function drawSettings(random: Prng): ProjectSettings {
+  const concurrency = {
+    group: random.pick(['ci', 'ci-REF']),
+    cancelInProgress: random.chance(0.7),
+    queue: 'single',
+  } as const;
+  return {
+    pollMs: random.pick([0, 2000, 6000]),
+    schedule: random.chance(0.3) ? [every(15_000)] : [],
+    overlap: random.pick(['queue', 'replace'] as const),
+    directory: random.chance(0.6) ? 'src/' : '',
+    base: random.chance(0.4) ? 'main' : '',
+    concurrency: random.chance(0.3) ? concurrency : undefined,
+    passFiltered: random.chance(0.5),
+  };
+}
+
+function workUnderFaults({ scene, forge }: Project, developers: Developers, random: Prng): void {
+  const { cluster } = scene;
+  let isOver = false;
+  startResending({
+    cluster,
+    random,
+    mix: { resendRate: random.pick([0, 0.02]) },
+    count: () => undefined,
+    after(delayMs, resend) {
+      if (!isOver) cluster.kernel.after(delayMs, undefined, resend);
+    },
+  });
+  forge.slowRate = random.pick([0, 0.1, 0.3]);
+  developers.start();
+  for (let left = random.int(1, FAULTS_MAX); left > 0; left--) injectFault(scene, forge, random);
+  developers.stop();
+  forge.slowRate = 0;
+  isOver = true;
 }
 
 function injectFault(scene: Scene, forge: SimForge, random: Prng): void {
@@ -96,39 +122,16 @@ function injectFault(scene: Scene, forge: SimForge, random: Prng): void {
   scene.bootAll(nodes);
 }
 
-function awaitIdle(scene: Scene, developers: Developers): void {
-  for (let seconds = 0, work = workLeft(scene); work !== ''; seconds++, work = workLeft(scene)) {
-    scene.demand('L40', seconds < IDLE_WITHIN_SECONDS, `the cluster still has ${work}`);
-    developers.cancelPaused(scene.newLeader());
-    scene.run(1000);
-  }
-}
-
-function workLeft(scene: Scene): string {
-  const state = stateOf(scene);
-  if (scene.cluster.up().some(({ runtime }) => runtime?.cell !== state.cellId))
-    return 'several cells';
-  for (const run of state.runs.values())
-    if (!isRunFinal(run.phase) && !isApprovalRun(run)) return `the ${run.phase} run ${run.runId}`;
-  for (const key of state.tables.repositories.rows.keys())
-    if (copiesAt(state, 'repositories', key)[0]!.queue.length > 0) return 'queued commits';
-  for (const key of state.tables.commitStatuses.rows.keys())
-    if (copiesAt(state, 'commitStatuses', key)[0]!.rounds < 2) return 'statuses to send or check';
-  return '';
-}
-
 /** During the faults, a force-push and its undoing may both go unnoticed. Now it has to run. */
-function demandRollback(scene: Scene, forge: SimForge, developers: Developers): void {
-  const count = (): number =>
-    [...stateOf(scene).runs.values()].filter((run) => refOf(run) === MAIN).length;
+function demandRollback(project: Project, developers: Developers): void {
+  const { scene, forge } = project;
+  const count = (): number => project.runs().filter((run) => refOf(run) === MAIN).length;
   const [runs, before] = [count(), forge.headOf(MAIN)];
+  developers.webhook = 'reliable';
   developers.rollBack();
+  project.settle();
   const commit = forge.headOf(MAIN);
-  if (commit !== before && forge.commits.get(commit)!.kind !== 'filtered')
-    scene.demandWithin(
-      'L40',
-      5000,
-      () => count() > runs,
-      `the force-push back to ${commit} has no run`,
-    );
+  const mayBeExcluded = forge.graph.get(commit).isMarked || forge.file.directory !== '';
+  if (commit !== before && !mayBeExcluded)
+    scene.demand('L40', count() > runs, `the force-push back to ${commit} has no run`);
 }

@@ -6,8 +6,9 @@ import { standInRun } from '../../../src/features/triggers/core/occasions/stand-
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';
 import { every } from '../../ports/schedule.ts';
-import { TRIGGER } from '../../repositories/developers.ts';
-import { MAIN, SimForge, repositorySettings } from '../../repositories/forge.ts';
+import { TRIGGER } from '../../repositories/client.ts';
+import { SimForge, repositorySettings } from '../../repositories/forge.ts';
+import { MAIN } from '../../repositories/pipeline-file.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { addReceiver } from '../../workload/notifying.ts';
 import { setSecret } from '../../workload/secrets.ts';
@@ -30,7 +31,7 @@ export const replacedVoter: Scenario = {
     const [first, second] = pairOf(scene);
     const forge = new SimForge(scene.cluster);
     addTriggers(scene, first);
-    const commit = forge.commit({ kind: 'fails-on-main', durationMs: 50, overlap: 'queue' });
+    const commit = forge.graph.add({ kind: 'fails-on-main' });
     const shown = (): string | undefined => forge.statuses.get(`${commit} push`)?.state;
     forge.push({ ref: 'refs/heads/topic', commit });
     scene.demandWithin('L41', 10_000, () => shown() === 'succeeded', 'the topic is not green');

@@ -15,7 +15,7 @@ import {
   workerModules,
 } from '../../../sim/http-workers/scripted-worker.ts';
 import { every } from '../../../sim/ports/schedule.ts';
-import { SimForge } from '../../../sim/repositories/forge.ts';
+import { SimForge, type Push } from '../../../sim/repositories/forge.ts';
 import type { StageSetup } from '../../../sim/runner/stage.ts';
 import { chain, send } from '../../../sim/scenarios/apart.ts';
 import { Backfills, days } from '../../../sim/scenarios/automation/backfills.ts';
@@ -36,7 +36,6 @@ import { fire, runOf } from '../../../sim/workload/unattended/jobs.ts';
 import { Unattended } from '../../../sim/workload/unattended/unattended.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
-import type { Revision } from '../../../src/records/automation/repository.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 import { entry } from './fakes.ts';
 
@@ -271,14 +270,12 @@ test('L40: reports a delivered commit without a run, unless a newer commit of it
     const { cluster, leader } = scene;
     const forge = new SimForge(cluster);
     const checker = new RepositoryChecker(cluster.report.bind(cluster), cluster.ledger, forge);
-    const push = (): Revision => {
-      const commit = forge.commit({ kind: 'passes', durationMs: 10, overlap: 'queue' });
+    const push = (): Push => {
+      const commit = forge.graph.add({});
       const pullRequest = { number: 1, head: 'fix', base: 'main', isFork };
-      const revision = { ref: 'refs/pull/1/head', commit, pullRequest };
-      forge.push(revision);
-      return revision;
+      return forge.push({ ref: 'refs/pull/1/head', commit, pullRequest });
     };
-    checker.delivered.add(push());
+    push().delivery = 'acknowledged';
     if (!isHead) push();
     checker.demandBuilds(scene.replica(leader).state, false);
     assert.equal(cluster.exemptions['L40/superseded-fork'], isFork && !isHead ? 1 : undefined);

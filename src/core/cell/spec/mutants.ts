@@ -45,6 +45,7 @@ export type CellMutant =
   | 'returning-problem-not-notified'
   | 'drained-node-fits'
   | 'unwatched-not-notified'
+  | 'poll-failure-not-notified'
   | 'trigger-alert-repeated'
   | 'offline-nodes-forgotten'
   | 'offline-node-unlisted'

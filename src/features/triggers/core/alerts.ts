@@ -172,6 +172,7 @@ export function dueNotification(
   const quietMs = mutant(state.hooks, 'trigger-alert-repeated') ? 0 : quietMsOf(state, row, code);
   if (quietMs === undefined) return undefined;
   if (code === 'unwatched' && mutant(state.hooks, 'unwatched-not-notified')) return undefined;
+  if (code === 'poll-failed' && mutant(state.hooks, 'poll-failure-not-notified')) return undefined;
   const receivers = receiversOfTrigger(state, row).filter(
     ({ on }) => on.includes('failure') && !(code === 'unplaceable' && on.includes(code)),
   );
