@@ -1,12 +1,12 @@
 /** The port through which the leader reads the repositories that triggers follow. */
 import type {
   BuildEvent,
+  PushCoverage,
   RepositorySettings,
   Revision,
   RunSpec,
   TriggerSettings,
 } from '../core/cell/spec/types.ts';
-import type { PushCoverage } from '../records/automation/build-queue.ts';
 
 export interface FollowedRepository {
   /** The trigger in whose name the token is read. */

@@ -37,6 +37,7 @@ export type * from './events.ts';
 export type * from './run-types.ts';
 export type { CommitStatus } from '../../../records/automation/commit-status.ts';
 export type { NotifyFormat, Occurrence } from '../../../records/automation/notifications.ts';
+export type { PushCoverage } from '../../../records/automation/build-queue.ts';
 export type {
   BuildEvent,
   Forge,

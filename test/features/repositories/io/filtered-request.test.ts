@@ -42,7 +42,10 @@ test(
       secretOf: async () => '',
     });
     node.start();
-    t.after(() => Promise.all([node.close(), threads.close()]));
+    t.after(() => {
+      node.close();
+      threads.close();
+    });
     const change = (files: Record<string, string>, from = 'main'): void => {
       git(app, 'checkout', '-q', '--detach', from);
       commit(app, files);
