@@ -73,6 +73,8 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
   readonly reason: string;
   /** The default is the fault of `cause`. */
   readonly fault?: Fault;
+  /** The fault from which the notification's ID is derived. The default is `fault`. */
+  readonly ending?: Fault;
   /** Whether it is reported even if the same work has failed recently. */
   readonly isNew?: boolean;
   /** The commit that is never built. The default is that of `subject`. */
@@ -199,7 +201,14 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
   switch (outcome) {
     case 'reportLostBuild': {
       const reason = `run ${run.shortId} was ${run.reason}, so its commit has no result; repeat it with \`skein runs rerun ${run.shortId}\`, and give the group \`git.ref-key\` or \`queue: max\``;
-      return report(state, run, { ...what, fault: 'displaced', reason, isNew: true });
+      // The other side of a partition may report the same run as one of several in a row.
+      return report(state, run, {
+        ...what,
+        fault: 'displaced',
+        ending: 'blocked',
+        reason,
+        isNew: true,
+      });
     }
     case 'reportDisplaced': {
       const reason = `a run for other work has replaced run ${run.shortId}; use \`overlap: queue\` to run everything, or a \`concurrency\` group to say which runs may replace each other`;
@@ -287,7 +296,7 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
   const details = hasResults
     ? { reason, subject, unstarted: { ...named, cause, since, time } }
     : { reason, unstarted: named };
-  const ending = fault === 'failed' ? 'unstarted' : fault;
+  const ending = fault === 'failed' ? 'unstarted' : (what.ending ?? fault);
   const attempt = hasResults && fetchedAt !== undefined ? [fetchedAt] : [];
   const occasion = JSON.stringify([triggerId, named.occasion, ending, ...attempt]);
   const failure = {
