@@ -23,7 +23,7 @@ import {
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { openAlertsOf } from './alerts.ts';
 import { blockedOccasions } from './occasions/blocked.ts';
-import { repositoryStateOf } from '../../repositories/core/build-queue.ts';
+import { laneOf, repositoryStateOf } from '../../repositories/core/build-queue.ts';
 import { dismissedAt, rejectionsOf } from './marks.ts';
 import { outlineOf } from './outline.ts';
 import { isTrusted, progressOf } from './occasions/progress.ts';
@@ -236,10 +236,21 @@ function watchFailed({ state, row, on: { files } }: Subject): Problem | undefine
 }
 
 function pollFailed({ state, row, on: { repository } }: Subject): Problem | undefined {
-  const reason = repository?.pollMs ? repositoryStateOf(state, row).pollProblem : '';
+  if (repository === undefined) return undefined;
+  if (repository.pollMs === 0) return forkUnlisted(state, row);
+  const reason = repositoryStateOf(state, row).pollProblem;
   return reason === ''
     ? undefined
     : problem('poll-failed', `its repository cannot be polled: ${reason}`, POLL_FAILED_GRACE_MS);
+}
+
+/** Any other commit gets a failed run in the end, but a fork's waits for as long as listings fail. */
+function forkUnlisted(state: CellState, row: Row): Problem | undefined {
+  const { queue, delayed } = repositoryStateOf(state, row);
+  const hasFork = queue.some((entry) => laneOf(entry) === 'fork');
+  if (delayed === undefined || !hasFork) return undefined;
+  const message = `a pull request from a fork waits, because the repository cannot be read: ${delayed.problem}`;
+  return problem('poll-failed', message, POLL_FAILED_GRACE_MS);
 }
 
 function unwatched({ state, row, on: { files } }: Subject): Problem | undefined {

@@ -240,6 +240,19 @@ test('a failing poll is a problem until one works, and is written once', () => {
   assert.deepEqual(codes(), []);
 });
 
+test("without polling, a fork's commit that waits for a listing is a problem", () => {
+  const ci = new Following().follow({ pollMs: 0 });
+  const facts = { now: 0, wall: 0, unreadableSecrets: new Set<string>() };
+  const codes = (): string[] =>
+    triggerProblems(ci.cell.state, facts)[0]!.problems.map(({ code }) => code);
+  ci.server.listError = new Error('the token has expired');
+  ci.push(pull('b')).work();
+  assert.deepEqual(codes(), ['poll-failed']);
+  ci.server.listError = undefined;
+  ci.work(60);
+  assert.deepEqual(codes(), []);
+});
+
 test('pull requests that could not be listed count neither as new nor as closed', () => {
   const ci = new Following();
   ci.server.push(pull('old', true, 1));
