@@ -57,10 +57,13 @@ export function checkChanges(report: Report, evidence: Evidence): void {
 /** @param pushes The pushes to one ref since it was created. */
 function checkRef(report: Report, evidence: Evidence, pushes: readonly Push[]): void {
   const { graph } = evidence;
+  const head = pushes.at(-1)?.revision;
+  if (head === undefined) return;
+  const history = graph.history(head.commit);
+  const remaining = pushes.filter(({ revision }) => history.has(revision.commit));
   // A marker puts off the other commits of its push only until the next push without one.
-  const due = pushes.findLast((push) => !isSkipped(graph, push));
+  const due = remaining.findLast((push) => !isSkipped(graph, push));
   if (due === undefined) return;
-  const head = pushes.at(-1)!.revision;
   const dueCommits = graph.history(due.revision.commit);
   const changes = selectedChanges(evidence, head).filter((id) => dueCommits.has(id));
   const verdicts = evidence.verdicts.filter(({ revision }) => speaksFor(evidence, revision, head));

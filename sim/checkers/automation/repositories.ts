@@ -32,8 +32,11 @@ export class RepositoryChecker implements Checker {
   readonly #explained = new Set<string>();
   /** The revisions that a filter or a marker has left out. L42 checks whether that was right. */
   readonly #filtered = new Set<string>();
-  /** The IDs of reruns, with which a person may deploy an old commit. */
-  readonly #reruns = new Set<string>();
+  /**
+   * The IDs of the runs with which a person may deploy out of order: reruns, and manual builds once
+   * there has been a partition, because those do not wait for the other side.
+   */
+  readonly #unordered = new Set<string>();
   /** The position of the latest push that each ref is known to have deployed. */
   readonly #deployed = new Map<string, number>();
   #takeovers = 0;
@@ -60,15 +63,15 @@ export class RepositoryChecker implements Checker {
         if (detail !== '') this.#explained.add(name);
         if (detail === EXCLUDED) this.#filtered.add(name);
       }
-    for (const { runId, spec } of state.runs.values())
-      if (spec.occasion?.rerunOf !== '') this.#reruns.add(runId);
+    for (const { runId, spec } of buildsIn(state)) {
+      const mayBeApart = spec.trigger!.kind === 'manual' && this.#takeovers > 0;
+      if (mayBeApart || spec.occasion!.rerunOf !== '') this.#unordered.add(runId);
+    }
     if (mayStartRun && reply?.type === 'run' && !reply.duplicate)
       this.#created(state, state.runs.get(reply.run)!);
   }
 
   #created(state: CellState, run: RunRecord): void {
-    // Once the trigger is removed, a rerun is an ordinary run.
-    if (run.spec.occasion?.build === undefined) return;
     const { revision, role } = buildOf(run);
     const name = nameOf(revision);
     const earlier = buildsIn(state).filter(
@@ -107,7 +110,7 @@ export class RepositoryChecker implements Checker {
     this.#demandApproval(revision, 'ran');
     if (secrets.length !== Number(revision.ref === MAIN))
       this.#report('S191', `${nameOf(revision)} got ${secrets.length} secrets`);
-    if (!effectful || this.#reruns.has(runId)) return;
+    if (!effectful || this.#unordered.has(runId)) return;
     const last = this.#deployed.get(revision.ref) ?? 0;
     const position = this.#positionsOf(revision).find((at) => at >= last);
     if (position !== undefined) this.#deployed.set(revision.ref, position);
@@ -141,7 +144,8 @@ export class RepositoryChecker implements Checker {
 
   demandStatuses(state: CellState): void {
     const contexts = Map.groupBy(
-      buildsIn(state),
+      // A schedule whose fetch has failed has no commit.
+      buildsIn(state).filter((run) => buildOf(run).revision.commit !== ''),
       (run) => `${buildOf(run).revision.commit} ${buildOf(run).event}`,
     );
     for (const key of new Set([...contexts.keys(), ...this.#forge.statuses.keys()])) {

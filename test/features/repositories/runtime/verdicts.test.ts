@@ -10,6 +10,7 @@ import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
+import { cron, HOUR } from '../../triggers/runtime/schedules.ts';
 import { branch, FakeServer, Following, pipeline, pull } from './following.ts';
 
 const FILTERED: BuildOutcome = { type: 'ignored', reason: 'filtered' };
@@ -127,6 +128,23 @@ test('a merge keeps a verdict that only the other side has reached', () => {
   push(a, branch('c'), INVALID);
   handOver(b.cell.state, a.cell);
   assert.equal(tested(a), 'b');
+});
+
+test('a scheduled time that two sides ran on different commits gives each its own status', () => {
+  const a = follow(0).follow({ pollMs: 0, tokenSecret: 'TOKEN' }, cron('0 * * * *'));
+  // The runs of different commits differ, so a merge does not take them for one.
+  a.server.outcome = () => ({
+    type: 'run',
+    spec: spec([module(`test${a.server.prepared.length}`)]),
+    overlap: 'allow',
+  });
+  const b = split(a);
+  a.pass(HOUR);
+  a.work(3).server.push(branch('b'));
+  b.pass(HOUR);
+  end(b.work(3), 0);
+  handOver(b.cell.state, a.cell);
+  assert.equal(statuses(a), 'replaced,succeeded');
 });
 
 test('after an upgrade, the verdict comes from the runs that are left', () => {

@@ -61,7 +61,10 @@ export function namesOf({ ref }: Revision): { branch: string; tag: string } {
   return { branch: after('refs/heads/'), tag: after('refs/tags/') };
 }
 
-export function withGitFacts(spec: RunSpec, { event, revision }: Build): RunSpec {
+export function withGitFacts(
+  spec: RunSpec,
+  { event, revision }: Pick<Build, 'event' | 'revision'>,
+): RunSpec {
   const { commit, pullRequest } = revision;
   return {
     ...spec,
