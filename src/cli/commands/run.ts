@@ -275,18 +275,18 @@ async function preparer(
       { ...flags, noCache: flags.cache === false },
     );
     const placeable =
-      flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
+      flags.skipUnplaceable === true ? await placeableOf(client, io, compiled) : compiled;
     return (await resumption?.link(placeable, unsent)) ?? placeable;
   };
   return { prepare, resumption };
 }
 
-async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
+async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<RunSpec> {
   const { assertSomethingRuns, skipUnplaceable } =
     await import('../../pipeline/placement/skip-unplaceable.ts');
   const { probedNodes } = await import('../client/probed-nodes.ts');
   const placeable = skipUnplaceable(spec, await probedNodes(client, spec));
-  assertSomethingRuns(placeable);
+  assertSomethingRuns(placeable, warnerOf(io));
   return placeable;
 }
 

@@ -136,11 +136,23 @@ function runsAfterFailure(
 
 /**
  * Refuses a run that would succeed only because all its modules were skipped.
+ * @param warn If given, a run in which only dependents of skipped modules remain gets a warning
+ * instead. Released versions of `skein run` accept such a run.
  * @throws SkeinError OPTION_INVALID
  */
-export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
+export function assertSomethingRuns(
+  { modules, unplaceable }: RunSpec,
+  warn?: (warning: string) => void,
+): void {
   const [first] = unplaceable ?? [];
   if (first === undefined || !skipsEverything(modules)) return;
+  const hasDependents = modules.some(
+    ({ condition, publishes }) => condition?.under !== 0 && !publishes,
+  );
+  if (warn !== undefined && hasDependents)
+    return warn(
+      '--skip-unplaceable leaves no module to run, so the run succeeds without doing anything',
+    );
   throw usageError(
     `--skip-unplaceable would skip every module; for example, ${first.name} needs ${first.lacks}`,
     'Add a node that meets the requirements, or change `requires`.',

@@ -108,3 +108,17 @@ test('a trigger skips only what no node could run when it was added', async () =
   const nothingLeft = await compile(`${windows}, ship: { run: a, needs: win }`);
   assert.throws(() => skipUnmet(nothingLeft, unmet), /would skip every module/);
 });
+
+test('`skein run` only warns if nothing but dependents of skipped modules remains', async () => {
+  const warnings: string[] = [];
+  const check = async (other: string): Promise<void> => {
+    const text = `modules: { win: { run: a, requires: { os: win32 } }, ${other} }`;
+    const spec = await compileRun(await loadPipeline({ text, directory: null }));
+    assertSomethingRuns(skipUnplaceable(spec, [node('linux')]), (one) => void warnings.push(one));
+  };
+  await check('unit: { run: a }');
+  await assert.rejects(check(''), /would skip every module/);
+  assert.equal(warnings.length, 0);
+  await check('ship: { run: a, needs: win }');
+  assert.match(warnings.join(), /succeeds without doing anything/);
+});
