@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test from 'node:test';
+import { parse, stringify } from 'yaml';
 import { SUCCESS } from '../../src/core/cell/state/conditions.ts';
+import { conditionWarnings } from '../../src/features/triggers/cli/review-registration.ts';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
+import { compileRegistration } from '../../src/pipeline/compile/registration.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { GitFacts } from '../../src/records/run.ts';
@@ -73,4 +77,26 @@ test('pull requests start a run only if a GitLab job can run for them', async (t
     const { yaml } = await importWritten(t, `first: { script: ls }\na: { script: ls, ${keys} }`);
     assert.equal(yaml.includes('\n"on": push\n'), isPushOnly, keys);
   }
+});
+
+test('a stored schedule runs its jobs, or the warning says how to select them', async (t) => {
+  const warningsOf = async (jobs: string, params = {}): Promise<string> => {
+    const { yaml, folder } = await importWritten(t, jobs);
+    const on = { schedule: [{ cron: '0 3 * * *' }] };
+    const text = stringify({ ...(parse(yaml) as object), source: undefined, on });
+    const pipeline = await loadPipeline({ text, file: join(folder, 'pipeline.yaml') });
+    const git = { branch: 'move', tag: '', defaultBranch: 'main', commit: 'a', dirty: false };
+    const stored = await compileRegistration(pipeline, params, { git, place: new DryRunUploads() });
+    return conditionWarnings(stored, 'nightly').join('\n');
+  };
+  const plain = 'a: { script: ls }\n';
+  const nightly = 'b: { script: ls, only: [schedules] }\n';
+  const workflow = `workflow: { rules: [{ if: '$CI_PIPELINE_SOURCE == "schedule"' }] }\n`;
+  assert.equal(await warningsOf(plain), '');
+  for (const jobs of [nightly, workflow + plain]) {
+    assert.match(await warningsOf(jobs), /^every module.*-p CI_PIPELINE_SOURCE=schedule/s);
+    assert.equal(await warningsOf(jobs, { CI_PIPELINE_SOURCE: 'schedule' }), '');
+  }
+  assert.match(await warningsOf(plain + nightly), /^scheduled runs.*CI_PIPELINE_SOURCE=schedule/);
+  assert.match(await warningsOf('a: { script: ls, only: [main] }'), /on move.*from the branch/);
 });

@@ -30,13 +30,29 @@ export async function reviewRegistration(
   { name, isSkipping, warn }: Review,
 ): Promise<Reviewed> {
   const { spec, on = ONLY_BY_HAND } = registration;
-  const skipped = runsAsStored(registration) ? skippedRunWarning(spec, name) : undefined;
-  if (skipped !== undefined) warn(skipped);
+  for (const warning of conditionWarnings(registration, name)) warn(warning);
   const nodes = await probedNodes(client, spec);
   for (const warning of unmetWarnings(spec, nodes, isSkipping)) warn(warning);
   const unplaceable = isSkipping ? findUnmet(spec, nodes) : [];
   if (unplaceable.length === 0) return registration;
   return { ...registration, spec: skipUnmet(spec, unplaceable), on: { ...on, unplaceable } };
+}
+
+/** Warns about conditions that the stored branch and parameters decide against the trigger's runs. */
+export function conditionWarnings(registration: Registration, name: string): string[] {
+  const { spec, on = ONLY_BY_HAND } = registration;
+  const warnings: string[] = [];
+  const skipped = runsAsStored(registration) ? skippedRunWarning(spec, name) : undefined;
+  if (skipped !== undefined)
+    warnings.push(
+      `${skipped}; add the trigger again with the parameters (-p) or from the branch that the condition expects`,
+    );
+  // A pipeline that was imported from GitLab selects its jobs by this parameter.
+  if (on.schedule.length > 0 && spec.params['CI_PIPELINE_SOURCE'] === 'push')
+    warnings.push(
+      'scheduled runs will select the jobs of a push; for those of a schedule, add the trigger again with -p CI_PIPELINE_SOURCE=schedule',
+    );
+  return warnings;
 }
 
 /** Whether some occasions bring no values of their own, which could change the conditions. */
