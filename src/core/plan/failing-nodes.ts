@@ -88,6 +88,8 @@ export interface FailingNode {
   readonly failures: ReadonlyMap<string, number>;
   /** Whether the node is avoided for all pipelines, not only those in `failures`. */
   readonly isWhole: boolean;
+  /** Whether another node has run a module of these pipelines successfully. */
+  readonly succeedsElsewhere: boolean;
 }
 
 /** Error codes of failures that may be caused by the node. */
@@ -225,16 +227,26 @@ export class FailingNodes {
         row.times > 0 && now < row.until + AVOIDED_MS_MAX && this.isFailing(nodeId, row);
       const isWhole = isShown(whole);
       const rows = isWhole ? [whole] : [...pipelines.values()].filter(isShown);
+      const failures = new Map(rows.flatMap((row) => [...row.failures]));
       if (rows.length > 0)
         list.push({
           nodeId,
           since: Math.min(...rows.map(({ since }) => since)),
           until: Math.max(...rows.map(({ until }) => until)),
-          failures: new Map(rows.flatMap(({ failures }) => [...failures])),
+          failures,
           isWhole,
+          succeedsElsewhere: [...failures.keys()].some((name) =>
+            this.succeedsElsewhere(name, nodeId),
+          ),
         });
     }
     return list;
+  }
+
+  private succeedsElsewhere(pipeline: string, node: NodeId): boolean {
+    for (const [other, { succeeded }] of this.comparisons.get(pipeline)?.nodes ?? [])
+      if (other !== node && succeeded > 0) return true;
+    return false;
   }
 
   private succeeded(pipeline: string, node: NodeId): void {

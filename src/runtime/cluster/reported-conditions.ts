@@ -23,12 +23,13 @@ export function reportedConditions(
 }
 
 function failingTrouble(
-  { nodeId, since, until, failures, isWhole }: FailingNode,
+  { nodeId, since, until, failures, isWhole, succeedsElsewhere }: FailingNode,
   now: number,
 ): ReportedCondition {
   const which = formatList(
     Array.from(failures, ([pipeline, count]) => `${formatCount(count, 'module')} of ${pipeline}`),
   );
+  const elsewhere = succeedsElsewhere ? 'but succeed on others' : 'and pass nowhere else';
   const what = isWhole ? 'it gets no modules' : 'it gets no modules of these pipelines';
   const next =
     until > now
@@ -37,7 +38,7 @@ function failingTrouble(
   return {
     node: nodeId,
     code: 'failing',
-    text: `modules keep failing on this node but succeed on others (${which}): ${next}`.slice(
+    text: `modules keep failing on this node ${elsewhere} (${which}): ${next}`.slice(
       0,
       CONDITION_TEXT_LENGTH_MAX,
     ),

@@ -130,6 +130,7 @@ test('the planner still uses a failing node if it is the only eligible one', () 
   flock.add('work', 100);
   flock.run(5_000);
   assert.equal(flock.on('a'), 100);
+  assert.equal(flock.planner.failingNodes(flock.now)[0]?.succeedsElsewhere, false);
 });
 
 test('the planner tries a failing node again as soon as the node restarts', () => {

@@ -74,3 +74,15 @@ test('a node is given less work if modules fail there but succeed elsewhere', as
   const executed = [...cluster.ledger.records()].filter(({ node }) => node === broken.id).length;
   assert.ok(executed <= 15, `${executed} executions on the broken machine`);
 });
+
+test('the only node of a cluster is not blamed for modules that keep failing', async () => {
+  const cluster = steadyCluster({ seed: 'alone', nodes: 1 });
+  cluster.nodes[0]!.lacksPrerequisite = true;
+  const api = apiOf(cluster.nodes[0]!);
+  for (let count = 0; count < 6; count++) {
+    const work = module('test', [], { action: { type: 'run', command: 'ok 1000' } });
+    const { runId } = await within(cluster, api.submit(spec([work])));
+    assert.equal((await within(cluster, api.wait(runId))).phase, 'failed');
+  }
+  assert.equal(api.status().troubles, undefined);
+});
