@@ -36,8 +36,8 @@ export function messageOf(notification: Notification): Message {
 
 /** Returns the title, followed by the commands. */
 function headline(notification: Notification): [string, ...string[]] {
-  const { event, run, node, failures, holder, cluster, unstarted, subject, burst } = notification;
-  const about = subject === undefined ? '' : ` (${subjectText(subject)})`;
+  const { event, run, node, failures, holder, cluster, unstarted, burst } = notification;
+  const about = titleSuffix(notification);
   const { pipeline = '', id = '' } = run ?? {};
   const module = shellQuote(notification.module);
   const view = `skein runs view ${id}`;
@@ -105,6 +105,14 @@ function headline(notification: Notification): [string, ...string[]] {
   }
 }
 
+/** The pipelines of many repositories have the same name, so a commit comes with its trigger. */
+function titleSuffix({ run, subject }: Notification): string {
+  if (subject === undefined) return '';
+  const { trigger = '', pipeline = '' } = run ?? {};
+  const namesTrigger = subject.commit !== '' && trigger !== '' && trigger !== pipeline;
+  return ` (${namesTrigger ? `trigger ${trigger}, ` : ''}${subjectText(subject)})`;
+}
+
 function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: string): string {
   if (problem !== undefined) return problemPhrase(problem);
   switch (cause) {
@@ -115,7 +123,7 @@ function unstartedPhrase({ cause, occasion, since, time }: Unstarted, problem?: 
       return occasion.startsWith('schedule ') ? 'is blocked' : 'skipped a delivery';
     case 'replaced':
       return since === time
-        ? 'replaced an unfinished run'
+        ? 'had an unfinished run replaced'
         : 'keeps replacing runs before they finish';
     default:
       return 'could not start its run';
@@ -144,6 +152,7 @@ function summaryText({ count, since, named }: NonNullable<Notification['summary'
 function detailsOf(notification: Notification): string {
   const { run, module, step, node, reason, error, lastLines, holder, cluster, at } = notification;
   const { unstarted, subject, burst, summary } = notification;
+  const hasExcerpt = error?.code === 'PIPELINE_INVALID' && error.message.includes('\n');
   const facts = {
     File: subject?.file,
     Repository: subject?.repository,
@@ -153,7 +162,7 @@ function detailsOf(notification: Notification): string {
     ...(unstarted && occasionFacts(unstarted)),
     Module: module,
     Step: step,
-    Error: error?.message === reason ? '' : error?.message,
+    Error: hasExcerpt || error?.message === reason ? '' : error?.message,
     Node: node,
     Run: run && `${run.shortId}, ${secondsText(run.durationMs)} after it was submitted`,
     'Waiting behind': holder,
@@ -167,16 +176,21 @@ function detailsOf(notification: Notification): string {
   const lines = Object.entries(facts).flatMap(([label, value = '']) =>
     value === '' ? [] : [`${label}: ${oneLine(value)}`],
   );
-  // The prefix keeps a line of the log from passing for a line of the message.
-  const log = plainText(lastLines).trimEnd().replaceAll(/^/gm, '| ');
+  const log = quotedLines(lastLines);
   const parts = [
     burst === undefined ? '' : BURST_NOTE,
     summary === undefined ? '' : summaryText(summary),
     oneLine(reason),
     lines.join('\n'),
+    hasExcerpt ? `Error:\n${quotedLines(error.message)}` : '',
     log === '| ' ? '' : `End of the log:\n${log}`,
   ];
   return parts.filter((part) => part !== '').join('\n\n');
+}
+
+/** The prefix keeps a line of a user's text from passing for a line of the message. */
+function quotedLines(text: string): string {
+  return plainText(text).trimEnd().replaceAll(/^/gm, '| ');
 }
 
 /** Removes terminal codes and other control characters, except for tabs and line feeds. */

@@ -7,8 +7,9 @@
 import { parseKey } from '../core/outbox.ts';
 import { receiverRow } from '../core/receivers.ts';
 import { read, valueOf } from '../core/rows.ts';
-import { shownError, shownReason } from '../../../core/cell/spec/sentences.ts';
+import { shownError } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { NotifyTarget, SendFailure, SendResult } from '../../../ports/notifier.ts';
 import type { Occurrence, Owed } from '../../../records/automation/notifications.ts';
@@ -19,6 +20,7 @@ import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
 import { attempt, clusterTarget, listedTarget, retryDelayMs } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX, OWED_MS_MAX } from './limits.ts';
+import { failureReason } from './shown-reasons.ts';
 
 /** The progress of the deliveries to one receiver. */
 interface Lane {
@@ -93,7 +95,7 @@ export class Delivery implements Duty {
     lane.key = key;
     if (mutant(this.#context.init, 'notified-before-sending'))
       this.#leadership.propose({ type: 'notified', key, result: 'delivered', error: '' });
-    const notification = { ...shown(owed.occurrence), id: parseKey(key).id };
+    const notification = { ...shown(this.#replica.state, owed.occurrence), id: parseKey(key).id };
     lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
       this.#finishOrRetry(lane, owed, result),
     );
@@ -152,8 +154,8 @@ export class Delivery implements Duty {
 }
 
 /** Translates the stored sentences of an occurrence for display. */
-function shown(occurrence: Occurrence): Occurrence {
+function shown(state: CellState, occurrence: Occurrence): Occurrence {
   if (occurrence.event !== 'failure') return occurrence;
   const error = shownError(occurrence.error);
-  return { ...occurrence, reason: shownReason(occurrence.reason), ...(error && { error }) };
+  return { ...occurrence, reason: failureReason(state, occurrence), ...(error && { error }) };
 }

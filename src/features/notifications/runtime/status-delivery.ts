@@ -5,7 +5,6 @@
 import { parseKey } from '../core/outbox.ts';
 import { deliveryKey, statusAt, statusDueAt } from '../core/statuses.ts';
 import { leavesSchedules } from '../../../core/cell/occasions/rows.ts';
-import { shownReason } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -20,6 +19,7 @@ import { openSecret } from '../../../runtime/secrets/open-secret.ts';
 import { secretFor } from '../../../runtime/secrets/trigger-secrets.ts';
 import { limitedAttempt, retryDelayMs, type Send } from './attempt.ts';
 import { FORGE_BACKOFF_MS_MAX, GITHUB_SPACING_MS, STATUS_OWED_MS_MAX } from './limits.ts';
+import { statusReason } from './shown-reasons.ts';
 
 interface Backoff {
   /** The number of consecutive failed attempts. */
@@ -134,7 +134,7 @@ export class StatusDelivery implements Duty {
     const { forge, tokenSecret, webUrl, isTrusted } = status.target;
     const sealed = secretFor(state, tokenSecret, isTrusted ? status.trigger : undefined);
     const token = sealed instanceof SkeinError ? sealed : openSecret(sealer, sealed);
-    const shown = { ...status, reason: shownReason(status.reason) };
+    const shown = { ...status, reason: statusReason(status.reason) };
     const send: Send =
       token instanceof SkeinError
         ? { type: 'retry', error: token.message }

@@ -8,6 +8,7 @@ import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { queuedBehind } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { read } from '../../../../src/features/notifications/core/rows.ts';
+import { failureReason } from '../../../../src/features/notifications/runtime/shown-reasons.ts';
 import { standInRun } from '../../../../src/features/triggers/core/occasions/stand-ins.ts';
 import type { BuildEvent } from '../../../../src/records/automation/repository.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
@@ -110,5 +111,7 @@ for (const [who, replace] of Object.entries<(ci: Builds) => unknown>({
       const [notification, ...others] = ci.notifications();
       assert.deepEqual([notification?.subject, others], [lost.spec.occasion!.subject, []]);
       assert.match(notification!.reason, /replaced by run \w+ of group ci, .*skein runs rerun/);
+      const opening = who === 'another repository' ? /^trigger site uses the same/ : /^run /;
+      assert.match(failureReason(ci.cell.state, notification!), opening);
     }
   });

@@ -141,7 +141,7 @@ for (const [overlap, title, titleOfOne] of [
   [
     'replace',
     'Trigger t keeps replacing runs before they finish',
-    'Trigger t replaced an unfinished run',
+    'Trigger t had an unfinished run replaced',
   ],
 ] as const) {
   test(`a hanging job with \`overlap: ${overlap}\` is reported at the third lost time in a row`, () => {
@@ -221,10 +221,10 @@ test('reports a push whose run is replaced by a push of another branch or tag', 
   clock.end(failed(), clock.deliver('4', branch('main')));
   clock.end(succeeded(), clock.deliver('5', tag('v1')));
   assert.deepEqual(clock.titles(), [
-    'Trigger t replaced an unfinished run (branch main)',
-    'Trigger t replaced an unfinished run (tag v1)',
-    'pipeline failed (branch main)',
-    'pipeline recovered after missed runs (tag v1)',
+    'Trigger t had an unfinished run replaced (branch main)',
+    'Trigger t had an unfinished run replaced (tag v1)',
+    'pipeline failed (trigger t, branch main)',
+    'pipeline recovered after missed runs (trigger t, tag v1)',
   ]);
   isWhole(clock.cell);
 });
@@ -246,7 +246,7 @@ test('reports a delivery that stays `fetching`, however many are skipped after i
     'Trigger t could not start its run (tag v2)',
   ]);
   clock.end(succeeded(), clock.deliver('lost', tag('v1')));
-  assert.deepEqual(clock.titles(), ['pipeline recovered after 1 failed run (tag v1)']);
+  assert.deepEqual(clock.titles(), ['pipeline recovered after 1 failed run (trigger t, tag v1)']);
 });
 
 test('a failed run does not hide a later push to its branch that is never built', () => {
@@ -255,7 +255,7 @@ test('a failed run does not hide a later push to its branch that is never built'
   clock.deliver('fix', { ...branch('main'), withheld: fetching });
   clock.pass(16 * MINUTE, MINUTE);
   assert.deepEqual(clock.titles(), [
-    'pipeline failed (branch main)',
+    'pipeline failed (trigger t, branch main)',
     'Trigger t could not start its run (branch main)',
   ]);
 });
@@ -287,7 +287,7 @@ test('the late success of an earlier push is no recovery', () => {
   const earlier = clock.deliver('1', branch('main'));
   clock.end(failed(), clock.deliver('2', branch('main')));
   clock.end(succeeded(), earlier);
-  assert.deepEqual(clock.titles(), ['pipeline failed (branch main)']);
+  assert.deepEqual(clock.titles(), ['pipeline failed (trigger t, branch main)']);
 });
 
 test('reports each failed file, and a recovery only for the same path', () => {
@@ -403,9 +403,9 @@ test('each failing commit of a branch is reported once, and a later one recovers
     clock.end(failed(), clock.deliver(String(id), branch('main', { commit })));
   clock.end(succeeded(), clock.deliver('fix', branch('main', { commit: 'ccc' })));
   assert.deepEqual(clock.titles(), [
-    'pipeline failed (branch main, commit aaa)',
-    'pipeline failed 3 times in a row (branch main, commit bbb)',
-    'pipeline recovered after 4 failed runs (branch main, commit ccc)',
+    'pipeline failed (trigger t, branch main, commit aaa)',
+    'pipeline failed 3 times in a row (trigger t, branch main, commit bbb)',
+    'pipeline recovered after 4 failed runs (trigger t, branch main, commit ccc)',
   ]);
 });
 
@@ -415,9 +415,13 @@ test('the same branch of another repository is other work', () => {
     clock.end(outcome, clock.deliver(`${clock.cell.index}`, branch('main', { repository })));
     return clock.titles();
   };
-  assert.deepEqual(push(failed(), 'a/app'), ['pipeline failed (branch main, repository a/app)']);
+  assert.deepEqual(push(failed(), 'a/app'), [
+    'pipeline failed (trigger t, branch main, repository a/app)',
+  ]);
   assert.deepEqual(push(succeeded(), 'a/lib'), []);
-  assert.deepEqual(push(failed(), 'a/lib'), ['pipeline failed (branch main, repository a/lib)']);
+  assert.deepEqual(push(failed(), 'a/lib'), [
+    'pipeline failed (trigger t, branch main, repository a/lib)',
+  ]);
   assert.match(push(succeeded(), 'a/app').join(), /recovered after 1 failed run .*a\/app/);
   isWhole(clock.cell);
 });

@@ -71,6 +71,13 @@ test('each type of notification has its own title and a suggested command', () =
   for (const { commands } of messages) assert.match(commands[0]!, /^skein /);
 });
 
+test('a notification keeps the lines of a source excerpt', () => {
+  const error = { code: 'PIPELINE_INVALID', message: 'unknown key\n 3 | rnu: a\n   | ^^^' };
+  const { details } = messageOf({ ...failure, error });
+  assert.ok(details.includes('\nError:\n| unknown key\n|  3 | rnu: a\n|    | ^^^\n'), details);
+  assert.doesNotMatch(details, /Error: /);
+});
+
 test('notification delivery treats a redirect as an error and does not follow it', async (t) => {
   const { host, received } = await startWebhook(t, (response, url) =>
     response.writeHead(Number(url.slice(1)), { location: '/200' }).end(),

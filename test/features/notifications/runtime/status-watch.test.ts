@@ -5,6 +5,7 @@ import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.
 import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
+import { statusReason } from '../../../../src/features/notifications/runtime/shown-reasons.ts';
 import { StatusDelivery } from '../../../../src/features/notifications/runtime/status-delivery.ts';
 import { StatusWatch } from '../../../../src/features/notifications/runtime/status-watch.ts';
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
@@ -108,4 +109,15 @@ test('a log of level 6 gets no progress', () => {
   const { ci, run, shownAfter } = watch([unit, installer], 6);
   ci.end(run, failed());
   assert.equal(shownAfter(), 'running');
+});
+
+test('a red status has words instead of an error code', () => {
+  const { ci, run, shownAfter } = watch([unit]);
+  ci.end(run, failed());
+  assert.equal(shownAfter(), 'failed unit exited with an error');
+  assert.equal(
+    statusReason('a failed: MODULE_TIMEOUT, and 2 more'),
+    'a timed out, and 2 more failed',
+  );
+  assert.equal(statusReason('git failed: no route'), 'git failed: no route');
 });
