@@ -1,6 +1,8 @@
 /** `skein runs rerun RUN`: submits a finished run again. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
+import type { GitFacts } from '../../records/run.ts';
 import type { Client } from '../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
@@ -16,6 +18,7 @@ import {
 import { givenParams, type ParamFlags } from '../params.ts';
 import { KEEP_FAILED_HELP, NO_CACHE_HELP, printDetached } from './run.ts';
 import { defineCommand } from '../command.ts';
+import { oneLine } from '../output/format.ts';
 import { isHumanReadable } from '../output/output.ts';
 
 export const rerun = defineCommand({
@@ -101,11 +104,22 @@ async function originNotes(client: Client, run: string, named?: string): Promise
   const origin =
     view?.git?.event === undefined
       ? 'This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN'
-      : 'This rerun uses the same commit. To run the latest one: skein trigger run TRIGGER --ref NAME';
+      : `This rerun uses the same commit. To run the latest one: ${latestBuildCommand(view.git, view.trigger?.name)}`;
   const base = view?.rerunOf ?? '';
   if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
     return [origin];
   return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, origin];
+}
+
+/** Returns the command that builds the head of the same ref, for the same kind of event. */
+export function latestBuildCommand(
+  { event, branch, tag, pullRequest }: Pick<GitFacts, 'event' | 'branch' | 'tag' | 'pullRequest'>,
+  trigger = 'TRIGGER',
+): string {
+  const name = branch === '' ? `refs/tags/${tag}` : `refs/heads/${branch}`;
+  const prefix = event === 'push' || event === 'tag' ? 'push:' : '';
+  const ref = pullRequest === undefined ? prefix + name : `pull/${pullRequest.number}`;
+  return oneLine(`skein trigger run ${shellQuote(trigger)} --ref ${shellQuote(ref)}`);
 }
 
 /**

@@ -55,6 +55,7 @@ export const initCommand = defineCommand({
     const options = `--repo ${quoted(url)} --file ${quoted(`${prefix}pipeline.yaml`)}`;
     line(io.stdout, '\nTo run it for every push, commit and push it. Then run:');
     line(io.stdout, `  ${programName()} trigger add ${options}`);
+    line(io.stdout, 'For a private repository, add --token-secret.');
     line(io.stdout, 'For pull requests and commit statuses, add --forge and --token-secret.');
   },
 });

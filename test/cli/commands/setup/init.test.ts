@@ -54,5 +54,6 @@ test(
     const { stdout } = await bed.run(['init', 'ci', '--dir', join(repository, 'web')]);
     const command = 'trigger add --repo https://forge.test/team/app.git --file web/pipeline.yaml\n';
     assert.ok(stdout.includes(command), stdout);
+    assert.match(stdout, /private repository, add --token-secret/);
   },
 );

@@ -2,6 +2,7 @@
 import { mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { errorMessage, SkeinError } from '../../../../errors.ts';
+import { LoginFailure } from '../../../../pipeline/git/run-git.ts';
 import type {
   BuildRequest,
   FollowedRepository,
@@ -118,9 +119,13 @@ export class GitRepositories {
       });
     } catch (error) {
       const why = errorMessage(error).replaceAll(/git failed in .*?: /g, '');
+      const isTokenRefused = error instanceof LoginFailure && secret !== '';
+      const advice = isTokenRefused
+        ? `; to replace the token, run \`skein secret set ${secret}\``
+        : '';
       throw new SkeinError(
         'SOURCE_FETCH_FAILED',
-        `cannot read ${url}: ${why}`,
+        `cannot read ${url}: ${why}${advice}`,
         {},
         { cause: error },
       );

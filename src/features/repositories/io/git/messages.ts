@@ -1,6 +1,7 @@
 /** Rewrites the compiler's messages for someone who knows the repository, but not the node. */
 import path from 'node:path';
 import type { SkeinError } from '../../../../errors.ts';
+import type { Problem } from '../../../../pipeline/text/problems.ts';
 import { BUILD_PROBLEM_LENGTH_MAX } from '../../../../records/automation/repository.ts';
 
 /** Makes the paths in a message relative to the checkout. */
@@ -20,8 +21,21 @@ export function relativeTo(root: string, message: string): string {
 }
 
 /** The first line becomes the commit's status, so it names a place and not a number of problems. */
-export function problemText(root: string, { message, data: { hint } }: SkeinError): string {
+export function problemText(
+  root: string,
+  { message, data: { hint, problems } }: SkeinError,
+): string {
+  const listed = message.replace(/^\d+ problems? in .*\n\n/, '');
   const text =
-    message.replace(/^\d+ problems? in .*\n\n/, '') + (typeof hint === 'string' ? `\n${hint}` : '');
+    suggestionFirst(listed, problems as readonly Problem[] | undefined) +
+    (typeof hint === 'string' ? `\n${hint}` : '');
   return relativeTo(root, text).slice(0, BUILD_PROBLEM_LENGTH_MAX).toWellFormed();
+}
+
+/** Leads with the first problem that has a suggestion, because a misspelled key causes others. */
+function suggestionFirst(listed: string, problems: readonly Problem[] = []): string {
+  const paragraphs = listed.split('\n\n');
+  const at = problems.findIndex(({ hint }) => hint !== '');
+  if (at === -1 || paragraphs.length !== problems.length) return listed;
+  return [paragraphs[at], ...paragraphs.toSpliced(at, 1)].join('\n\n');
 }

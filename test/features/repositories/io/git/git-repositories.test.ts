@@ -366,3 +366,20 @@ test(
     assert.equal(await check('config.yaml'), 'run');
   },
 );
+
+test(
+  'a rejected token and a misspelled key are named with their remedies [full]',
+  { skip },
+  async (t) => {
+    const folder = await home(t);
+    const app = checkout(folder, 'app', { 'skein.yaml': 'modules:\n  a:\n    rnu: make\n' });
+    const url = `${await serve(t, folder, 'x-access-token:other')}/app`;
+    const { list, prepare } = follow(t, `${folder}/refused`, url);
+    await assert.rejects(list(), /rejected the credentials.*`skein secret set T`$/);
+    await assert.rejects(prepare(), /`skein secret set T`$/);
+    assert.match(
+      await said(follow(t, `${folder}/node`, app).prepare()),
+      /^invalid: skein\.yaml:3:5 unknown key `rnu`.*did you mean `run`.*has nothing to run/s,
+    );
+  },
+);
