@@ -157,7 +157,7 @@ export class RepositoryChecker implements Checker {
       const base = status?.revision.pullRequest?.base;
       const runs = all.filter((run) => buildOf(run).revision.pullRequest?.base === base);
       const refs = Map.groupBy(runs, (run) => buildOf(run).revision.ref);
-      const results = Array.from(refs.values(), (ofRef) => this.#latestResults(ofRef));
+      const results = Array.from(refs.values(), (ofRef) => this.#allowedResults(ofRef));
       const state = status?.state ?? 'missing';
       const shown = ['cancelled', 'replaced', 'skipped'].includes(state) ? 'void' : state;
       const yields = (result: string): boolean =>
@@ -190,10 +190,16 @@ export class RepositoryChecker implements Checker {
     return new Set(bases).size > 1;
   }
 
+  /** An approval replaces no result, unless the pull request has had another base in between. */
+  #allowedResults(runs: readonly RunRecord[]): string[] {
+    const builds = runs.filter((run) => buildOf(run).role !== 'approval');
+    const mayAsk = builds.length === 0 || this.#hasMoved(buildOf(runs[0]!).revision);
+    return [...this.#latestResults(builds), ...(mayAsk ? this.#latestResults(runs) : [])];
+  }
+
   /** Returns several results if the sides of a partition made different runs, which have no order. */
-  #latestResults(all: readonly RunRecord[]): string[] {
-    const builds = all.filter((run) => buildOf(run).role !== 'approval');
-    const byKey = Map.groupBy(builds.length > 0 ? builds : all, ({ requestKey }) => requestKey);
+  #latestResults(runs: readonly RunRecord[]): string[] {
+    const byKey = Map.groupBy(runs, ({ requestKey }) => requestKey);
     const follows = (a: string, b: string): boolean => this.#predecessors.get(a)?.has(b) === true;
     return [...byKey]
       .filter(
@@ -201,7 +207,8 @@ export class RepositoryChecker implements Checker {
       )
       .map(([, duplicates]) => {
         const phases = new Set(duplicates.map(({ phase }) => phase));
-        if (phases.has('succeeded')) return builds.length > 0 ? 'succeeded' : 'void';
+        const isApproval = buildOf(duplicates[0]!).role === 'approval';
+        if (phases.has('succeeded')) return isApproval ? 'void' : 'succeeded';
         if (duplicates.some(({ finishedAt }) => finishedAt === 0)) return 'waiting';
         return phases.has('failed') ? 'failed' : 'void';
       });
