@@ -44,6 +44,7 @@ import {
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
@@ -99,6 +100,7 @@ export function settleBuild(state: CellState, command: Settle): Applied {
   updateRepository(state, row, { queue: queue.filter((one) => one !== entry), ...file });
   if (entry === undefined) {
     if (command.outcome === 'listed') queueUnreportedMove(state, row, known, revision);
+    restartOtherFetches(state, row, revision);
     recordRequestedBuild(state, row, command);
     return startBuild(state, row, command, { ...manual!, kind: 'manual', since: Infinity });
   }
@@ -110,6 +112,16 @@ export function settleBuild(state: CellState, command: Settle): Applied {
   if (head !== undefined && head.commit !== revision.commit)
     queueHead(state, row, head, entry.since);
   return applied;
+}
+
+/** A fetch that began before a manual build may have taken an older commit for the head. */
+function restartOtherFetches(state: CellState, row: Row, { ref, commit }: Revision): void {
+  if (!supports(state.level, 'verdicts')) return;
+  const queue = repositoryStateOf(state, row).queue.map((entry) => {
+    const mayBeOlder = entry.revision.ref === ref && entry.revision.commit !== commit;
+    return mayBeOlder ? { ...entry, repeats: entry.repeats + 1 } : entry;
+  });
+  updateRepository(state, row, { queue });
 }
 
 /** The latest commit may never be reported, if its delivery is lost and polling is off. */
@@ -340,12 +352,14 @@ function leadsToUnbuiltHead(
   for (const from of reached)
     for (const next of successors.get(from) ?? []) reached.add(next.revision.commit);
   if (!reached.has(commit)) return false;
-  // A schedule or a user may have built the latest commit.
+  // A schedule or a user may have built a newer commit.
+  reached.delete(revision.commit);
+  const newer = supports(state.level, 'verdicts') ? reached : new Set([commit]);
   return ![...state.runs.values()].some(
     (run) =>
       refOf(run) === ref &&
       triggerIdOf(run) === row.id &&
-      run.spec.occasion!.subject.commit === commit,
+      newer.has(run.spec.occasion!.subject.commit),
   );
 }
 

@@ -5,7 +5,7 @@ import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { statusAt } from '../../../../src/features/notifications/core/statuses.ts';
-import { finding } from '../../../../src/features/repositories/runtime/findings.ts';
+import { finding, findingOfBuild } from '../../../../src/features/repositories/runtime/findings.ts';
 import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
@@ -145,6 +145,19 @@ test('a scheduled time that two sides ran on different commits gives each its ow
   end(b.work(3), 0);
   handOver(b.cell.state, a.cell);
   assert.equal(statuses(a), 'replaced,succeeded');
+});
+
+test('a commit whose fetch is slow does not run after the manual build of a newer one', () => {
+  const ci = follow();
+  ci.stalled = 'prepare';
+  ci.push(branch('b'), 'a').work(2).push(branch('c'), 'b');
+  const { name, id: row, version } = ci.view();
+  const manual = { id: 'by hand', event: 'push', hasOwnParams: false } as const;
+  const prepared = { revision: branch('c'), head: 'c', outcome: pipeline(), warnings: [] };
+  const basis = { name, row, version, manual, previous: 'a' };
+  ci.cell.apply({ type: 'build', wall: ci.wall, ...basis, ...findingOfBuild(prepared, true) });
+  ci.stalled = undefined;
+  ci.push(branch('d'), 'c').work().hasRuns('c', 'd');
 });
 
 test('after an upgrade, the verdict comes from the runs that are left', () => {
