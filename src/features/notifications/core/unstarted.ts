@@ -74,7 +74,7 @@ interface Unstarted extends Pick<Occasion, 'kind' | 'id' | 'since' | 'time'>, Wo
   /** The default is the fault of `cause`. */
   readonly fault?: Fault;
   /** The fault from which the notification's ID is derived. The default is `fault`. */
-  readonly ending?: Fault;
+  readonly idFault?: Fault;
   /** Whether it is reported even if the same work has failed recently. */
   readonly isNew?: boolean;
   /** The commit that is never built. The default is that of `subject`. */
@@ -205,7 +205,7 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
       return report(state, run, {
         ...what,
         fault: 'displaced',
-        ending: 'blocked',
+        idFault: 'blocked',
         reason,
         isNew: true,
       });
@@ -296,7 +296,7 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
   const details = hasResults
     ? { reason, subject, unstarted: { ...named, cause, since, time } }
     : { reason, unstarted: named };
-  const ending = fault === 'failed' ? 'unstarted' : (what.ending ?? fault);
+  const ending = fault === 'failed' ? 'unstarted' : (what.idFault ?? fault);
   const attempt = hasResults && fetchedAt !== undefined ? [fetchedAt] : [];
   const occasion = JSON.stringify([triggerId, named.occasion, ending, ...attempt]);
   const failure = {
