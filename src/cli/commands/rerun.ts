@@ -1,8 +1,7 @@
 /** `skein runs rerun RUN`: submits a finished run again. */
-import type { Json } from '../../core/cell/spec/types.ts';
+import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { GitFacts } from '../../records/run.ts';
 import type { Client } from '../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
