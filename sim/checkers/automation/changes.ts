@@ -65,7 +65,10 @@ function checkRef(report: Report, evidence: Evidence, pushes: readonly Push[]): 
   const due = remaining.findLast((push) => !isSkipped(graph, push));
   if (due === undefined) return;
   const dueCommits = graph.history(due.revision.commit);
-  const changes = selectedChanges(evidence, head).filter((id) => dueCommits.has(id));
+  const laterPushes = pushes.slice(pushes.indexOf(due) + 1);
+  const changes = selectedChanges(evidence, head).filter(
+    (id) => dueCommits.has(id) && !isRestoredBySkippedPush(graph, laterPushes, id),
+  );
   const verdicts = evidence.verdicts.filter(({ revision }) => speaksFor(evidence, revision, head));
   const tested = coveredBy(
     graph,
@@ -87,6 +90,14 @@ function isSkipped(graph: CommitGraph, { revision, before, delivery }: Push): bo
   const isMarked = (id: string): boolean => graph.get(id).isMarked;
   if (!isMarked(revision.commit)) return false;
   return delivery !== 'none' || graph.since([before], revision.commit).every(isMarked);
+}
+
+/** A commit that was removed by force belongs to the last push that has brought it back. */
+function isRestoredBySkippedPush(graph: CommitGraph, pushes: readonly Push[], id: string): boolean {
+  const restoring = pushes.findLast(({ before, revision }) =>
+    graph.since([before], revision.commit).includes(id),
+  );
+  return restoring !== undefined && isSkipped(graph, restoring);
 }
 
 /** Returns the commits that a ref adds to its base, unless the user has excluded them. */

@@ -15,6 +15,8 @@ const source = graph.add({});
 const marked = graph.add({ parents: [source], isMarked: true });
 const docs = graph.add({ parents: [marked], paths: DOCS });
 const later = graph.add({ parents: [docs] });
+const markedLater = graph.add({ parents: [later], isMarked: true });
+const sibling = graph.add({ parents: [docs] });
 
 /** Returns pushes to the default branch, at the times 0, 1 and so on. */
 function pushesOf(delivery: Push['delivery'], ...commits: readonly string[]): Push[] {
@@ -56,6 +58,17 @@ test('L42: a marker covers other commits only in one delivered push, and until t
   assert.equal(violations(pushesOf('none', marked)), 'L42');
   assert.equal(violations(pushesOf('acknowledged', source, marked)), 'L42');
   assert.equal(violations(pushesOf('acknowledged', marked, docs)), 'L42');
+});
+
+test('L42: a change that was removed by force is judged on the push that restores it', () => {
+  const verdicts = verdictOn(docs);
+  const restored = pushesOf('none', docs, markedLater, sibling, markedLater);
+  const neverRemoved = pushesOf('none', docs, markedLater, later, markedLater);
+  assert.equal(violations(restored, { verdicts }), 'L42');
+
+  for (const pushes of [restored, neverRemoved]) pushes.at(-1)!.delivery = 'acknowledged';
+  assert.equal(violations(restored, { verdicts }), '');
+  assert.equal(violations(neverRemoved, { verdicts }), 'L42');
 });
 
 test('L42: a notification excuses a change only until the next push', () => {
