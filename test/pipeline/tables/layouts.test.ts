@@ -173,6 +173,10 @@ test('refuses a reordered and renamed header whose neighbours hide the numbers o
     assert.throws(() => read(text), /second header/);
 });
 
+test('a row with TRUE or FALSE does not resemble a header', () => {
+  assert.deepEqual(read('sample,paired,ok\na,TRUE,1\nb,FALSE,yes\nc,TRUE,0').warnings, []);
+});
+
 test('finds a second header far down, and warns of one that shares no name', () => {
   assert.throws(() => read(FIRST + 's,A,1\n'.repeat(120) + secondBatches.reordered), /row 124/);
   assert.match(

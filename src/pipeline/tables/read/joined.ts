@@ -4,6 +4,7 @@
  * A value may also be the name of a column, so a row is refused only if it evidently repeats the
  * header. A row that merely resembles a header stays data, and a warning quotes it.
  */
+import { booleanWordOf } from '../../../core/cell/spec/lists/cell-conversions.ts';
 import { columnKey } from './columns.ts';
 import { isNumber, NO_VALUE } from './numbers.ts';
 import {
@@ -143,7 +144,7 @@ function startsBlock({ number, cells, earlier, next }: Surroundings): boolean {
 function isEvidentValue(row: Surroundings, column: number): boolean {
   const cell = row.cells[column]!;
   if (cell === '' || homeOf(row, column) !== undefined) return false;
-  if (isNumber(cell) || NO_VALUE.test(cell)) return true;
+  if (isNumber(cell) || NO_VALUE.test(cell) || booleanWordOf(cell) !== undefined) return true;
   const neighbours = [row.earlier.at(-1), row.next].map((other) => other?.cells[column] ?? '');
   if (isPath(cell) && neighbours.some(isPath)) return true;
   return hasDigit(cell) && neighbours.some((other) => seriesOf(other) === seriesOf(cell));
