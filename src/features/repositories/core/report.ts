@@ -148,10 +148,20 @@ function extended(
         laneOf(one) === 'fork' || (isPaused && !namesOtherBase(state, one.revision, revision)),
     );
     const kept = queue.filter((one) => !displaced.includes(one));
-    if (spaceIn(kept)[laneOf(entry)] > 0) queue = [...kept, entry];
+    if (spaceIn(kept)[laneOf(entry)] > 0) queue = [...kept, inPlaceOf(state, displaced, entry)];
     else isComplete = false;
   }
   return { queue, isComplete };
+}
+
+/** A displaced entry may return, and must not match a listing or fetch that began before it left. */
+function inPlaceOf(
+  state: CellState,
+  displaced: readonly QueuedBuild[],
+  entry: QueuedBuild,
+): QueuedBuild {
+  if (!supports(state.level, 'verdicts')) return entry;
+  return { ...entry, repeats: Math.max(0, ...displaced.map(({ repeats }) => repeats + 1)) };
 }
 
 /** Either report may be the late one, so neither can stand for the other. */

@@ -243,6 +243,7 @@ function settleReported(
     case 'recordFailure':
       return recordFailure(state, command, id);
     case 'confirmHead':
+      if (hasLostApproval(state, row, known, revision)) return build(true);
       moveRef(state, row, known, revision.commit);
       return dropped();
     case 'ignore':
@@ -271,6 +272,20 @@ function commitFacts(
     replacesLast: entry.before?.commit === known.commit,
     leadsToUnbuiltHead: () => leadsToUnbuiltHead(state, row, command, known),
   };
+}
+
+/** Whether a pull request is recorded as closed, and its commit has only cancelled approval runs. */
+function hasLostApproval(state: CellState, row: Row, known: KnownRef, revision: Revision): boolean {
+  if (!supports(state.level, 'verdicts') || known.commit !== '') return false;
+  const runs = [...state.runs.values()]
+    .filter((run) => refOf(run) === revision.ref && triggerIdOf(run) === row.id)
+    .filter(({ spec }) => spec.occasion!.subject.commit === revision.commit);
+  return (
+    runs.length > 0 &&
+    runs.every(
+      ({ phase, spec }) => phase === 'cancelled' && spec.occasion!.build!.role === 'approval',
+    )
+  );
 }
 
 function compareHead({ head, revision }: Settle): CommitFacts['head'] {

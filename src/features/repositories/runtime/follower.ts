@@ -208,9 +208,11 @@ export class Follower {
   ): void {
     const { revision } = attempt.entry;
     const { ref } = revision;
-    // A fork's entry may have displaced a newer one, so it waits for as long as the server is down.
-    const isFork = laneOf(attempt.entry) === 'fork';
-    if (hasFailed && (this.#retries(attempt, listed.problem) || isFork)) return;
+    if (
+      hasFailed &&
+      (this.#retries(attempt, listed.problem) || this.#outlastsOutage(attempt.entry))
+    )
+      return;
     const head = listed.revisions.get(ref) ?? { ref, commit: '' };
     const isListed = listed.parts.includes(partOf(ref));
     const current = tracksBase(this.#init.state(), revision)
@@ -222,6 +224,21 @@ export class Follower {
       ...finding(current, 'listed', listed.problem),
       ...(isListed && { head }),
     });
+  }
+
+  /**
+   * A fork's entry may have displaced a newer one, so it waits for as long as the server is down.
+   * So does its closing, which may be late and would cancel the approval, unless it blocks a build.
+   */
+  #outlastsOutage(entry: QueuedBuild): boolean {
+    if (laneOf(entry) === 'fork') return true;
+    const state = this.#init.state();
+    const { ref } = entry.revision;
+    const pullRequest = entry.revision.pullRequest ?? knownRef(state, this.#row, ref).pullRequest;
+    const blocksBuild = repositoryStateOf(state, this.#row).queue.some(
+      (one) => one.revision.ref === ref && laneOf(one) === 'build',
+    );
+    return pullRequest?.isFork === true && !blocksBuild;
   }
 
   #build(attempt: Attempt): void {

@@ -1,10 +1,12 @@
 /** Tests what a push is compared with, and when a commit that was handled runs again. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { triggerRow } from '../../../../src/core/cell/occasions/rows.ts';
 import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { statusAt } from '../../../../src/features/notifications/core/statuses.ts';
+import { repositoryStateOf } from '../../../../src/features/repositories/core/build-queue.ts';
 import { finding, findingOfBuild } from '../../../../src/features/repositories/runtime/findings.ts';
 import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
@@ -274,4 +276,42 @@ test('a force-push back from a commit that could not be fetched runs again', () 
 test('the failed fetch of a late delivery does not repeat the head', () => {
   const ci = push(follow(0), branch('c'));
   failFetch(ci, branch('b')).work(60, 5).hasRuns('c', 'b problem failed');
+});
+
+test("a slow listing does not settle a fork's commit that was displaced and delivered again", () => {
+  const ci = follow(0).push(pull('f'));
+  const { name, id: row, version } = ci.view();
+  const { state } = ci.cell;
+  const { id, repeats } = repositoryStateOf(state, triggerRow(state, name, row)!).queue[0]!;
+  const basis = { name, row, version, entry: { id, repeats }, previous: '' };
+  const found = { ...finding(pull('f'), 'listed'), head: pull('f') };
+  ci.push(pull('g')).deliver(pull('f'));
+  ci.cell.apply({ type: 'build', wall: ci.wall, ...basis, ...found });
+  ci.work().hasRuns('g approval');
+});
+
+test("a fork's approval outlasts the late delivery of a closing during a long outage", () => {
+  const ci = push(follow(0), pull('f'));
+  failFetch(ci, pull('')).work(60, 5).hasRuns('f approval');
+});
+
+test('an approval that an unconfirmed closing has cancelled is requested again', () => {
+  const ci = push(follow(), pull('f'));
+  const deliverLateClosing = (): Following => {
+    ci.server.pullsError = new Error('rate limit');
+    ci.deliver(pull(''));
+    ci.work(3).server.pullsError = undefined;
+    return ci.work(12);
+  };
+  deliverLateClosing().hasRuns('f approval cancelled', 'f approval');
+  ci.answer('approve').work(3);
+  deliverLateClosing().hasRuns('f approval cancelled', 'f approval succeeded', 'f');
+});
+
+test('a closing that waits for the server does not hide the failed fetch of an approved commit', () => {
+  const ci = push(follow(0), pull('f'));
+  ci.server.listError = new Error('down');
+  ci.server.outcome = () => new Error('down');
+  ci.deliver(pull(''));
+  ci.answer('approve').work(800, 20).hasRuns('f approval succeeded', 'f problem failed');
 });
