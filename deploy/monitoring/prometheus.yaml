@@ -1,4 +1,4 @@
-# Replace the targets with all nodes of your cluster. See docs/operations/monitoring.md.
+# Replace the targets with all nodes of your cluster. See docs/cluster/monitor.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

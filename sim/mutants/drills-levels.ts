@@ -1,4 +1,4 @@
-/** Drills for clusters with mixed versions. See docs/internals/versions.md. */
+/** Drills for clusters with mixed versions. See src/protocol/DESIGN.md. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Drill } from './drill.ts';
 

@@ -3,6 +3,8 @@ import { Option } from 'commander';
 
 export interface OptionRow {
   readonly help: string;
+  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
+  readonly reference?: readonly string[];
   /** Converts the text. For a repeated option, it also receives its previous result. */
   readonly parse?: (text: string, before: never) => unknown;
   readonly choices?: readonly string[];

@@ -30,6 +30,8 @@ export interface OptionDefinition {
     | 'Logging';
   /** The help text, which begins with a verb. */
   readonly meaning: string;
+  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
+  readonly reference?: readonly string[];
   /** The default value, as described in the help text. */
   readonly fallback: string;
 }

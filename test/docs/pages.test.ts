@@ -29,7 +29,7 @@ test('the main documentation pages exist, and each code block has a known langua
     'CHANGELOG.md',
     'CONTRIBUTING.md',
     'docs/README.md',
-    'docs/getting-started/quick-start.md',
+    'docs/start/first-ten-minutes.md',
     'docs/pipelines/migrating.md',
   ])
     assert.ok(files.includes(file), file);

@@ -6,6 +6,8 @@ export interface CommandDoc {
   readonly summary: string;
   /** Paragraphs that follow the summary. Code is written in backticks. */
   readonly details?: readonly string[];
+  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
+  readonly reference?: readonly string[];
   /** Descriptions of the positional arguments by name. Arguments such as `run` and `node` have a default description. */
   readonly arguments?: Readonly<Record<string, string>>;
   /**

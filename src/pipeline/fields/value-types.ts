@@ -9,6 +9,8 @@ export interface Key {
   readonly type: ValueType;
   /** Complete sentences in Markdown. Editors and the reference page show them. */
   readonly description: string;
+  /** Paragraphs of Markdown that the reference shows, but editors do not. */
+  readonly reference?: readonly string[];
   /** What applies when the key is omitted, in Markdown. */
   readonly default?: string;
   readonly required?: true;

@@ -1,6 +1,6 @@
 /**
  * Manages the cell's protocol level, which limits what the log may contain. The leader raises it
- * once all members support a higher level, and it never falls. See docs/internals/versions.md.
+ * once all members support a higher level, and it never falls. See src/protocol/DESIGN.md.
  */
 import { nodeOfMember, type MemberId, type NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';

@@ -14,7 +14,7 @@ export const pipelinePages: readonly string[] = [
     // test/docs/commands.test.ts runs the embedding example as a program.
     .filter((file) => file !== 'docs/pipelines/embedding.md')
     .toSorted(),
-  'docs/getting-started/quick-start.md',
+  'docs/start/first-ten-minutes.md',
   'docs/operations/planning.md',
 ];
 

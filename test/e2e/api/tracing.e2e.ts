@@ -32,7 +32,7 @@ interface Span {
 }
 
 const manual = readFileSync(
-  join(import.meta.dirname, '../../../docs/operations/monitoring.md'),
+  join(import.meta.dirname, '../../../docs/cluster/monitor.md'),
   'utf8',
 );
 const files = {

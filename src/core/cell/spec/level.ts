@@ -1,7 +1,7 @@
 /**
  * The feature level of this version of Skein. It increases with every release that sends or stores
  * something new. Different versions can share a cluster, because no node or log receives anything
- * above its level. See docs/internals/versions.md.
+ * above its level. See src/protocol/DESIGN.md.
  *
  * 0: Commit 64ead81, the first release. It rejects messages and log entries with unknown fields.
  * 1: Commit db159df. Unknown trailing fields of messages and run specs are skipped. The log records

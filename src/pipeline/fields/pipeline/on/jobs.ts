@@ -18,7 +18,7 @@ export const jobsKind = defineTriggerKind<JobsTrigger>({
         maxItems: JOB_TYPES_MAX,
       }),
       description:
-        'The scenarios and job types of the [compatible APIs](../operations/compatible-apis.md) that run this pipeline instead of going to HTTP workers.',
+        'The scenarios and job types of the [compatible APIs](docs/operations/compatible-apis.md) that run this pipeline instead of going to HTTP workers.',
     },
   },
   read(on, problems): JobsTrigger {
