@@ -177,6 +177,11 @@ test('a row with TRUE or FALSE does not resemble a header', () => {
   assert.deepEqual(read('sample,paired,ok\na,TRUE,1\nb,FALSE,yes\nc,TRUE,0').warnings, []);
 });
 
+test('warns of a second header with a name that looks like a value', () => {
+  const { warnings } = read('sample,site,K\nada,north,1\nsample,site,Na\ncy,south,3');
+  assert.match(warnings.join(), /`sample, site, Na` in row 3/);
+});
+
 test('finds a second header far down, and warns of one that shares no name', () => {
   assert.throws(() => read(FIRST + 's,A,1\n'.repeat(120) + secondBatches.reordered), /row 124/);
   assert.match(

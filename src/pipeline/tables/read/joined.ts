@@ -67,7 +67,11 @@ function classify(row: Surroundings): 'header' | 'doubtful' | 'data' {
   const { cells, positions } = row;
   const shared = sharedNames(cells, positions).size;
   if (shared > 1 && (shared === valuesOf(row).length || shared === positions.size)) return 'header';
-  if (cells.some((_, column) => isEvidentValue(row, column))) return 'data';
+  if (cells.some((_, column) => isEvidentValue(row, column))) {
+    // A column may have a name such as `Na` or `2024`.
+    const inPlace = filledColumns(row).filter((column) => homeOf(row, column) === column);
+    return inPlace.length > 1 ? 'doubtful' : 'data';
+  }
   if (shared > 0 && isChangedHeader(row, shared)) return 'header';
   return shared > 1 || resemblesHeader(row) ? 'doubtful' : 'data';
 }
