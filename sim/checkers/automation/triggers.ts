@@ -192,6 +192,7 @@ export class TriggerChecker implements Checker, LogListener {
     const ahead = othersOf(state, run).find(
       (other) =>
         other.number < run.number &&
+        !isOlderInGroup(state, run, other) &&
         !state.held.has(other.number) &&
         !belongsToSource(state, other),
     );
@@ -293,4 +294,14 @@ function belongsToSource({ lineage }: CellState, { number }: RunRecord): boolean
   return [...lineage.divergedCells.values()].some(
     ({ yields, over, imports }) => yields && !over && imports?.runs.has(number) === true,
   );
+}
+
+/**
+ * Whether a merge has put `run` before a waiting run of its concurrency group. An imported run gets
+ * a higher number, but S49 requires that the older of the two goes first.
+ */
+function isOlderInGroup(state: CellState, run: RunRecord, other: RunRecord): boolean {
+  const isImported = state.lineage.origins.has(run.number);
+  const sharesGroup = run.group !== null && run.group === other.group;
+  return isImported && sharesGroup && other.startedAt === 0 && run.submittedAt < other.submittedAt;
 }
