@@ -38,15 +38,15 @@ import { erase, read } from './rows.ts';
 import { decideMerge, type Lead } from './status-after-merge.ts';
 import { decideNewRun } from './status-of-new-run.ts';
 import { decideResult } from './status-of-result.ts';
-import { byPrecedence } from './status-precedence.ts';
+import { byPrecedence, precedenceOf } from './status-precedence.ts';
 import { decideDeliveryProblem } from './status-problem.ts';
 import { decideAttempt } from './status-retry.ts';
 
 export type RunStatus = CommitStatus['others'][number];
 type Context = Pick<CommitStatus, 'trigger' | 'event' | 'target'>;
 
-/** The roles of runs, in the order of how far their commit got. */
-const ROLES_BY_PROGRESS: readonly Build['role'][] = ['approval', 'problem', 'pipeline'];
+/** The roles of runs and a filter's pass, in the order of how far their commit got. */
+const STAGES = ['approval', 'problem', 'filtered', 'pipeline'] as const;
 
 /** The value of `rounds` while a status is owed. */
 const NO_ROUNDS = 0;
@@ -514,15 +514,17 @@ function keptByMerge(a: RunStatus, b: RunStatus): RunStatus {
     isSameRequest: a.request === b.request,
     byState: leadOf(statusStates.indexOf(a.state), statusStates.indexOf(b.state)),
     bySuccession: leadOf(a.earlier.includes(b.request), b.earlier.includes(a.request)),
-    byRole: leadOf(progressRank(a), progressRank(b)),
+    byRole: leadOf(progressRank(a, b), progressRank(b, a)),
     byClock: leadOf(a.submittedAt, b.submittedAt),
   });
   return winner === 'first' ? a : b;
 }
 
-/** A status without a run ranks below all roles, because the other cell may know of a new base. */
-function progressRank({ runId, role }: RunStatus): number {
-  return runId === '' ? -1 : ROLES_BY_PROGRESS.indexOf(role);
+/** A status without a run ranks lowest, unless it is a filter's pass for the same base as `other`. */
+function progressRank(status: RunStatus, other: RunStatus): number {
+  if (status.runId !== '') return STAGES.indexOf(status.role);
+  const hasSameBase = status.revision.pullRequest?.base === other.revision.pullRequest?.base;
+  return hasSameBase && precedenceOf(status) === 'filtered' ? STAGES.indexOf('filtered') : -1;
 }
 
 /** Returns which value is greater. True is greater than false. */

@@ -89,6 +89,22 @@ test('a merge brings back neither a pass nor a withdrawn success', () => {
   }
 });
 
+test("a pass outranks the other side's failed fetch only for the same base", () => {
+  for (const [base, expected] of [
+    ['main', 'succeeded'],
+    ['dev', 'failed'],
+  ] as const)
+    for (const isTarget of [true, false]) {
+      const offline = reporting();
+      const online = offline.split();
+      offline.settle(pull('main'), { outcome: 'problem', detail: 'the fetch failed' });
+      online.settle(pull(base), passed);
+      const [target, source] = isTarget ? [offline, online] : [online, offline];
+      handOver(source.cell.state, target.cell);
+      assert.equal(target.states(), expected);
+    }
+});
+
 test('a rerun for the old base of a pull request sets no status', () => {
   const ci = reporting();
   const old = ci.build(pull('dev'));
