@@ -171,6 +171,7 @@ test('`skein trigger add` says what would not run [full]', { skip }, async (t) =
   await t.test('names pipeline.yaml, and accepts the corrected path without --name', async () => {
     const add = follow(checkout(root, 'fresh', { 'pipeline.yaml': PIPELINE }));
     assert.match(await skein(add), /no skein\.yaml.*--file pipeline\.yaml/);
+    assert.match(await skein(`${add} --file other.yaml`, false), /fresh exists/);
     assert.match(await skein(`${add} --file pipeline.yaml`), /^Updated.*on main is valid/s);
     assert.match(await skein(add, false), /fresh exists, and runs pipeline\.yaml/);
   });

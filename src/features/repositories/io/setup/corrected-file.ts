@@ -7,17 +7,19 @@ import type { TryDefaultBranch } from './default-branch.ts';
 /** @throws SkeinError TRIGGER_CHANGED if the new settings would replace a pipeline that exists. */
 export async function assertReplacesNoPipeline(
   trigger: TriggerSummary,
-  { url, file }: RepositorySettings,
+  wanted: RepositorySettings,
   tryBranch: TryDefaultBranch,
 ): Promise<void> {
   const settings = trigger.on.repository;
-  if (settings?.url === url) {
-    if (settings.file === file) return;
-    const outcome = await tryBranch({ trigger, settings }, 'manual');
-    const isMissing = outcome?.type === 'invalid' && outcome.isFileMissing === true;
+  if (settings?.url === wanted.url) {
+    if (settings.file === wanted.file) return;
+    const isMissing = async (candidate: RepositorySettings): Promise<boolean> => {
+      const outcome = await tryBranch({ trigger, settings: candidate }, 'manual');
+      return outcome?.type === 'invalid' && outcome.isFileMissing === true;
+    };
     // The file may exist only on other branches.
     const hasRun = trigger.repository?.pipeline !== undefined;
-    if (isMissing && !hasRun) return;
+    if (!hasRun && (await isMissing(settings)) && !(await isMissing(wanted))) return;
   }
   throw new SkeinError(
     'TRIGGER_CHANGED',
