@@ -34,7 +34,11 @@ export function recordReportedBuild(
     ...(coverage && { coverage: coverageAfter(coverage, command) }),
     ...(pullRequest && { pullRequest }),
   };
-  const isRetried = hasFetchFailed(command) && !mutant(state.hooks, 'failed-fetch-not-retried');
+  // A tag that runs late could publish an old release over a newer one.
+  const isRetried =
+    entry.event !== 'tag' &&
+    hasFetchFailed(command) &&
+    !mutant(state.hooks, 'failed-fetch-not-retried');
   const unfetched = isRetried ? [commit, ...(before.unfetched ?? [])] : [];
   addRefs(state, row, [withUnfetched(record, unfetched)]);
   withdrawOutdatedStatus(state, row, command, entry, before);
@@ -42,15 +46,11 @@ export function recordReportedBuild(
 
 /** Records a build that a user has requested or approved. It does not move the ref. */
 export function recordRequestedBuild(state: CellState, row: Row, command: Settle): void {
-  if (!supports(state.level, 'verdicts')) return;
+  if (!supports(state.level, 'verdicts') || command.outcome === 'ignored') return;
   const { revision, manual = { event: 'pull-request', hasOwnParams: false } } = command;
   const known = knownRef(state, row, revision.ref);
-  const isTest = testsRef({ ...manual, revision }, known);
-  const repeatsTag = manual.event === 'tag' && !manual.hasOwnParams;
-  if (known.commit === '' || !(isTest || repeatsTag)) return;
-  const record = isTest
-    ? { ...known, coverage: coverageAfter(coverageOf(state, row, known), command) }
-    : known;
+  if (known.commit === '' || !testsRef({ ...manual, revision }, known)) return;
+  const record = { ...known, coverage: coverageAfter(coverageOf(state, row, known), command) };
   const unfetched = known.unfetched?.filter((commit) => commit !== revision.commit) ?? [];
   addRefs(state, row, [withUnfetched(record, unfetched)]);
 }

@@ -225,8 +225,9 @@ function settleReported(
   const build = (isNewer: boolean): Applied => {
     moveRef(state, row, known, revision.commit, isNewer);
     recordReportedBuild(state, row, command, entry, known);
-    // The run for the old base is no reason to skip the one for the new base.
-    const overlap = repeat.isRetargeted && command.overlap === 'skip' ? 'queue' : command.overlap;
+    // Skipping would leave the commit with the status of its old base or of its failed fetch.
+    const mustRun = repeat.isRetargeted || repeat.isUnfetched;
+    const overlap = mustRun && command.overlap === 'skip' ? 'queue' : command.overlap;
     const isRefetched = repeat.isUnfetched && !repeat.isRetargeted && command.outcome === 'run';
     const occasion = isRefetched ? refetchedOccasion(state, row, revision, round) : id;
     return buildOnce(state, row, { ...command, overlap }, entry, occasion);

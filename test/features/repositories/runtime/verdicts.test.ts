@@ -8,6 +8,7 @@ import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { statusAt } from '../../../../src/features/notifications/core/statuses.ts';
 import { repositoryStateOf } from '../../../../src/features/repositories/core/build-queue.ts';
 import { finding, findingOfBuild } from '../../../../src/features/repositories/runtime/findings.ts';
+import { pipelineOfProblem } from '../../../../src/features/triggers/core/occasions/pipeline-name.ts';
 import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
@@ -314,4 +315,39 @@ test('a closing that waits for the server does not hide the failed fetch of an a
   ci.server.outcome = () => new Error('down');
   ci.deliver(pull(''));
   ci.answer('approve').work(800, 20).hasRuns('f approval succeeded', 'f problem failed');
+});
+
+test('a tag whose fetch gave up is not released later, after a newer one', () => {
+  const ci = follow(0);
+  failFetch(ci, ci.server.push({ ref: 'refs/tags/v1', commit: 'b' }));
+  ci.push({ ref: 'refs/tags/v2', commit: 'c' }).work(120, 10).hasRuns('b problem failed', 'c');
+});
+
+test('a manual build that is ignored does not end the retries of a failed fetch', () => {
+  const ci = follow(0);
+  failFetch(ci, ci.server.push(branch('b')));
+  const { name, id: row, version } = ci.view();
+  const manual = { id: 'by hand', event: 'push', hasOwnParams: false } as const;
+  const prepared = { revision: branch('b'), head: 'b', outcome: FILTERED, warnings: [] };
+  const basis = { name, row, version, manual, previous: 'b' };
+  ci.cell.apply({ type: 'build', wall: ci.wall, ...basis, ...findingOfBuild(prepared, true) });
+  ci.server.outcome = () => FILTERED;
+  assert.equal(statuses(ci.work(120, 10)), 'skipped');
+});
+
+test('`overlap: skip` does not drop a commit that is fetched again', () => {
+  const ci = push(follow(0), branch('b'), pipeline('skip'));
+  failFetch(ci, ci.server.push(branch('c'))).server.outcome = () => pipeline('skip');
+  ci.work(120, 10).hasRuns('b', 'c problem failed', 'c');
+});
+
+test("an invalid file stands for the pipeline of its own branch, not for another's", () => {
+  const named = (name: string): BuildOutcome => ({
+    type: 'run',
+    spec: { ...spec([module('test')]), name },
+    overlap: 'allow',
+  });
+  const ci = push(follow(0), branch('b'), named('deploy'));
+  push(push(ci, branch('c', 'topic'), named('experiment')), branch('d'), INVALID);
+  assert.equal(pipelineOfProblem(ci.cell.state, ci.runs[2]!), 'deploy');
 });
