@@ -141,6 +141,7 @@ async function startServices(
   const runtime = createRuntime(basis, ports, latePorts, exited);
   opened.push(() => runtime.stop());
   ports.blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
+  ports.blobStore.mayUseListTable = () => supports(runtime.cellLevel, 'listTable');
   const api = createNodeApi(runtime);
   const rotator = basis.isRehearsal ? undefined : keyRotator(basis, ports, runtime, api);
   opened.push(() => rotator?.stop());

@@ -6,7 +6,6 @@ import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { DirectoryBlobStore } from '../../io/blobs/directory-store.ts';
 import { importBytes, moveFilesIn, stored } from '../../io/blobs/import-file.ts';
-import { wholeFile } from '../../io/blobs/layout.ts';
 
 /** @param crossesMounts Whether the executor's directory may be on another mount than the store. */
 export function executorFileStore(
@@ -19,7 +18,7 @@ export function executorFileStore(
       if (isHere) store.onAdded(cid, size);
       return isHere;
     },
-    pathOf: (cid) => store.fileOf(wholeFile(cid)),
+    pathOf: (cid) => store.pathOf(cid),
     takeFiles: (files, syncTime) =>
       (crossesMounts ? moveFilesAcross : moveFilesIn)(store, files, syncTime),
     takeBytes: (bytes, syncTime) => importBytes(store, bytes, syncTime),

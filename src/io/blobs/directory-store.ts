@@ -1,6 +1,7 @@
 /**
  * Implements the `BlobStore` port on a directory: `whole/<cid>`, `manifests/<cid>`, `parts/<cid>`,
- * `journal/` for small blobs that are not synced yet, and `new/` for temporary files.
+ * `lists` for short file lists, `journal/` for small blobs that are not synced yet, and `new/` for
+ * temporary files.
  */
 import { createHash, hash, webcrypto } from 'node:crypto';
 import fs from 'node:fs';
@@ -37,6 +38,7 @@ import { codeOf, moveTo, readAt, syncDirectory } from './file-operations.ts';
 import { syncFileSystem } from './sync-file-system.ts';
 import { SyncAhead } from './sync-ahead.ts';
 import { BlobJournal } from './journal.ts';
+import { isShortList, ListTable } from './list-table.ts';
 import {
   keptAs,
   placeSmallFile,
@@ -52,6 +54,7 @@ import {
   isUnsealed,
   isUnsynced,
   JOURNAL,
+  LISTS,
   MANIFESTS,
   manifestFile,
   NEW,
@@ -105,6 +108,8 @@ export class DirectoryBlobStore implements BlobStore {
   readonly #arrivals = new Map<Cid, Promise<unknown>>();
   readonly #small: SmallBatches;
   readonly #unsynced: UnsyncedBlobs;
+  /** A blob in this table may also have a file, which counts only if its slot is lost. */
+  readonly #lists: ListTable;
   #temporary = 0;
   /**
    * The files for the next batch. They are moved into the store when the current batch has
@@ -139,6 +144,8 @@ export class DirectoryBlobStore implements BlobStore {
   onStray: (file: string) => void = () => undefined;
   /** Returns whether no rollback can bring a version that would ignore the journal. */
   mayJournal: () => boolean = () => false;
+  /** Returns the same for the table of short file lists. */
+  mayUseListTable: () => boolean = () => false;
 
   /**
    * Opens the store, deletes any temporary files that a killed process left in `new/`, and restores
@@ -152,21 +159,40 @@ export class DirectoryBlobStore implements BlobStore {
       fs.mkdirSync(path.join(this.path, name), { recursive: true, mode: 0o700 });
     this.#parts = new FileHandles(path.join(this.path, PARTS));
     this.#whole = new FileHandles(this.path, 'read');
-    const places = { folder: this.fileOf(WHOLE), through: this.fileOf(NEW) };
-    this.#small = new SmallBatches(places.folder, places.through);
+    this.#small = new SmallBatches(this.fileOf(WHOLE), this.fileOf(NEW));
+    this.#lists = new ListTable(this.fileOf(LISTS));
     const journal = new BlobJournal(this.fileOf(JOURNAL), () => this.mayJournal());
     this.#unsynced = new UnsyncedBlobs(
       (name) => this.fileOf(name),
-      () => syncDirectory(places.folder),
+      () => syncDirectory(this.fileOf(WHOLE)),
       () => syncFileSystem(this.path),
       journal,
+      this.#lists,
     );
     journal.replay(({ cid, bytes }) => {
-      const restore = (): unknown =>
-        keptAs(this.fileOf(wholeFile(cid)), bytes) ?? writeSmallFile(places, cid, bytes);
       // If the disk is full, the journal keeps the blob for the next start.
-      if (tryOr(restore, undefined) !== undefined) this.#unsynced.add(cid, true);
+      if (this.#lists.has(cid) || this.#ensureFile(cid, bytes)) this.#unsynced.add(cid, true);
     });
+  }
+
+  /** Writes the file of a small blob unless it is intact, and returns whether it is now. */
+  #ensureFile(cid: Cid, bytes: Uint8Array): boolean {
+    const places = { folder: this.fileOf(WHOLE), through: this.fileOf(NEW) };
+    const write = (): unknown =>
+      keptAs(this.fileOf(wholeFile(cid)), bytes) ?? writeSmallFile(places, cid, bytes);
+    return tryOr(write, undefined) !== undefined;
+  }
+
+  /** Returns the path at which a stored blob can be read. A short file list gets a file for that. */
+  pathOf(cid: Cid): string {
+    const list = this.#lists.readNow(cid);
+    if (list !== undefined) this.#ensureFile(cid, list);
+    return this.fileOf(wholeFile(cid));
+  }
+
+  /** Returns the content of a short file list, or undefined if the blob must be read from a file. */
+  shortList(cid: Cid): Buffer | undefined {
+    return this.#lists.readNow(cid);
   }
 
   /** Recreates directories that were deleted while the node is running. The data directory itself is never recreated. */
@@ -189,6 +215,7 @@ export class DirectoryBlobStore implements BlobStore {
 
   /** Returns the paths of all files that a stored blob consists of. */
   filesOf(cid: Cid): string[] {
+    if (this.#lists.has(cid)) return [this.#lists.path];
     const names = [wholeFile(cid)];
     if (readCid(cid)?.kind === 'manifest') names.push(manifestFile(cid));
     return names.map((name) => this.fileOf(name));
@@ -199,11 +226,13 @@ export class DirectoryBlobStore implements BlobStore {
     const pins = new Set(fs.readdirSync(path.join(this.path, PINS)));
     const blobs: StoredBlob[] = [];
     for (const name of fs.readdirSync(path.join(this.path, WHOLE))) {
+      if (this.#lists.has(name as Cid)) continue;
       const file = path.join(this.path, WHOLE, name);
       const blob = stored(file, name, manifests);
       if (blob === undefined) this.onStray(file);
       else blobs.push({ ...blob, pinned: pins.delete(name) });
     }
+    for (const list of this.#lists.list()) blobs.push({ ...list, pinned: pins.delete(list.cid) });
     // The remaining pins belong to blobs that were deleted externally. Delete them, so that such a
     // blob is not unexpectedly pinned if it is stored again.
     for (const name of pins) fs.rmSync(path.join(this.path, PINS, name), { force: true });
@@ -211,6 +240,11 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
+    if (this.#lists.has(cid))
+      return this.#lists.read(cid, (list) => {
+        if (list === undefined) this.#read(cid, offset, length, done);
+        else done(undefined, list.subarray(offset, offset + length));
+      });
     if (offset > 0 || length > SMALL_BYTES_MAX) return this.#read(cid, offset, length, done);
     this.#small.read(cid, length, (outcome, batched) => {
       const bytes = typeof outcome === 'number' ? batched : this.#readFresh(cid, length);
@@ -278,6 +312,10 @@ export class DirectoryBlobStore implements BlobStore {
     const alone = (): void =>
       void this.#arrive([cid], () => this.#write(cid, bytes, later)).then(written, done);
     if (!later || this.#removals.has(cid)) return alone();
+    if (isShortList(bytes) && this.mayUseListTable() && this.#lists.add(cid, bytes)) {
+      this.#unsynced.add(cid);
+      return queueMicrotask(done);
+    }
     this.#small.write(cid, bytes, (outcome) => {
       // A removal of this blob may have started during the write, so write it again after the
       // removal.
@@ -398,16 +436,26 @@ export class DirectoryBlobStore implements BlobStore {
     const last = this.#lastTouch;
     if (last?.cid === cid && Math.abs(usedAt - last.usedAt) < TOUCH_AGAIN_MS) return;
     this.#lastTouch = { cid, usedAt };
+    if (this.#lists.has(cid)) return this.#lists.touch(cid, usedAt);
     // Errors are ignored, because the blob may be removed concurrently.
     setAccessTime(this.fileOf(wholeFile(cid)), new Date(usedAt)).catch(() => undefined);
   }
 
   sealed(cid: Cid, done: (seal: SealState) => void): void {
+    if (this.#isInTable(cid))
+      return this.#lists.read(cid, (list) =>
+        done(list === undefined ? this.#sealNow(cid) : 'whole'),
+      );
     this.#small.look(cid, (outcome) => {
       if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
       // The batch is small, and a round trip to the thread pool would take longer than the lookup.
       done(this.#sealNow(cid));
     });
+  }
+
+  #isInTable(cid: Cid): boolean {
+    if (this.#lists.has(cid)) this.#lists.forgetIfDeleted();
+    return this.#lists.has(cid);
   }
 
   #sealNow(cid: Cid): SealState {
@@ -470,6 +518,7 @@ export class DirectoryBlobStore implements BlobStore {
 
   /** Deletes the content first, because a leftover manifest without content is ignored. */
   async #remove(cid: Cid): Promise<void> {
+    this.#lists.remove(cid);
     await this.#unsynced.remove(cid);
     for (const name of [wholeFile(cid), manifestFile(cid), pinFile(cid)])
       await rm(this.fileOf(name), { force: true });
@@ -582,6 +631,7 @@ export class DirectoryBlobStore implements BlobStore {
     this.#whole.close();
     this.#small.close();
     this.#unsynced.close();
+    this.#lists.close();
   }
 }
 

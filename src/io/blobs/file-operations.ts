@@ -62,6 +62,16 @@ export async function syncDirectory(folder: string): Promise<void> {
   }
 }
 
+/** Syncs a file or directory, and blocks until that is done. */
+export function syncNow(file: string): void {
+  const fd = fs.openSync(file, 'r');
+  try {
+    fs.fsyncSync(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
 export function codeOf(error: Error): unknown {
   return (error as NodeJS.ErrnoException).code;
 }

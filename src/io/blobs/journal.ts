@@ -13,7 +13,7 @@ import path from 'node:path';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { cidOf, DIGEST_BYTES, readCid } from '../../protocol/cid.ts';
-import { syncDirectory } from './file-operations.ts';
+import { syncDirectory, syncNow } from './file-operations.ts';
 
 const HEAD_BYTES = DIGEST_BYTES + 4;
 /** A segment is closed when it reaches either limit. */
@@ -197,14 +197,5 @@ async function eraseAt(file: string, offset: number): Promise<void> {
     await handle.write(new Uint8Array(DIGEST_BYTES), 0, DIGEST_BYTES, offset);
   } finally {
     await handle.close();
-  }
-}
-
-function syncNow(file: string): void {
-  const fd = fs.openSync(file, 'r');
-  try {
-    fs.fsyncSync(fd);
-  } finally {
-    fs.closeSync(fd);
   }
 }

@@ -12,6 +12,8 @@ export const PINS = 'pins';
 export const NEW = 'new';
 /** The directory for the journal's segments (journal.ts). */
 export const JOURNAL = 'journal';
+/** The file that short file lists share (list-table.ts). */
+export const LISTS = 'lists';
 
 /**
  * Returns the relative path of a blob. All blobs share one directory, so one directory sync covers

@@ -28,7 +28,6 @@ import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/bl
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { importFile } from './import-file.ts';
-import { wholeFile } from './layout.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';
 import { remoteBlob, remoteBytes, type ReadableBlob } from './readable-blob.ts';
@@ -425,13 +424,14 @@ export class NodeBlobs implements BlobPlace {
 
   /** Streams the bytes of a stored blob from `from` up to, but excluding, `to`. */
   read(cid: Cid, from: number, to: number): Readable {
-    return from === to
-      ? Readable.from([])
-      : createReadStream(this.#store.fileOf(wholeFile(cid)), {
-          start: from,
-          end: to - 1,
-          highWaterMark: STREAM_READ_BYTES,
-        });
+    if (from === to) return Readable.from([]);
+    const list = this.#store.shortList(cid);
+    if (list !== undefined) return Readable.from([list.subarray(from, to)], { objectMode: false });
+    return createReadStream(this.#store.pathOf(cid), {
+      start: from,
+      end: to - 1,
+      highWaterMark: STREAM_READ_BYTES,
+    });
   }
 
   /**

@@ -14,6 +14,7 @@ import { inParallel } from '../in-parallel.ts';
 import { codeOf } from './file-operations.ts';
 import type { BlobJournal, JournalRecord } from './journal.ts';
 import { isUnsynced, SEAL, wholeFile } from './layout.ts';
+import type { ListTable } from './list-table.ts';
 import { readSmallFile } from './small-io.ts';
 
 /** The first blob of a group waits this long for others, such as the rest of its result. */
@@ -63,6 +64,7 @@ export class UnsyncedBlobs {
   readonly #syncFolder: () => Promise<void>;
   readonly #syncDisk: () => Promise<boolean>;
   readonly #journal: BlobJournal | undefined;
+  readonly #lists: ListTable | undefined;
   readonly #blobs = new Map<Cid, Unsynced>();
   /** The blobs that wait to be appended to the journal. */
   readonly #queued = new Set<Cid>();
@@ -82,11 +84,13 @@ export class UnsyncedBlobs {
     syncFolder: () => Promise<void>,
     syncDisk: () => Promise<boolean> = () => Promise.resolve(false),
     journal?: BlobJournal,
+    lists?: ListTable,
   ) {
     this.#fileOf = fileOf;
     this.#syncFolder = syncFolder;
     this.#syncDisk = syncDisk;
     this.#journal = journal;
+    this.#lists = lists;
   }
 
   has(cid: Cid): boolean {
@@ -167,7 +171,9 @@ export class UnsyncedBlobs {
     for (const cid of this.#queued) {
       if (records.length === GROUP_BLOBS_MAX || size >= GROUP_BYTES_MAX) break;
       this.#queued.delete(cid);
-      const bytes = tryOr(() => readSmallFile(this.#fileOf(wholeFile(cid))), undefined);
+      const bytes =
+        this.#lists?.readNow(cid) ??
+        tryOr(() => readSmallFile(this.#fileOf(wholeFile(cid))), undefined);
       if (bytes === undefined) this.#syncFiles([cid]);
       else records.push({ cid, bytes });
       size += bytes?.byteLength ?? 0;
@@ -251,6 +257,7 @@ export class UnsyncedBlobs {
    * @param syncedUntil Files last changed before this wall-clock time, in ms, are already on disk.
    */
   async #sync(cid: Cid, syncedUntil: number): Promise<void> {
+    if (this.#lists?.has(cid) === true) return this.#lists.sync(cid);
     let fd: number;
     try {
       // Only the calls that may wait for the disk are worth a round trip to the thread pool.

@@ -118,6 +118,7 @@
  *    - The refs of a repository have `coverage`, `pullRequest`, `isBaseInDoubt` and `unfetched`.
  *      A queued commit has `pushedFrom`, and the command `build` has `isRewind`.
  *    - Triggered runs have `tableWarnings`.
+ *    - Runs have `readerNode`. Short file lists are stored in `blobs/lists`.
  *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
  *    - Manual and scheduled builds wait for a push. A build that other work replaces is notified.
  *    - Publishers have `leftovers`, and their assignments have `inputItems`.
@@ -294,6 +295,8 @@ export const featureLevels = {
   opaqueValues: 7,
   /** The maps in output values keep the order of their keys. */
   keyOrder: 7,
+  /** Short file lists are stored together in `blobs/lists`. */
+  listTable: 7,
   /** The assignment of a publisher names the items that made its inputs. */
   leftovers: 7,
   /** The leader decides which undeclared columns of a written table are tested as booleans. */

@@ -13,7 +13,6 @@ import {
 import type { ImageId } from '../../../ports/images.ts';
 import type { DirectoryBlobStore } from '../../../io/blobs/directory-store.ts';
 import { importFile } from '../../../io/blobs/import-file.ts';
-import { wholeFile } from '../../../io/blobs/layout.ts';
 import { callEngine, type Engine } from '../../../executor/capabilities/container-engine.ts';
 import { diskSpaceFromStatfs } from '../../../io/disk/disk-space.ts';
 import { hexOf, openArchive, writeArchive } from './archive.ts';
@@ -155,7 +154,7 @@ export class EngineImages {
 
   async load(id: ImageId, parts: readonly ImagePart[]): Promise<void> {
     const input = writeArchive(id, tagOf(id), parts, ({ cid }) =>
-      createReadStream(this.#store.fileOf(wholeFile(cid))),
+      createReadStream(this.#store.pathOf(cid)),
     );
     await transfer(this.#engine, ['load', '--quiet'], { input, ...this.#transferOptions });
     if ((await this.#locate(id)) === undefined)
