@@ -221,6 +221,11 @@ export const runRest = struct({
   retention: added(6, retentionSettings),
   /** The warnings about the tables of a triggered run, which has no submitter to show them to. */
   tableWarnings: added(7, values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX)),
+  /**
+   * The ID of the node through which the submitter downloads the artifacts. If that node is
+   * available, it gets their second copies.
+   */
+  readerNode: added(7, name),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -22,6 +22,7 @@ import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../client/remote-blobs.ts';
 import { olderNodeWarnings } from '../client/older-nodes.ts';
+import { withReaderNode } from '../client/reader-node.ts';
 import { RunUpload } from '../client/run-upload.ts';
 import { sameWorkWarnings } from '../client/same-work.ts';
 import type { Client } from '../client/client.ts';
@@ -212,8 +213,10 @@ async function submit(
       const send = (known: RunSpec): Promise<AcceptedJson> =>
         postRun(client, known, requestKey, check);
       const warn = warnerOf(io);
+      const downloads = flags.out !== undefined && flags.local !== true;
+      const submitted = downloads ? await withReaderNode(client, spec) : spec;
       const { warnings = [], ...accepted } = await upload.submit(() =>
-        sendWithFallback(spec, send, warn),
+        sendWithFallback(submitted, send, warn),
       );
       for (const warning of [...warnings, ...(await olderNodeWarnings(client, spec))])
         warn(warning);

@@ -33,6 +33,7 @@ const NOT_SYNCED = {
 interface Waiting {
   readonly item: ResultItem;
   readonly origin: string;
+  readonly readerNode: string | undefined;
   /**
    * The number of nodes that must have the files before the result is sent. The leader may then
    * request one more.
@@ -109,11 +110,13 @@ export class AwaitingCopies {
    * Holds a result back and starts copying its files.
    * @param copies The number of nodes that must have the files, including this one.
    * @param origin Names the module and its run in a warning.
+   * @param readerNode The node that the run names as the reader of its artifacts.
    */
-  add(item: ResultItem, copies: number, origin: string): void {
+  add(item: ResultItem, copies: number, origin: string, readerNode?: string): void {
     const waiting: Waiting = {
       item,
       origin,
+      readerNode,
       wanted: copies,
       holders: new Set([this.#context.self]),
       unable: new Set(),
@@ -206,13 +209,17 @@ export class AwaitingCopies {
     return this.#waiting.get(waiting.item.fence) === waiting && !waiting.sent;
   }
 
-  #next({ item, holders, unable, silent, nodes }: Waiting): NodeId | undefined {
+  #next({ item, holders, unable, silent, nodes, readerNode }: Waiting): NodeId | undefined {
     const others = new Set([...this.#hooks.others(), ...nodes]);
     const able = [...others].filter(
       (node) => !holders.has(node) && !unable.has(node) && !silent.has(node),
     );
-    const reader = this.#hooks.requests.readers.of(item.run);
-    return able.find((node) => node === reader) ?? rankedNodes(able, item.run, item.module)[0];
+    const observedReader = this.#hooks.requests.readers.of(item.run);
+    return (
+      able.find((node) => node === readerNode) ??
+      able.find((node) => node === observedReader) ??
+      rankedNodes(able, item.run, item.module)[0]
+    );
   }
 
   #step(waiting: Waiting): void {

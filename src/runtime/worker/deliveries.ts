@@ -28,6 +28,7 @@ interface Delivery {
   readonly item: ResultItem;
   readonly copies: number;
   readonly origin: string;
+  readonly readerNode: string | undefined;
 }
 
 export class Deliveries {
@@ -93,9 +94,10 @@ export class Deliveries {
    * it has no files.
    * @param origin Names the module and its run, in case the files cannot be copied.
    * @param groupMax The number of results that may wait for each other. A failure never waits.
+   * @param readerNode The node that is asked for a copy first.
    */
-  add(item: ResultItem, copies: number, origin = '', groupMax = 1): void {
-    this.#group.set(item.fence, { item, copies, origin });
+  add(item: ResultItem, copies: number, origin = '', groupMax = 1, readerNode?: string): void {
+    this.#group.set(item.fence, { item, copies, origin, readerNode });
     if (!item.outcome.ok || this.#group.size >= groupMax) this.flush();
     else this.#groupTimer ??= this.#context.after(GROUP_WAIT_MS, () => this.flush());
   }
@@ -104,8 +106,8 @@ export class Deliveries {
   flush(): void {
     const group = [...this.#group.values()];
     this.#endGroup();
-    for (const { item, copies, origin } of group) {
-      if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin);
+    for (const { item, copies, origin, readerNode } of group) {
+      if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin, readerNode);
       else this.#outbox.add(item);
     }
   }

@@ -59,6 +59,7 @@ interface Running {
   readonly copies: number;
   /** Names the module and its run, if it has file outputs. */
   readonly origin: string;
+  readonly readerNode: string | undefined;
 }
 
 /**
@@ -483,6 +484,7 @@ export class Executions {
       stoppedAt: Infinity,
       copies,
       origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
+      readerNode: spec.readerNode,
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);
@@ -585,7 +587,8 @@ export class Executions {
     }
     // A result may wait for others only while the queue has more work than has been done meanwhile.
     const groupMax = item.isAhead === true ? this.queue.size : 1;
-    this.#init.results.add(resultOf(item, outcome), running.copies, running.origin, groupMax);
+    const { copies, origin, readerNode } = running;
+    this.#init.results.add(resultOf(item, outcome), copies, origin, groupMax, readerNode);
   }
 
   #finishedOnTheWay(running: Running, outcome: Outcome): void {

@@ -231,3 +231,20 @@ test("for a while, copies go to the node that has requested a run's artifacts", 
   for (let i = 0; i < READER_COPIES_MAX; i++) assert.equal(copy(10 + i), reader);
   assert.equal(copy(4), ranked);
 });
+
+test('every copy goes to the reader that the run names, from the first one on', () => {
+  const bench = new Bench(5, () => 'whole');
+  for (let module = 0; module < 2 * READER_COPIES_MAX; module++)
+    bench.awaitingCopies.add({ ...item, module, fence: module + 1 }, 2, ORIGIN, 'n3');
+  assert.deepEqual(new Set(bench.asked), new Set(['n3']));
+});
+
+test('another node gets the copy if the named reader is full, silent, gone or the worker', () => {
+  const ends: Readonly<Record<string, CopyOutcome>> = { n0: 'full', n1: 'silent' };
+  for (const reader of ['n0', 'n1', 'gone', 'self']) {
+    const bench = new Bench(3, ({ node }) => ends[node] ?? 'whole');
+    bench.awaitingCopies.add(item, 2, ORIGIN, reader);
+    bench.fake.pass(1000);
+    assert.deepEqual(bench.heard().holders, ['self', 'n2'], reader);
+  }
+});

@@ -38,6 +38,7 @@ import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
 import { argumentListWarning, foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob, uploading } from '../../client/remote-blobs.ts';
+import { withReaderNode } from '../../client/reader-node.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 import { followAllNodes } from './all-nodes.ts';
 import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
@@ -231,8 +232,9 @@ async function run(session: Session, job: Job): Promise<number> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   await upload.begin(spec, requestKey);
   const submit = async (): Promise<string> => {
+    const submitted = flags.local === true ? spec : await withReaderNode(client, spec);
     const { runId } = await upload
-      .submit(() => postRun(client, spec, requestKey))
+      .submit(() => postRun(client, submitted, requestKey))
       .catch((error: unknown) => {
         throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
       });

@@ -75,6 +75,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'occasion',
   'unplaceable',
   'tableWarnings',
+  'readerNode',
   'given',
   'noCache',
   'repeats',
