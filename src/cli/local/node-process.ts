@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import { markDataAsDisposable } from '../../io/disk/durability.ts';
 import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
 import { startNode } from '../../start/start.ts';
@@ -39,6 +40,7 @@ process.exit();
 async function serve(): Promise<void> {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-local-'));
   process.once('exit', () => remove(dataDir));
+  markDataAsDisposable();
   tuneGcForBuffers();
   const node = await startNode(privateOptions(dataDir), {
     observer: { notify: () => undefined },

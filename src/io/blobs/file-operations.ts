@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import { chmod, open, rename, utimes } from 'node:fs/promises';
 import type { BlobDone } from '../../ports/blobs.ts';
+import { needsSyncs } from '../disk/durability.ts';
 import type { FileHandles } from '../disk/file-handles.ts';
 import { SEAL } from './layout.ts';
 
@@ -53,7 +54,7 @@ export async function moveTo(target: string, file: string, sealed = false): Prom
  * renames.
  */
 export async function syncDirectory(folder: string): Promise<void> {
-  if (process.platform === 'win32') return;
+  if (process.platform === 'win32' || !needsSyncs()) return;
   const handle = await open(folder, 'r');
   try {
     await handle.sync();

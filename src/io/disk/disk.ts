@@ -6,6 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from './disk-space.ts';
+import { needsSyncs } from './durability.ts';
 import { FileHandles } from './file-handles.ts';
 
 export class DirectoryDisk implements Disk {
@@ -53,6 +54,7 @@ export class DirectoryDisk implements Disk {
   }
 
   store(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
+    if (!needsSyncs()) return this.writeAt(name, offset, bytes, done);
     if (this.#synced === undefined) return storeInSteps(this, name, offset, bytes, done);
     this.#synced.use(name, true, done, (fd, end) =>
       writeAll(fd, bytes, 0, offset, (error) => end(error ?? this.#deleted(name, fd))),
