@@ -15,6 +15,7 @@ import { triggerOperations } from '../features/triggers/http/triggers.ts';
 import { clientOperations } from './client/client-route.ts';
 import { compatOperations } from './compat/routes.ts';
 import { accessOperations } from './routes/access.ts';
+import { blobImportOperations } from './routes/blob-imports.ts';
 import { blobOperations } from './routes/blobs.ts';
 import { cacheOperations } from './routes/caches.ts';
 import { clusterOperations } from './routes/cluster.ts';
@@ -50,6 +51,7 @@ export const operations = [
   ...historyOperations,
   ...inScope((scope) => acceptUnread(scope, 'application/json'), submitOperations),
   ...blobOperations,
+  ...blobImportOperations,
   ...uploadOperations,
   ...answerOperations,
   ...cacheOperations,

@@ -137,6 +137,7 @@ const RETRY_MS = 250;
 class Silence extends Error {}
 
 export class Client {
+  readonly createdAt = Date.now();
   readonly #init: ClientInit;
   readonly #fallback: Fallback;
   readonly #pool = new ConnectionPool();
@@ -147,6 +148,16 @@ export class Client {
   constructor(init: ClientInit) {
     this.#init = init;
     this.#fallback = new Fallback(init.warn);
+  }
+
+  /** Returns the data directory of the node in use, if that node is reached through its socket. */
+  async dataDir(): Promise<string | undefined> {
+    if (this.#last === undefined && this.#init.endpoints()[0]?.dataDir !== undefined) {
+      // The first socket may belong to a node that was killed. The next request reports any error.
+      const response = await this.#anyEndpoint('GET', '/livez', {}).catch(() => undefined);
+      response?.resume();
+    }
+    return this.#last?.dataDir;
   }
 
   /** Calls an operation of the HTTP API, such as `GET /api/v1/runs/{run}`. */

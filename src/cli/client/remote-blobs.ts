@@ -9,6 +9,7 @@ import { isSkeinError } from '../../errors.ts';
 import type { BlobClient } from '../../io/blobs/upload/blob-client.ts';
 import { Uploads } from '../../io/blobs/uploads.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import { putByPath } from './by-path.ts';
 import type { Client } from './client.ts';
 import type { CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
@@ -58,6 +59,7 @@ async function fetchBlob(
 export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient {
   return {
     shares: remoteShares(client),
+    putByPath: (files) => putByPath(client, files, (bytes, total) => meter.copied(bytes, total)),
     has: async (cid) => {
       try {
         return (await client.call('GET /api/v1/blobs/{cid}', { cid })).whole;

@@ -9,6 +9,7 @@ import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/vie
 import type { Client } from '../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
+import { saveBlob } from '../download/save-blob.ts';
 import { checkDestination, savingFiles } from '../download/save-file.ts';
 import { ageCell, type Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
@@ -52,13 +53,14 @@ const get = defineCommand({
     }
     const file = out === undefined || out === '-' ? undefined : path.resolve(io.cwd, out);
     if (file !== undefined) await checkDestination(file);
-    await waitForBlob((text) => line(io.stderr, text), client, cid);
+    const say = (text: string): void => line(io.stderr, text);
     if (file === undefined) {
+      await waitForBlob(say, client, cid);
       await io.stdout.copyUnsanitized(await client.download(`${pathOf(cid)}/content`));
       return exitCodes.ok;
     }
     return savingFiles(io, async (saver) => {
-      await saver.saveStream(await client.download(`${pathOf(cid)}/content`, saver), file);
+      await saveBlob({ client, saver, cid, target: file, say });
       line(io.stderr, `written to ${out}`);
       return exitCodes.ok;
     });

@@ -12,6 +12,7 @@ import { waitForBlob } from '../client/remote-blobs.ts';
 import { isTransient, type Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
+import { saveBlob } from './save-blob.ts';
 import { ensureDirectory, type FileSaver, type SavedAttributes } from './save-file.ts';
 
 /**
@@ -194,13 +195,8 @@ async function save(
   const say = (text: string): void => {
     if (isQuiet !== true) line(io.stderr, `${oneLine(file.shown ?? file.path)}: ${text}`);
   };
-  await waitForBlob(say, client, file.cid, saver.signal);
   const target = targetOf(folder, file);
-  await saver.saveStream(
-    await client.download(`/api/v1/blobs/${file.cid}/content`, saver),
-    target,
-    marksOf(file),
-  );
+  await saveBlob({ client, saver, cid: file.cid, target, marks: marksOf(file), say });
   onSaved?.(file, target);
 }
 

@@ -92,6 +92,19 @@ export class FileSaver {
   }
 
   /**
+   * Like `saveStream`, but `write` fills the temporary file.
+   * @throws SkeinError OPTION_INVALID if the file cannot be written
+   */
+  async saveWith(
+    write: (handle: FileHandle) => Promise<void>,
+    file: string,
+    marks: SavedAttributes = {},
+  ): Promise<void> {
+    if (!this.#isStaging) await checkDestination(file);
+    await this.#inPlace(file, marks, write);
+  }
+
+  /**
    * Writes a buffer to a file atomically.
    * @throws SkeinError OPTION_INVALID if the file cannot be written
    */

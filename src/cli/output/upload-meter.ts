@@ -63,6 +63,11 @@ export class UploadMeter {
     this.#line.update(() => `hashed ${shortSize(bytes)} of ${shortSize(total)}`);
   }
 
+  /** Shows the progress of a node that copies local files itself. */
+  copied(bytes: number, total: number): void {
+    this.#line.update(() => `copied ${shortSize(bytes)} of ${shortSize(total)}`);
+  }
+
   /** Removes the progress line, because the run's own progress takes its place. */
   close(): void {
     this.#isClosed = true;

@@ -20,7 +20,7 @@ export class HashedFiles extends Uploads {
 
   /** @param node Provides the blobs that the run names by their CIDs. */
   constructor(node: BlobClient, cache: string) {
-    super({ ...node, missing: () => Promise.resolve([]) }, cache);
+    super({ ...node, putByPath: undefined, missing: () => Promise.resolve([]) }, cache);
   }
 
   override async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {

@@ -14,9 +14,10 @@ import { isDiskFull } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blob-manifest.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
+import { needsSyncs } from '../disk/durability.ts';
 import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
-import { chunksOf } from './upload/chunks.ts';
+import { chunksOf, chunksOfFile, withDigests, type HashedChunk } from './upload/chunks.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
@@ -34,13 +35,21 @@ const SMALL_FILES_PER_TURN = 16;
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` are
  * passed through.
  */
-export async function importFile(
+export function importFile(
   store: DirectoryBlobStore,
   source: AsyncIterable<Uint8Array>,
 ): Promise<NamedBlob> {
+  return importChunks(store, chunksOf(source));
+}
+
+/** Like `importFile`, for content that is already divided and hashed. */
+export async function importChunks(
+  store: DirectoryBlobStore,
+  chunks: AsyncIterable<HashedChunk>,
+): Promise<NamedBlob> {
   const incoming = new IncomingFile(store);
   try {
-    return await incoming.take(source);
+    return await incoming.takeChunks(chunks);
   } catch (error) {
     await incoming.drop();
     throw error;
@@ -120,13 +129,17 @@ export class IncomingFile {
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` are
    * passed through.
    */
-  async take(source: AsyncIterable<Uint8Array>): Promise<NamedBlob> {
+  take(source: AsyncIterable<Uint8Array>): Promise<NamedBlob> {
+    return this.takeChunks(chunksOf(source));
+  }
+
+  async takeChunks(chunks: AsyncIterable<HashedChunk>): Promise<NamedBlob> {
     const handle = await stored(open(this.#file, this.#exists ? 'r+' : 'wx', 0o600));
     this.#exists = true;
     try {
-      await this.#write(handle, source);
+      await this.#write(handle, chunks);
       this.finishing = true;
-      await stored(handle.datasync());
+      if (needsSyncs()) await stored(handle.datasync());
     } finally {
       await handle.close();
     }
@@ -141,8 +154,8 @@ export class IncomingFile {
     await rm(this.#file, { force: true });
   }
 
-  async #write(handle: FileHandle, source: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const { chunk, digest } of chunksOf(source)) {
+  async #write(handle: FileHandle, chunks: AsyncIterable<HashedChunk>): Promise<void> {
+    for await (const { chunk, digest } of chunks) {
       // A resumed upload has no data left if everything had arrived before the interruption.
       if (chunk.byteLength === 0 && this.received > 0) continue;
       if (this.received + chunk.byteLength > BLOB_BYTES_MAX) throw tooLarge();
@@ -273,17 +286,20 @@ export async function hashBytes(bytes: Uint8Array): Promise<NamedBlob> {
   return { cid, size: bytes.byteLength };
 }
 
+/** Hashes a file. Data that is appended after hashing has begun is ignored. */
 async function readFile(file: string): Promise<NamedBlob & HashedFile> {
   const handle = await stored(open(file, 'r'));
   try {
-    const read = await digestChunks(handle);
-    return { file, size: read.size, ...(await nameOf(read)) };
+    const { size } = await stored(handle.stat());
+    if (size > BLOB_BYTES_MAX) throw tooLarge();
+    return { file, ...(await stored(nameChunks(withDigests(chunksOfFile(handle, size))))) };
   } finally {
     await handle.close();
   }
 }
 
 async function syncFile(file: string): Promise<void> {
+  if (!needsSyncs()) return;
   const handle = await open(file, 'r+');
   try {
     await handle.datasync();
@@ -298,29 +314,17 @@ async function nameOf({ size, digests }: Written): Promise<Pick<HashedFile, 'cid
   return { cid: cidOf('manifest', await sha256(manifest)), manifest };
 }
 
-/** Hashes a file chunk by chunk. Data that is appended after hashing has begun is ignored. */
-async function digestChunks(handle: FileHandle): Promise<Written> {
-  const { size: length } = await stored(handle.stat());
-  if (length > BLOB_BYTES_MAX) throw tooLarge();
+/** Returns the CID, size and manifest of the blob that consists of these chunks. */
+export async function nameChunks(
+  chunks: AsyncIterable<HashedChunk>,
+): Promise<NamedBlob & Pick<HashedFile, 'manifest'>> {
   const digests: Uint8Array[] = [];
   let size = 0;
-  do {
-    const chunk = Buffer.allocUnsafeSlow(Math.min(BLOB_CHUNK_BYTES, length - size));
-    let filled = 0;
-    while (filled < chunk.byteLength) {
-      const { bytesRead } = await stored(
-        handle.read(chunk, filled, chunk.byteLength - filled, size + filled),
-      );
-      if (bytesRead === 0) break;
-      filled += bytesRead;
-    }
-    // The file was truncated while it was being read.
-    if (filled === 0 && digests.length > 0) break;
-    digests.push(await sha256(chunk.subarray(0, filled)));
-    size += filled;
-    if (filled < chunk.byteLength) break;
-  } while (size < length);
-  return { size, digests: joined(digests) };
+  for await (const { chunk, digest } of chunks) {
+    digests.push(digest);
+    size += chunk.byteLength;
+  }
+  return { size, ...(await nameOf({ size, digests: joined(digests) })) };
 }
 
 function tooLarge(): SkeinError {

@@ -16,6 +16,7 @@ import { packedBytes } from '../../protocol/pack-codec.ts';
 import { hashFile } from './import-file.ts';
 import type { FileHashCache } from './file-hash-cache.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
+import type { PutByPath } from './upload/blob-client.ts';
 
 /** The destination of an incremental upload. */
 export interface UploadTarget {
@@ -26,6 +27,7 @@ export interface UploadTarget {
   /** Stores small files and returns their blobs in order. */
   putSmall(files: readonly Uint8Array[]): Promise<readonly NamedBlob[]>;
   putLarge(file: string): Promise<NamedBlob>;
+  readonly putByPath?: PutByPath | undefined;
 }
 
 /** The maximum number of attempts to read a file that changes while it is being read. */
@@ -52,6 +54,7 @@ export async function putKnown(
   tell: (done: number) => void,
 ): Promise<readonly (NamedBlob | undefined)[]> {
   const put = new KnownPut(files, known, place, tell);
+  await put.copyChanged();
   let sending: Promise<void> | undefined;
   for (let first = 0; first < files.length;) {
     const batch = await put.read(first);
@@ -88,6 +91,18 @@ class KnownPut {
     this.#tell = tell;
   }
 
+  /** Passes the files without a cached CID by path, so that only the node hashes them. */
+  async copyChanged(): Promise<void> {
+    const readAt = Date.now();
+    const changed = this.#files.filter((file) => this.#known.cidOf(file) === undefined);
+    const copied = await this.#place.putByPath?.(changed);
+    for (const [at, file] of this.#files.entries()) {
+      const blob = copied?.get(file.file);
+      this.named[at] = blob;
+      if (blob !== undefined) this.#known.note(file, blob.cid, readAt);
+    }
+  }
+
   /**
    * Hashes the next batch of files, starting at index `first`. A batch is small enough to fit in
    * one pack (one upload request), even if the node lacks every file.
@@ -110,6 +125,8 @@ class KnownPut {
 
   /** Hashes one file and returns the number of bytes that it adds to the pack. */
   async #readOne(at: number, batch: Batch): Promise<number> {
+    const isCopied = this.named[at] !== undefined;
+    if (isCopied) return 0;
     const file = this.#files[at]!;
     const cid = this.#known.cidOf(file);
     if (cid !== undefined) {
@@ -147,8 +164,11 @@ class KnownPut {
       lacking.filter((at) => !isLarge(at)),
       bytes,
     );
-    for (const at of lacking.filter(isLarge)) {
-      this.named[at] = await this.#place.putLarge(this.#files[at]!.file);
+    const large = lacking.filter(isLarge);
+    const copied = await this.#place.putByPath?.(large.map((at) => this.#files[at]!));
+    for (const at of large) {
+      const { file } = this.#files[at]!;
+      this.named[at] = copied?.get(file) ?? (await this.#place.putLarge(file));
       this.#tell(++this.#done);
     }
   }

@@ -25,6 +25,9 @@ import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
 import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
+import { FirstChunks } from './by-path/first-chunks.ts';
+import { takeRequest } from './by-path/import-request.ts';
+import { PathImport } from './by-path/path-import.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { importFile } from './import-file.ts';
@@ -70,12 +73,20 @@ export class NodeBlobs implements BlobPlace {
     cid,
     signal,
   ) => this.#readable(cid, signal);
+  /**
+   * Takes up a request to copy local files (by-path/DESIGN.md). It is optional like `bytes`.
+   * @throws SkeinError UNAUTHORISED, REQUEST_INVALID
+   */
+  readonly pathImport?: (id: string, signal: AbortSignal) => Promise<PathImport>;
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
     this.#store = store;
     this.#housekeeper = housekeeper;
     this.uploads = new UploadSessions(store);
+    const firstChunks = new FirstChunks(store, (cid) => blobs.get(cid)?.size);
+    this.pathImport = async (id, signal) =>
+      new PathImport(store, firstChunks, await takeRequest(store.path, id), signal);
     store.onAdded = (cid, size) => blobs.added(cid, size);
     store.isDoubted = (cid) => blobs.isVerifying(cid);
     store.makeRoom = (bytes, written) =>

@@ -51,12 +51,17 @@ export class Uploads implements BlobPlace {
       missing: (cids) => this.#door.missing(cids),
       putSmall: (small) => this.#door.uploadPack(encodePack(small)),
       putLarge: (file) => sendResumably(this.#door, file),
+      putByPath: this.#door.putByPath,
     };
     return putKnown(files, await FileHashCache.of(this.#cache, folder), place, tell);
   }
 
-  async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {
-    return this.putSized(sized(files));
+  async putFiles(paths: readonly string[]): Promise<readonly NamedBlob[]> {
+    const files = sized(paths);
+    const copied = await this.#door.putByPath?.(files);
+    const uploaded = await this.putSized(files.filter(({ file }) => !copied?.has(file)));
+    let next = 0;
+    return paths.map((file) => copied?.get(file) ?? uploaded[next++]!);
   }
 
   protected async putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
@@ -121,7 +126,7 @@ export class Uploads implements BlobPlace {
   }
 }
 
-export function sized(files: readonly string[]): SizedFile[] {
+function sized(files: readonly string[]): SizedFile[] {
   return files.map((file) => ({ file, size: statSync(file).size }));
 }
 

@@ -4,8 +4,17 @@ import type { Cid } from '../../../core/lib/ids.ts';
 import type { NamedBlob, ShareAccess } from '../../../pipeline/files/param-files.ts';
 import type { SourceFile } from '../source-file.ts';
 
+/**
+ * Lets the node copy files itself. Returns the blobs of those that it has stored, by path. The
+ * others must be uploaded.
+ */
+export type PutByPath = (
+  files: readonly { readonly file: string; readonly size: number }[],
+) => Promise<ReadonlyMap<string, NamedBlob>>;
+
 export interface BlobClient {
   readonly shares?: ShareAccess;
+  readonly putByPath?: PutByPath | undefined;
   /** Returns whether the node has the complete blob. */
   has(cid: Cid): Promise<boolean>;
   /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */

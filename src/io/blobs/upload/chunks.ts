@@ -1,6 +1,8 @@
-/** Regroups an incoming stream into the chunks of a blob, and hashes each piece as it arrives. */
+/** Divides a stream or a file into the chunks of a blob, in buffers that are reused. */
 import { createHash } from 'node:crypto';
+import type { FileHandle } from 'node:fs/promises';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
+import { sha256 } from '../directory-store.ts';
 
 /** The number of buffers that are kept for later streams. */
 const SPARE_BUFFERS_MAX = 16;
@@ -19,7 +21,7 @@ export interface HashedChunk {
 
 /** The last chunk may be shorter than BLOB_CHUNK_BYTES, and an empty stream has one empty chunk. */
 export async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<HashedChunk> {
-  const buffer = spare.pop()?.deref() ?? Buffer.allocUnsafeSlow(BLOB_CHUNK_BYTES);
+  const buffer = takeBuffer();
   let hasher = createHash('sha256');
   let filled = 0;
   let isFirst = true;
@@ -40,6 +42,41 @@ export async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerat
     }
     if (filled > 0 || isFirst) yield { chunk: buffer.subarray(0, filled), digest: hasher.digest() };
   } finally {
-    if (spare.length < SPARE_BUFFERS_MAX) spare.push(new WeakRef(buffer));
+    releaseBuffer(buffer);
   }
+}
+
+/**
+ * Reads the first `size` bytes of a file, or fewer if it is truncated meanwhile. A chunk is valid
+ * only until the next one is requested, and an empty file has one empty chunk.
+ */
+export async function* chunksOfFile(handle: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+  const buffer = takeBuffer();
+  try {
+    for (let start = 0; start === 0 || start < size; start += BLOB_CHUNK_BYTES) {
+      const length = Math.min(BLOB_CHUNK_BYTES, size - start);
+      let filled = 0;
+      while (filled < length) {
+        const { bytesRead } = await handle.read(buffer, filled, length - filled, start + filled);
+        if (bytesRead === 0) break;
+        filled += bytesRead;
+      }
+      if (filled > 0 || start === 0) yield buffer.subarray(0, filled);
+      if (filled < length) return;
+    }
+  } finally {
+    releaseBuffer(buffer);
+  }
+}
+
+export async function* withDigests(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<HashedChunk> {
+  for await (const chunk of chunks) yield { chunk, digest: await sha256(chunk) };
+}
+
+function takeBuffer(): Buffer {
+  return spare.pop()?.deref() ?? Buffer.allocUnsafeSlow(BLOB_CHUNK_BYTES);
+}
+
+function releaseBuffer(buffer: Buffer): void {
+  if (spare.length < SPARE_BUFFERS_MAX) spare.push(new WeakRef(buffer));
 }

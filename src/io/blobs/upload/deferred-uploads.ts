@@ -16,7 +16,7 @@ import { UPLOAD_LISTS_MAX } from '../../../records/upload.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { hashFile } from '../import-file.ts';
 import { OVERLAPPED_BYTES_MIN, OVERLAPPED_FILES_MIN } from '../limits.ts';
-import { sized, Uploads } from '../uploads.ts';
+import { Uploads } from '../uploads.ts';
 import type { BlobClient } from './blob-client.ts';
 import {
   GROUPS_IN_FLIGHT,
@@ -52,11 +52,10 @@ export class DeferredUploads extends Uploads {
     this.#onHashed = onHashed;
   }
 
-  override async putFiles(paths: readonly string[]): Promise<readonly NamedBlob[]> {
-    const files = sized(paths);
+  protected override async putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
     const total = files.reduce((sum, { size }) => sum + size, 0);
     const isLarge = total >= OVERLAPPED_BYTES_MIN || files.length >= OVERLAPPED_FILES_MIN;
-    if (!isLarge || files.length === 1) return this.putSized(files);
+    if (!isLarge || files.length === 1) return super.putSized(files);
     const named: NamedBlob[] = [];
     const buffer = Buffer.allocUnsafe(BLOB_CHUNK_BYTES);
     let hashed = 0;
@@ -71,7 +70,7 @@ export class DeferredUploads extends Uploads {
     };
     await inParallel(groupsOf(files), hashGroup, HASHING_LANES);
     for (const [at, { cid, size }] of named.entries())
-      if (!this.#unsent.has(cid)) this.#unsent.set(cid, { cid, size, file: paths[at] });
+      if (!this.#unsent.has(cid)) this.#unsent.set(cid, { cid, size, file: files[at]!.file });
     return named;
   }
 
