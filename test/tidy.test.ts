@@ -96,7 +96,8 @@ test('no file contains a package registry URL or a machine-specific path', () =>
   const hosts =
     /\b(?:registry\.(?!md)[a-z-]+\.[a-z]{2,}|[a-z.-]*(?:artifactory|nexus|verdaccio)[a-z.-]*\.[a-z]{2,}|npm\.pkg\.github\.com)/i;
   assert.deepEqual(linesWith(texts, hosts), []);
-  const paths = /(?<![\w.~/])\/(?:work|root|home\/[a-z]+|Users\/[A-Za-z]+)\//;
+  // Ada is the user in the manual's examples.
+  const paths = /(?<![\w.~/])\/(?:work|root|home\/(?!ada\/)[a-z]+|Users\/[A-Za-z]+)\//;
   assert.deepEqual(
     linesWith(
       texts,

@@ -32,7 +32,7 @@ const LONG = [
   'sim/mutants',
   'runtime/blobs/blobs.',
   'bench.',
-  'docs/commands',
+  'docs/guides',
   'cli/client/client',
   'docker/image',
   'core/cell/oracle',

@@ -1,7 +1,8 @@
 /** Starts a node in temporary directories, for running the commands in the documentation. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { repository } from './pages.ts';
@@ -46,15 +47,7 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   t.after(() => void child.kill('SIGKILL'));
-  let errors = '';
-  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
-  const told = await new Promise<Readonly<Record<string, unknown>>>((resolve, reject) => {
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      const parsed = JSON.parse(line) as Readonly<Record<string, unknown>>;
-      if (parsed['event'] === 'node-started') resolve(parsed);
-    });
-    child.once('exit', (code) => reject(new Error(`the node ended with ${code}: ${errors}`)));
-  });
+  const told = await startEventOf(child);
   // The first commands of the manual must not race with the first election.
   while (!(await fetch(new URL('/readyz', String(told['httpUrl'])))).ok) await delay(50);
   const stop = async (): Promise<number | null> => {
@@ -64,6 +57,21 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
     return (await ended)[0];
   };
   return { name: String(told['node']), httpPort: new URL(String(told['httpUrl'])).port, stop };
+}
+
+/** Returns the `node-started` event from a node's log. */
+export function startEventOf(
+  child: ChildProcessByStdio<null, Readable, Readable>,
+): Promise<Readonly<Record<string, unknown>>> {
+  let errors = '';
+  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  return new Promise((resolve, reject) => {
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      const parsed = JSON.parse(line) as Readonly<Record<string, unknown>>;
+      if (parsed['event'] === 'node-started') resolve(parsed);
+    });
+    child.once('exit', (code) => reject(new Error(`the node ended with ${code}: ${errors}`)));
+  });
 }
 
 /** The timeout for a command that hangs. It is long because a busy machine can be very slow. */

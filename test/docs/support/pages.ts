@@ -24,17 +24,30 @@ export interface Block {
   readonly line: number;
 }
 
+/** A comment on a line of its own, such as `<!-- file: a.yaml -->`. */
+export interface Directive {
+  readonly name: string;
+  readonly value: string;
+  readonly line: number;
+}
+
 export interface Page {
   /** The path relative to the repository. */
   readonly file: string;
   /** The text without its fenced blocks. */
   readonly prose: string;
   readonly blocks: readonly Block[];
+  readonly directives: readonly Directive[];
   /** The anchors of the headings, as GitHub generates them. */
   readonly anchors: ReadonlySet<string>;
 }
 
-const patterns = ['*.md', 'docs/**/*.md', 'src/**/*.md', 'examples/**/*.md'];
+const patterns = [
+  '*.md',
+  'docs/**/*.md',
+  '{src,sim,bench,examples,deploy}/**/*.md',
+  'test/**/README.md',
+];
 
 export const pages: readonly Page[] = patterns
   .flatMap((pattern) => globSync(pattern, { cwd: repository }))
@@ -42,8 +55,14 @@ export const pages: readonly Page[] = patterns
   .toSorted()
   .map(readPage);
 
+/** The pages that explain tasks to users. guides.test.ts runs their examples. */
+export const guides: readonly Page[] = pages.filter(({ file }) =>
+  /^docs\/(?:start|guides|cluster|behaviour|troubleshooting)\b/.test(file),
+);
+
 function readPage(file: string): Page {
   const blocks: Block[] = [];
+  const directives: Directive[] = [];
   const prose: string[] = [];
   let open:
     | { readonly language: string; readonly line: number; readonly lines: string[] }
@@ -52,7 +71,9 @@ function readPage(file: string): Page {
     .split('\n')
     .entries()) {
     const fence = /^\s*```(\S*)/.exec(line);
-    if (fence !== null && open === undefined)
+    const [, name, value = ''] = /^\s*<!-- ([a-z ]+)(?:: (.*))? -->$/.exec(line) ?? [];
+    if (name !== undefined && open === undefined) directives.push({ name, value, line: index + 1 });
+    else if (fence !== null && open === undefined)
       open = { language: fence[1] ?? '', line: index + 1, lines: [] };
     else if (fence !== null && open !== undefined) {
       blocks.push({ language: open.language, line: open.line, text: open.lines.join('\n') });
@@ -63,7 +84,13 @@ function readPage(file: string): Page {
   const headings = prose
     .filter((line) => /^#+ /.test(line))
     .map((line) => line.replace(/^#+ /, ''));
-  return { file, prose: prose.join('\n'), blocks, anchors: new Set(headings.map(anchorOf)) };
+  return {
+    file,
+    prose: prose.join('\n'),
+    blocks,
+    directives,
+    anchors: new Set(headings.map(anchorOf)),
+  };
 }
 
 function anchorOf(heading: string): string {
