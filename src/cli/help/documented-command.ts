@@ -1,4 +1,4 @@
-/** A commander command that carries its own documentation, from which `--help` and docs/reference/cli.md are generated. */
+/** A commander command that carries its own documentation, from which `--help` and docs/reference/cli are generated. */
 import { Command } from 'commander';
 
 export interface CommandDoc {

@@ -1,6 +1,6 @@
 /**
  * Describes the keys of the pipeline format and the types of their values. The JSON Schema and
- * docs/reference/pipeline.md are generated from these descriptions. Validation is done by each
+ * docs/reference/pipeline are generated from these descriptions. Validation is done by each
  * field's reader, which gives better messages than a schema can.
  */
 import { REQUIRES_MAX } from '../limits.ts';

@@ -1,22 +1,21 @@
-/**
- * Checks that docs/reference/api.md matches the route declarations.
- * After a change, run `node test/api-reference.test.ts --rewrite` and review the diff.
- */
+/** Generates docs/reference/api from the route declarations. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'node:test';
 import { z } from 'zod';
-import { clusterEventSchema, logEventSchema, runEventSchema } from '../src/http/views/events.ts';
-import { apiPage, type ApiDocument } from './docs/support/api-page.ts';
-import { testServer } from './http/support.ts';
-import { FakeNode } from './support/fake-node.ts';
-
-const page = new URL('../docs/reference/api.md', import.meta.url);
+import {
+  clusterEventSchema,
+  logEventSchema,
+  runEventSchema,
+} from '../../../src/http/views/events.ts';
+import { testServer } from '../../http/support.ts';
+import { FakeNode } from '../../support/fake-node.ts';
+import { apiPages, type ApiDocument } from './api-pages.ts';
+import { checkDirectory } from './generated.ts';
 
 /** The OpenAPI document describes event streams as plain text, so their payloads are added here. */
 const events = [runEventSchema, clusterEventSchema, logEventSchema];
 
-test('api.md lists every route, schema and metric', async (t) => {
+test('the reference describes every route, schema and metric', async (t) => {
   // The routes for table rows and settings are registered only if the node implements these methods.
   const noRows = async (): Promise<never[]> => [];
   const unused = (): never => assert.fail('the reference calls no setting');
@@ -43,12 +42,5 @@ test('api.md lists every route, schema and metric', async (t) => {
     document.components.schemas,
     z.toJSONSchema(z.union(events), { io: 'input' }).$defs,
   );
-  const text = apiPage(document, (await request({ url: '/metrics' })).payload);
-
-  if (process.argv.includes('--rewrite')) writeFileSync(page, text);
-  assert.equal(
-    readFileSync(page, 'utf8'),
-    text,
-    'api.md differs from the code; run: node test/api-reference.test.ts --rewrite',
-  );
+  checkDirectory('api', apiPages(document, (await request({ url: '/metrics' })).payload));
 });

@@ -1,6 +1,8 @@
-/** Renders the OpenAPI document as the Markdown of docs/reference/api.md. */
+/** Renders the OpenAPI document as the pages of docs/reference/api. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
+import { anchorOf } from '../support/pages.ts';
+import { fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 /** The subset of JSON Schema that the page shows. */
 interface Schema {
@@ -42,58 +44,57 @@ export interface ApiDocument {
   readonly components: { readonly schemas: Record<string, Schema> };
 }
 
-/** The sections of the page, in order. A route belongs to the section with the longest match. */
-const sections: readonly (readonly [title: string, paths: RegExp])[] = [
-  ['Runs', /^\/api\/v1\/(?:runs|history|pipelines|retention)/],
-  ['Modules', /^\/api\/v1\/runs\/\{run\}\/modules/],
-  ['Logs', /^\/api\/v1\/runs\/.*\/log/],
-  ['Events', /^\/api\/v1\/.*events/],
-  ['Queue', /^\/api\/v1\/queue/],
-  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|links|activity|cluster))/],
-  ['HTTP workers', /^\/api\/v1\/(?:workers|claims|nodes\/\{worker\})/],
-  ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
-  ['Shares', /^\/api\/v1\/shares/],
-  ['Triggers', /^\/api\/v1\/triggers/],
-  ['Secrets', /^\/api\/v1\/secrets/],
-  ['Notifications', /^\/api\/v1\/receivers/],
-  ['Webhooks', /^\/hooks/],
-  ['Replicated tables', /^\/api\/v1\/tables/],
-  ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],
-  ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
-  ['Job queue API', /^\/(?:jobs|nodes|results)/],
-  ['Distributed orchestration API', /^\/api\/distributed/],
-  ['Python client', /^\/client\//],
-  ['Health checks', /livez|readyz|health/],
-  ['Metrics', /^\/metrics/],
+/** Each resource has a page. A route belongs to the one with the longest match. */
+const resources: readonly (readonly [page: string, title: string, paths: RegExp])[] = [
+  ['runs', 'Runs', /^\/api\/v1\/(?:runs|history|pipelines|retention)/],
+  ['modules', 'Modules', /^\/api\/v1\/runs\/\{run\}\/modules/],
+  ['logs', 'Logs', /^\/api\/v1\/runs\/.*\/log/],
+  ['events', 'Events', /^\/api\/v1\/.*events/],
+  ['queue', 'Queue', /^\/api\/v1\/queue/],
+  [
+    'cluster',
+    'Cluster and nodes',
+    /^\/api\/(?:workers|v1\/(?:status|join|key|node|links|activity|cluster))/,
+  ],
+  ['workers', 'HTTP workers', /^\/api\/v1\/(?:workers|claims|nodes\/\{worker\})/],
+  ['blobs', 'Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
+  ['shares', 'Shares', /^\/api\/v1\/shares/],
+  ['triggers', 'Triggers', /^\/api\/v1\/triggers/],
+  ['secrets', 'Secrets', /^\/api\/v1\/secrets/],
+  ['notifications', 'Notifications', /^\/api\/v1\/receivers/],
+  ['webhooks', 'Webhooks', /^\/hooks/],
+  ['tables', 'Replicated tables', /^\/api\/v1\/tables/],
+  ['tokens', 'Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],
+  ['login', 'Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
+  ['job-queue', 'Job queue API', /^\/(?:jobs|nodes|results)/],
+  ['distributed', 'Distributed orchestration API', /^\/api\/distributed/],
+  ['python-client', 'Python client', /^\/client\//],
+  ['health', 'Health checks', /livez|readyz|health/],
+  ['metrics', 'Metrics', /^\/metrics/],
 ];
+
+/** A page with fewer routes needs no table of contents. */
+const INDEXED_ROUTES_MIN = 5;
 
 /** A smaller schema could be part of an unrelated one by coincidence. */
 const BASE_FIELDS_MIN = 6;
 
-const INTRODUCTION = `# HTTP API reference
-
-<!-- Generated from the route declarations by \`node test/api-reference.test.ts --rewrite\`. Do not edit. -->
-
-[Using the HTTP API](../operations/http-api.md) covers authentication, idempotency keys, errors and event streams. Every node also serves this reference as OpenAPI 3.1 at \`/api/v1/openapi.json\`.
-
-In field lists, \`?\` marks an optional field and \`T[]\` an array. A time is an RFC 3339 string in UTC, and is null if the event has not happened yet. Names that end in \`Ms\` are milliseconds. The \`status\` of a run or module is a coarser form of its \`phase\`. Errors are returned as a [Problem](#problem). Event streams carry [RunEvent](#runevent), [ClusterEvent](#clusterevent) and [LogEvent](#logevent).`;
-
 /** @param metrics The response of `GET /metrics`. */
-export function apiPage(document: ApiDocument, metrics: string): string {
+export function apiPages(document: ApiDocument, metrics: string): Record<string, string> {
   // The first pass links to every named schema, which shows the ones that have a single use.
-  const linked = new Page(document, new Set()).text(metrics);
+  const linked = joinBlocks(Object.values(new Reference(document, new Set()).pages(metrics)));
   const usedOnce = Object.keys(document.components.schemas).filter(
     (name) => linked.split(link(name)).length === 2 && linked.includes(`**: ${link(name)}\n`),
   );
-  return new Page(document, new Set(usedOnce)).text(metrics);
+  return new Reference(document, new Set(usedOnce)).pages(metrics);
 }
 
-class Page {
+class Reference {
   readonly #schemas: Readonly<Record<string, Schema>>;
   readonly #inlined: ReadonlySet<string>;
   readonly #routes: readonly { method: string; path: string; operation: Operation }[];
 
-  /** @param inlined The named schemas to show under their route instead of at the end. */
+  /** @param inlined The named schemas to show under their route instead of in schemas.md. */
   constructor({ paths, components }: ApiDocument, inlined: ReadonlySet<string>) {
     this.#schemas = components.schemas;
     this.#inlined = inlined;
@@ -102,30 +103,52 @@ class Page {
     );
   }
 
-  text(metrics: string): string {
-    const titles = [...sections.map(([title]) => title), 'Schemas'];
+  pages(metrics: string): Record<string, string> {
+    const index = [...resources, ['schemas', 'Schemas'] as const].map(
+      ([page, title]) => `- [${title}](${page}.md)`,
+    );
+    const pages = Object.fromEntries(
+      resources.map(([page, title]) => [page, this.#resourcePage(page, title)]),
+    );
+    return {
+      README: fromTemplate('api.md', {
+        index: index.join('\n'),
+        pathParameters: this.#pathParameters(),
+      }),
+      ...pages,
+      metrics: joinBlocks([pages['metrics']!, metricsTable(metrics)]),
+      schemas: this.#schemasPage(),
+    };
+  }
+
+  #resourcePage(page: string, title: string): string {
+    const routes = this.#routes
+      .filter(({ path }) => pageOf(path) === page)
+      .map(({ method, path, operation }) => ({
+        name: `\`${method.toUpperCase()} ${path}\``,
+        operation,
+      }));
+    const index = routes.map(({ name, operation }) => [
+      `[${name}](#${anchorOf(name)})`,
+      operation.summary,
+    ]);
+    return joinBlocks([
+      `# HTTP API: ${title}`,
+      'See the [overview](README.md) for authentication, errors and notation.',
+      routes.length < INDEXED_ROUTES_MIN ? '' : tableOf(['Route', 'Purpose'], index),
+      ...routes.flatMap(({ name, operation }) => [`## ${name}`, ...this.#operation(operation)]),
+    ]);
+  }
+
+  #schemasPage(): string {
     const shared = Object.keys(this.#schemas).filter((name) => !this.#inlined.has(name));
-    const blocks = [
-      INTRODUCTION,
-      titles.map(link).join(' · '),
-      this.#pathParameters(),
-      ...sections.flatMap(([title]) => [
-        `## ${title}`,
-        ...this.#routes
-          .filter(({ path }) => sectionOf(path) === title)
-          .flatMap(({ method, path, operation }) => [
-            `### \`${method.toUpperCase()} ${path}\``,
-            ...this.#operation(operation),
-          ]),
-      ]),
-      metricsTable(metrics),
-      '## Schemas',
+    return joinBlocks([
+      '# HTTP API: Schemas',
       ...shared.toSorted().flatMap((name) => {
         const schema = this.#schemas[name]!;
-        return [`### ${name}`, sentence(schema.description), this.#fields(schema).join('\n')];
+        return [`## ${name}`, sentence(schema.description), this.#fields(schema).join('\n')];
       }),
-    ];
-    return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+    ]);
   }
 
   #pathParameters(): string {
@@ -260,11 +283,11 @@ class Page {
   }
 }
 
-function sectionOf(path: string): string {
+function pageOf(path: string): string {
   const lengthOf = (paths: RegExp): number => paths.exec(path)?.[0].length ?? 0;
-  const [title, paths] = sections.toSorted(([, a], [, b]) => lengthOf(b) - lengthOf(a))[0]!;
-  assert.ok(paths.test(path), `${path} belongs to no section of api.md`);
-  return title;
+  const [page, , paths] = resources.toSorted(([, , a], [, , b]) => lengthOf(b) - lengthOf(a))[0]!;
+  assert.ok(paths.test(path), `${path} belongs to no resource`);
+  return page;
 }
 
 function metricsTable(metrics: string): string {
@@ -301,8 +324,8 @@ function nameOf({ $ref }: Schema): string | undefined {
   return $ref?.split('/').at(-1);
 }
 
-function link(heading: string): string {
-  return `[${heading}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
+function link(schema: string): string {
+  return `[${schema}](schemas.md#${anchorOf(schema)})`;
 }
 
 function literal(value: unknown): string {

@@ -1,0 +1,137 @@
+/** Generates the reference pages for node options, errors and limits. */
+import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import test from 'node:test';
+import { exitCodeOf, exitCodes } from '../../../src/cli/exit-codes.ts';
+import { sizeText } from '../../../src/core/text/size.ts';
+import { hintOf } from '../../../src/error-hints.ts';
+import { errorCodes, SkeinError, type ErrorCode } from '../../../src/errors.ts';
+import { problemOf } from '../../../src/http/server/problem.ts';
+import { definitions, type OptionDefinition } from '../../../src/options/definitions.ts';
+import { timingProfiles, type ProfileName } from '../../../src/options/timing.ts';
+import { checkPage, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+
+const root = new URL('../../../', import.meta.url);
+
+function checkTemplate(name: string, parts: Readonly<Record<string, string>>): void {
+  checkPage(name, fromTemplate(name, parts));
+}
+
+const profileUses: Readonly<Record<ProfileName, string>> = {
+  default: 'Any network',
+  wired: 'Wired networks: a failed leader is replaced sooner',
+  wifi: 'Wi-Fi with power saving: fewer false alarms',
+  test: 'Tests with several nodes on one host',
+};
+
+function optionSection(option: OptionDefinition): string {
+  const { flag, env, value, repeatable, meaning, fallback, reference = [] } = option;
+  const facts = [
+    ...(value === undefined ? [] : [`**Value**: \`${value}\`${repeatable ? ', repeatable' : ''}`]),
+    ...(flag === '' ? [] : [`**Environment**: \`${env}\``]),
+    ...(fallback === '' ? [] : [`**Default**: ${fallback}`]),
+  ];
+  const heading = `### \`${flag === '' ? env : `--${flag}`}\``;
+  return joinBlocks([heading, facts.join(' · '), meaning, ...reference]);
+}
+
+test('options.md lists every option', () => {
+  const groups = Map.groupBy(definitions, ({ group }) => group);
+  const sections = [...groups].flatMap(([group, own]) => [
+    `## ${group}`,
+    ...own.map(optionSection),
+  ]);
+  const profiles = Object.entries(timingProfiles).map(([name, timing]) => [
+    `\`${name}\``,
+    ...[timing.heartbeatMs, timing.electionMs, timing.sessionTtlMs].map(timeText),
+    profileUses[name as ProfileName],
+  ]);
+  checkTemplate('options.md', {
+    profiles: tableOf(
+      ['Profile', 'Heartbeat', 'Minimum election timeout', 'Session timeout', 'Use'],
+      profiles,
+    ),
+    options: joinBlocks(sections),
+  });
+});
+
+test('errors.md lists every error code', () => {
+  const rows = Object.entries(errorCodes).map(([code, meaning]) => {
+    const error = new SkeinError(code as ErrorCode, '');
+    const { status } = problemOf(error);
+    const exit = exitCodeOf(error);
+    return [
+      `\`${code}\``,
+      meaning,
+      // The HTTP guard overrides the status when the token is missing or wrong.
+      code === 'UNAUTHORISED' ? `401, ${status}` : status === 500 ? '–' : String(status),
+      exit === exitCodes.internal ? '–' : String(exit),
+      hintOf(code as ErrorCode),
+    ];
+  });
+  checkTemplate('errors.md', {
+    errors: tableOf(['Code', 'Meaning', 'HTTP status', 'Exit code', 'What to do'], rows),
+  });
+});
+
+/** The sections of limits.md. A constant is listed if its comment has `@limit GROUP`; the text before the tag describes it. */
+const limitGroups: Readonly<Record<string, string>> = {
+  pipeline: 'Pipelines',
+  results: 'Module logs and outputs',
+  files: 'Files',
+  triggers: 'Triggers',
+  cluster: 'Cluster',
+  http: 'HTTP API',
+  cli: 'Command line',
+};
+
+test('limits.md lists the user-facing limits', async () => {
+  const rows = new Map<string, string[][]>();
+  for (const file of globSync('src/**/*.ts', { cwd: root.pathname }).toSorted()) {
+    const source = readFileSync(new URL(file, root), 'utf8');
+    if (!source.includes('@limit')) continue;
+    const values = (await import(new URL(file, root).href)) as Readonly<Record<string, unknown>>;
+    const marked = source.matchAll(
+      /\/\*\*((?:(?!\*\/)[^])*?)@limit (\w+)(?:(?!\*\/)[^])*\*\/\n(?:export const (\w+))?/g,
+    );
+    for (const [, words = '', group = '', name = ''] of marked) {
+      assert.ok(Object.hasOwn(limitGroups, group), `${file}: ${name}: no group ${group}`);
+      const value = values[name];
+      assert.ok(
+        typeof value === 'number',
+        `${file}: @limit must mark an exported number: ${words}`,
+      );
+      const meaning = words
+        .replaceAll(/\n\s*\*/g, ' ')
+        .replaceAll(/\s+/g, ' ')
+        .trim();
+      rows.set(group, [
+        ...(rows.get(group) ?? []),
+        [meaning.replace(/\.$/, ''), limitText(name, value)],
+      ]);
+    }
+  }
+  const parts = Object.entries(limitGroups).map(([group, title]) => {
+    assert.ok(rows.has(group), `nothing is marked @limit ${group}`);
+    return `## ${title}\n\n${tableOf(['Limit', 'Maximum'], rows.get(group) ?? [])}`;
+  });
+  checkTemplate('limits.md', { limits: parts.join('\n\n') });
+});
+
+/** Formats a limit in the unit that the name of its constant contains. */
+function limitText(name: string, value: number): string {
+  if (name.includes('_BYTES')) return sizeText(value);
+  if (name.includes('_MS')) return timeText(value);
+  return `${value.toLocaleString('en')}${name.includes('_LENGTH') ? ' characters' : ''}`;
+}
+
+function timeText(ms: number): string {
+  const units = [
+    [86_400_000, 'days'],
+    [3_600_000, 'h'],
+    [60_000, 'min'],
+    [1000, 's'],
+  ] as const;
+  const [unit, word] = units.find(([size]) => ms >= 2 * size && ms % size === 0) ?? [1, 'ms'];
+  return `${(ms / unit).toLocaleString('en')} ${word}`;
+}
