@@ -50,12 +50,8 @@ function runSeeds(args: MainArguments): number {
 }
 
 async function tellStories(args: MainArguments): Promise<number> {
-  const { listScenarios, runScenario } = await import('./scenarios/command.ts');
+  const { runScenario } = await import('./scenarios/command.ts');
   const { scenarioNamed } = await import('./scenarios/list.ts');
-  if (args.list !== 'no') {
-    listScenarios(args.list === 'table', print);
-    return EXIT_OK;
-  }
   let scenario;
   try {
     scenario = scenarioNamed(args.scenario);
@@ -88,7 +84,12 @@ async function main(): Promise<number> {
     print(USAGE);
     return EXIT_OK;
   }
-  if (args.list !== 'no' || args.scenario !== '') return tellStories(args);
+  if (args.list !== undefined) {
+    const { listings } = await import('./listings.ts');
+    print(listings[args.list]());
+    return EXIT_OK;
+  }
+  if (args.scenario !== '') return tellStories(args);
   if (args.pipeline === undefined) return runSeeds(args);
   const { runPipeline } = await import('./own-pipeline/main.ts');
   return runPipeline(args, args.pipeline, print);

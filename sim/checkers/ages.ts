@@ -1,7 +1,9 @@
 /**
- * Checks that wrong or adjusted wall clocks do no harm. S34: a node stops lease-bound work only
- * after a real suspend. S35: a finished run is deleted only when its retention has passed in
- * virtual time, or when too many runs are retained.
+ * Checks that wrong or adjusted wall clocks do no harm.
+ *
+ * @invariant S34 Setting a wall clock stops nothing.
+ * @invariant S35 A finished run is kept for its full retention, whatever the clocks show. A merge
+ *   removes only runs that were deleted or expired in some cell.
  */
 import {
   FINISHED_AGE_MAX_MS,

@@ -1,7 +1,9 @@
 /**
- * S180: in every state of every replica, an accepted write has exactly one audit entry, and no entry
- * exists without an accepted write. It covers the writes with an ID from `auditedWriteId`, whose
- * entries have that ID as their target. A workload must send fewer than a cell remembers.
+ * Checks the audit log. It covers the writes with an ID from `auditedWriteId`, whose entries have
+ * that ID as their target. A workload must send fewer than a cell remembers.
+ *
+ * @invariant S180 In every state of every replica, an accepted write that carries an audit entry
+ *   has exactly one, and no entry exists without its write.
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';

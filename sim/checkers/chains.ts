@@ -1,7 +1,9 @@
 /**
- * S194: an effectful module or item that has succeeded does not start in another run of its chain,
- * unless the user asked for that. The simulated users say which runs form a chain and what they asked
- * for, and the executors say what started and succeeded. The log is consulted only for exemptions.
+ * Checks chains of reruns. The simulated users say which runs form a chain and what they asked for,
+ * and the executors say what started and succeeded. The log is consulted only for exemptions.
+ *
+ * @invariant S194 An effectful module or item that has succeeded does not start in another run of
+ *   its chain, unless the user asked for that.
  */
 import { supports } from '../../src/core/cell/spec/level.ts';
 import { moduleName } from '../../src/core/cell/state/accessors.ts';

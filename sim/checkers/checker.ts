@@ -58,8 +58,8 @@ export interface NodeView {
 }
 
 /**
- * An ID from docs/internals/invariants.md (`S…`, `L…`, `T1`), or `crash` for an unprovoked process
- * failure.
+ * The ID of an invariant (`S…`, `L…`, `T1`), or `crash` for an unprovoked process failure. Each one
+ * is described at the top of its checker.
  */
 export type Invariant = string;
 

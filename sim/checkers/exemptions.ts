@@ -1,7 +1,7 @@
 /**
  * The cases that violate an invariant but are not failures, each with its reason. A checker uses
  * one by passing its name to `report`, which counts the violation instead of ending the simulation.
- * docs/internals/invariants.md repeats this table.
+ * `npm run sim -- --list=invariants` prints them.
  */
 export const exemptions = {
   any: {

@@ -1,8 +1,9 @@
 /**
- * The final phase of a `--parting` seed. It heals everything and then checks:
- * - L12: all merges finish and leave one cell that waits for no other cell.
- * - The liveness conditions of any healthy cell.
- * - S44: every acknowledged run exists exactly once and was cancelled only if a client requested it.
+ * The final phase of a `--parting` seed. It heals everything, and then checks that the merges
+ * finish (L12) and that the remaining cell makes progress.
+ *
+ * @invariant S44 After a merge, every acknowledged run exists exactly once unless it was removed,
+ *   and no cancel has hit the wrong run.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';

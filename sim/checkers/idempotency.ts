@@ -1,7 +1,9 @@
 /**
- * S51: an idempotency key identifies one module of one submit request. Every execution of that
- * module gets the same key, in any run and any cell, and no other execution gets it. A run
- * submitted before an upgrade keeps its old-style keys.
+ * Checks idempotency keys across runs and cells. A run submitted before an upgrade keeps its
+ * old-style keys.
+ *
+ * @invariant S51 Each module of a request has one idempotency key, which no other module shares.
+ *   That the key stays the same is not checked for `foreach` items that are files.
  */
 import { supports } from '../../src/core/cell/spec/level.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';

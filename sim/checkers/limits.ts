@@ -1,7 +1,8 @@
 /**
- * S26: everything that grows with load, unresponsive peers or time is bounded. The Raft core's
- * buffers are checked after every step of a leader (a stalled follower must not grow them), and the
- * state's tables periodically.
+ * Checks the sizes of buffers and tables. The Raft core's buffers are checked after every step of a
+ * leader (a stalled follower must not grow them), and the state's tables periodically.
+ *
+ * @invariant S26 Everything that grows with load, silence or time is bounded.
  */
 import * as cell from '../../src/core/cell/spec/limits.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';

@@ -1,7 +1,14 @@
 /**
- * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault. The "core" is a healthy
- * majority of the nodes; the other nodes may stay broken. Each time limit is the one in
- * docs/internals/invariants.md, plus the time needed to detect broken connections and redial.
+ * Checks liveness after the last fault. The "core" is a healthy majority of the nodes; the other
+ * nodes may stay broken. Each time limit is extended by the time needed to detect broken
+ * connections and redial.
+ *
+ * @invariant L1 A leader is elected within three election timeouts and 1 s after the faults end.
+ * @invariant L2 Accepted runs end.
+ * @invariant L3 The modules of dead sessions are claimed again.
+ * @invariant L4 Dead voters are replaced, and returning members rejoin.
+ * @invariant L6 All replicas reach the same index and hash.
+ * @invariant L9 A submission to any live node is answered.
  */
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';

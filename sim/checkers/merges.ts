@@ -1,9 +1,11 @@
 /**
- * Checks what a merge must preserve:
- * - S48: a module or run that succeeded in any cell is recorded as succeeded in the end.
- * - S49: a run does not start while another run of its concurrency group is in progress, and does
- *   not continue after a newer run of the group has made progress.
- * - S50: a run does not continue once its duplicate has succeeded.
+ * Checks what a merge must preserve.
+ *
+ * @invariant S48 A module or run that succeeded in any cell is recorded as succeeded, apart from
+ *   its exemptions.
+ * @invariant S49 After a merge, no run starts in the middle of another run of its group, or
+ *   continues after a newer one.
+ * @invariant S50 No run continues once its duplicate has succeeded.
  */
 import { supports } from '../../src/core/cell/spec/level.ts';
 import {

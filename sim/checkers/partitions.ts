@@ -1,7 +1,10 @@
 /**
- * Checks execution during partitions. S42: one side of a partition claims neither work that it left
- * to the other side nor an exclusive module that the other side could claim. S43: an effectful
- * module does not start again after a cell with no diverged cells has recorded its success.
+ * Checks execution during partitions.
+ *
+ * @invariant S42 One side of a partition starts no run that it yielded, and no exclusive module
+ *   while the other side may have a leader.
+ * @invariant S43 An effectful module does not start again after its success was recorded by a cell
+ *   that waited for no other.
  */
 import { findRun, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';

@@ -1,4 +1,9 @@
-/** Checks request deduplication (S21) and that acknowledged runs are never lost. */
+/**
+ * Checks request deduplication (S21) and that acknowledged runs are never lost.
+ *
+ * @invariant S21 A cell creates one run for a request key. After a merge, no run continues beside a
+ *   duplicate that has succeeded, and the key resolves to a succeeded or else a live run.
+ */
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
@@ -44,7 +49,7 @@ export class RequestChecker implements Checker {
 
   /**
    * Records a reply to a client. Two cells may each create a run for one request; the runs are
-   * linked when the cells merge (see docs/internals/merges.md).
+   * linked when the cells merge (see src/core/cell/merge/DESIGN.md).
    */
   answered(requestKey: string, runId: RunId): void {
     const before = this.promised.get(requestKey);

@@ -1,6 +1,7 @@
 /**
- * S15: the same log prefix produces the same state on every replica, including replicas restored
- * from snapshots.
+ * Compares the states of replicas.
+ *
+ * @invariant S15 The same log prefix gives the same state hash, also through a snapshot.
  */
 import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { CellId, LogIndex } from '../../src/core/lib/ids.ts';

@@ -1,8 +1,11 @@
 /**
- * S47: a committed pause or drain stays in force until a later resume, and a committed resume is
- * never undone. Both hold across snapshots, takeovers and merges. The checker does not rely on the
+ * Checks pauses and drains across snapshots, takeovers and merges. The checker does not rely on the
  * state's table rows. It uses write IDs to determine which pauses had reached a cell before each
  * resume.
+ *
+ * @invariant S47 A pause or drain lasts until a resume that has seen it, and no resume is undone. A
+ *   run's pause covers its duplicates. The latest placement policy stays in force. A target is not
+ *   checked if a write that the checker cannot identify has also paused or resumed it.
  */
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { findRun } from '../../src/core/cell/state/accessors.ts';

@@ -1,7 +1,10 @@
 /**
  * T1: bounds how long a cell is without a leader. Disabling rules 7, 8 or 11 of
- * docs/internals/raft.md only costs time, so only this checker detects it. Scenarios without other
+ * src/core/raft/README.md only costs time, so only this checker detects it. Scenarios without other
  * faults enable it.
+ *
+ * @invariant T1 In virtual time, the next claim follows a leader's crash within 500 ms, the next
+ *   leader follows silence within 1,200 ms, and a transfer takes at most two round trips.
  */
 import type { CellId, Term } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';

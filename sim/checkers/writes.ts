@@ -1,4 +1,8 @@
-/** S46: a write that is applied twice has no further effect and returns its original reply. */
+/**
+ * Checks resent writes, which must also return their original reply.
+ *
+ * @invariant S46 Applying a write a second time changes nothing.
+ */
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 

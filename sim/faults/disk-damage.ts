@@ -51,7 +51,7 @@ export class DiskDamage {
 
   /**
    * Flips a bit anywhere except in the last frame, where a flip is indistinguishable from a torn
-   * write. See docs/internals/raft.md.
+   * write. See src/runtime/storage/DESIGN.md.
    */
   #flip(): Injection {
     const { cluster, random } = this.#bench;
@@ -92,7 +92,7 @@ export class DiskDamage {
   /**
    * Rolls a disk back in two calls: the first takes a backup, and a later one restores it. Only the
    * restore counts as the fault. Safety is not guaranteed after a rollback (see
-   * docs/internals/raft.md), so later violations are counted but do not fail the seed.
+   * src/runtime/storage/DESIGN.md), so later violations are counted but do not fail the seed.
    */
   #rollback(): Injection {
     const { cluster, random } = this.#bench;

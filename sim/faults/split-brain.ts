@@ -1,6 +1,6 @@
 /**
  * Fault settings for `--parting` seeds, in which partitions last long enough for each side to
- * continue on its own (see docs/internals/merges.md). These seeds add some faults and disable
+ * continue on its own (see src/core/cell/merge/DESIGN.md). These seeds add some faults and disable
  * others.
  */
 import { featureLevels, LEVEL } from '../../src/core/cell/spec/level.ts';

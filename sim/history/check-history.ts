@@ -106,7 +106,7 @@ function toOperation({ call, invokedAt, answer }: ClientOperation): Operation<Ca
 
 /**
  * Returns the cell ID, which is the suffix of a run ID. Two cells may each accept the same request
- * (see docs/internals/merges.md).
+ * (see src/core/cell/merge/DESIGN.md).
  */
 function cellOf(run: string): string {
   return run.slice(run.indexOf('-') + 1);

@@ -161,7 +161,7 @@ export class SimClient {
 
 /**
  * Returns the run's number on this node, or undefined if the node's cell has not imported the run.
- * See docs/internals/merges.md.
+ * See src/core/cell/merge/DESIGN.md.
  */
 export function numberAt(
   { runtime, replica }: SimNode,

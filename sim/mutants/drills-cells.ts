@@ -1,4 +1,4 @@
-/** Drills for partitions and merges. See docs/internals/merges.md. */
+/** Drills for partitions and merges. See src/core/cell/merge/DESIGN.md. */
 import { cancelOnTheWay } from '../scenarios/merges/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/merges/cells-meet.ts';
 import { doneApart } from '../scenarios/merged-runs/done-apart.ts';

@@ -1,4 +1,4 @@
-/** Drills for wrong or adjusted wall clocks. See docs/internals/leases.md. */
+/** Drills for wrong or adjusted wall clocks. See src/runtime/member/DESIGN.md. */
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Drills for the rules that decide which node leads and how quickly. See docs/internals/raft.md.
+ * Drills for the rules that decide which node leads and how quickly. See src/core/raft/README.md.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';

@@ -1,6 +1,6 @@
 /**
  * Drills for commits, membership changes, reads and memory bounds. See rules 6, 9 and 10 in
- * docs/internals/raft.md.
+ * src/core/raft/README.md.
  */
 import { checkHistory } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';

@@ -1,6 +1,6 @@
 /**
  * Drills for claims, fences, sessions, request keys and the supervisor. See
- * docs/internals/leases.md and docs/internals/claims.md.
+ * src/runtime/fencing/DESIGN.md and src/core/cell/README.md.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';

@@ -12,7 +12,7 @@ export interface Hunt {
    * hide the effect of `mutant`.
    */
   readonly partner?: string;
-  /** The invariants (docs/internals/invariants.md) that may detect the mutant first. */
+  /** The invariants (sim/checkers/README.md) that may detect the mutant first. */
   readonly invariants: readonly string[];
   readonly drill: DrillName;
   /** A seed that catches the mutant. */

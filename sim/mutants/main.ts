@@ -16,7 +16,7 @@ Options:
   --only A,B     Test only these mutants
   --seeds N      Try up to N seeds per mutant (default 40)
   --trace        With --only, print the timeline of the seed known to catch the mutant
-  --table        Print the mutant table for docs/internals/scenarios.md
+  --table        Print the drill of each mutant as a Markdown table
   --help         Show this help
 
 Example: npm run sim:mutants -- --only no-prevote --trace

@@ -57,7 +57,8 @@ const LOG_BYTES_MIN = 256;
 /** The log of a module that sets this environment variable has timestamps and a step. */
 export const INDEXED_VARIABLE = 'SIM_INDEXED';
 /**
- * Longest time from a node's death until its last module dies. docs/internals/leases.md allows 1 s.
+ * Longest time from a node's death until its last module dies. src/runtime/fencing/DESIGN.md allows
+ * 1 s.
  */
 const ORPHAN_MS = 100;
 

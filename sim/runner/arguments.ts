@@ -35,19 +35,21 @@ Random simulations:
 Scenarios:
   --scenario NAME      Run this scenario; accepts --seed, --seeds, --mutant, --keep-going
                        and the output options
-  --list[=table]       List the scenarios, optionally as a Markdown table
+  --list[=WHAT]        Describe the scenarios (default), invariants or mutants;
+                       "table" shows the scenarios and their mutants in Markdown
 
 Your own pipeline:
   --pipeline FILE      Load a .yaml, .json or .ts pipeline, or its directory
-  -p, --param K=V      Set a pipeline parameter (repeatable)
+  -p, --param K=V      Set a pipeline parameter (repeatable); only the number and size of files count
   --duration D         Set the duration of modules that declare none (default 1s);
-                       name=10s sets one module, and x10 multiplies declared durations
+                       name=10s sets one module, and x10 multiplies declared durations;
+                       separate several values with commas
   --at 'TIME FAULT'    Inject a fault at TIME after the submission (repeatable);
                        the faults are cut, heal, kill, power, start, pause, sleep, resume, slow
   --script FILE        Read faults from a file, one per line
   --slots N            Give each node N CPU slots (default 2)
   --limit D            Stop if the run has not ended after this much virtual time
-                       (default: at least 10m after the last fault)
+                       (default: 10m after the last fault, plus four times the work)
 
 Output:
   --trace[=all]        Print the timeline; "all" adds reads and Raft events
@@ -69,14 +71,12 @@ Exit codes:
    8  The run did not end within the limit (--pipeline)
   10  A node crashed unexpectedly
   11  Liveness violation: the cluster made no progress
-  12  Safety violation`;
+  12  Safety violation, or an enabled fault never fired although it could have`;
 
 export type TraceDetail = 'off' | 'on' | 'all';
-/**
- * The value of `--list`. With `table`, the scenarios are printed as a Markdown table for
- * docs/internals/scenarios.md.
- */
-type ListForm = 'no' | 'yes' | 'table';
+
+const LISTS = ['scenarios', 'invariants', 'mutants', 'table'] as const;
+export type ListName = (typeof LISTS)[number];
 
 export interface PipelineArguments {
   readonly file: string;
@@ -112,7 +112,7 @@ export interface MainArguments {
   readonly help: boolean;
   /** Name of the scenario to run, or ''. */
   readonly scenario: string;
-  readonly list: ListForm;
+  readonly list: ListName | undefined;
   /** The user's pipeline, or undefined for random pipelines under random faults. */
   readonly pipeline: PipelineArguments | undefined;
 }
@@ -344,10 +344,11 @@ function readParting(text: string | undefined): PartingMode {
   throw new Error(`--parting=${text}: expected --parting or --parting=basic`);
 }
 
-function readList(text: string | undefined): ListForm {
-  if (text === undefined) return 'no';
-  if (text === '' || text === 'table') return text === '' ? 'yes' : 'table';
-  throw new Error(`--list=${text}: expected --list or --list=table`);
+function readList(text: string | undefined): ListName | undefined {
+  if (text === undefined) return undefined;
+  const name = text === '' ? 'scenarios' : LISTS.find((each) => each === text);
+  if (name === undefined) throw new Error(`--list=${text}: expected one of ${LISTS.join(', ')}`);
+  return name;
 }
 
 function readSeeds(seed: string | undefined, range: string | undefined): string[] {

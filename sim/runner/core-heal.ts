@@ -103,7 +103,7 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
 /**
  * Whether the healthy nodes are still a quorum in every configuration. In the first election
  * timeout after the other nodes broke, a leader may have proposed a configuration in which the
- * broken nodes are the majority. Such a cell cannot recover (see docs/internals/raft.md), so
+ * broken nodes are the majority. Such a cell cannot recover (see src/core/raft/README.md), so
  * liveness is not required.
  */
 export function coreIsMajority(cluster: Cluster, core: Core): boolean {

@@ -1,6 +1,8 @@
 /**
  * Runs one simulation: form a cell, inject faults, heal a majority and leave the rest broken,
  * require progress, and run the final checks.
+ *
+ * @invariant L5 Nodes that can reach each other form one cell with a full set of voters.
  */
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { separateClusterPaths } from '../faults/cell-faults.ts';

@@ -1,4 +1,4 @@
-/** Implements `npm run sim -- --scenario NAME` and `--list`. */
+/** Implements `npm run sim -- --scenario NAME`. */
 import type { ExemptionCounts } from '../checkers/exemptions.ts';
 import {
   addCounts,
@@ -9,25 +9,10 @@ import type { MainArguments } from '../runner/arguments.ts';
 import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
 import { SimReporter } from '../runner/reporter.ts';
-import { scenarios } from './list.ts';
 import { playScenario, type Played } from './play.ts';
-import { scenarioTable } from './table.ts';
 import type { Scenario } from './scenario.ts';
 
 type Print = (text: string) => void;
-
-/**
- * Prints all scenarios.
- * @param table Whether to print the Markdown table for the documentation.
- */
-export function listScenarios(table: boolean, print: Print): void {
-  if (table) {
-    print(scenarioTable());
-    return;
-  }
-  const width = Math.max(...scenarios.map(({ name }) => name.length));
-  for (const { name, description: tells } of scenarios) print(`${name.padEnd(width)}  ${tells}`);
-}
 
 /**
  * Runs the scenario with each seed.

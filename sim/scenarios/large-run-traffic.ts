@@ -1,6 +1,6 @@
 /**
  * Measures what a run costs the workers of a large cluster whose leader is killed meanwhile (see
- * docs/internals/large-clusters.md). The result is exact for a seed.
+ * src/runtime/cluster/DESIGN.md#large-clusters). The result is exact for a seed.
  */
 import { median } from '../../src/core/lib/median.ts';
 import { modulesOf, Stage, type StageSetup } from '../runner/stage.ts';

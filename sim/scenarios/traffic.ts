@@ -1,6 +1,6 @@
 /**
- * Measures the network traffic of an idle cluster (see docs/internals/raft.md). The result is exact
- * for a seed, so tests can pin it.
+ * Measures the network traffic of an idle cluster (see src/runtime/member/DESIGN.md). The result is
+ * exact for a seed, so tests can pin it.
  */
 import type { Channel } from '../../src/ports/transport.ts';
 import { steadyCluster, type SteadyInit } from './steady.ts';

@@ -481,7 +481,7 @@ const formerCell = struct({ id: cell, last: count, agreed: count });
 
 /**
  * A node's view of its cell. Cells are ranked by `established`, `generation`, `createdAt` and `id`.
- * See docs/internals/merges.md.
+ * See src/core/cell/merge/DESIGN.md.
  */
 const cellSighting = struct({
   id: cell,

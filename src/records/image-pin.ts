@@ -1,4 +1,4 @@
-/** The container images and packages that a run has resolved. See docs/internals/claims.md. */
+/** The container images and packages that a run has resolved. See src/core/cell/README.md. */
 import { added, list, struct, text, type Infer } from './shape.ts';
 import { LOCK_BYTES_MAX } from './packages.ts';
 

@@ -107,7 +107,7 @@ export interface NodePorts {
 }
 
 /**
- * Protocol timeouts and intervals, in milliseconds. See docs/internals/leases.md for the rationale.
+ * Protocol timeouts and intervals, in milliseconds. See src/runtime/DESIGN.md for the rationale.
  */
 export interface Timing {
   readonly heartbeatMs: number;
@@ -228,7 +228,7 @@ export interface NodeRuntimeInit {
    * @default FULL_MESH_NODES_MAX
    */
   readonly fullMeshNodesMax?: number;
-  /** For tests: switches that disable individual safety rules. See docs/internals/invariants.md. */
+  /** For tests: switches that disable individual safety rules. See sim/checkers/README.md. */
   readonly mutants?: Mutants<RaftMutant | CellMutant | RuntimeMutant>;
 }
 

@@ -2,7 +2,7 @@
  * Sends large payloads on the work channel with back-pressure. A payload is a sequence of messages,
  * and the next one is queued only while the peer's send queue is below a limit (the window). The
  * queue therefore never overflows. Keepalives and results bypass the pacing, and wait behind at
- * most one window of data. See docs/internals/raft.md.
+ * most one window of data. See src/runtime/DESIGN.md.
  */
 import { backoffMs } from '../core/lib/backoff.ts';
 import type { NodeId } from '../core/lib/ids.ts';

@@ -157,7 +157,7 @@ test('every documented command and flag exists', async (t) => {
 });
 
 test('the dependencies page and package.json name the same packages', () => {
-  const page = pages.find(({ file }) => file === 'docs/internals/dependencies.md')?.prose ?? '';
+  const page = pages.find(({ file }) => file === 'DEPENDENCIES.md')?.prose ?? '';
   const [bundled = '', development = ''] = page.split('\n## Development\n');
   const namesIn = (text: string): string[] =>
     text

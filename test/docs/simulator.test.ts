@@ -61,7 +61,7 @@ test('the example pipelines run, and the first one prints the documented output 
     if (index > 0) continue;
     const page =
       pages
-        .find(({ file }) => file === 'docs/operations/simulator.md')
+        .find(({ file }) => file === 'docs/behaviour/simulate.md')
         ?.blocks.find(({ language }) => language === 'text')
         ?.text.split('\n') ?? [];
     // Times and execution counts change with the code, so they are not compared.
@@ -78,7 +78,7 @@ test('the example pipelines run, and the first one prints the documented output 
 });
 
 test('the simulator parses every documented fault specification', () => {
-  const text = readFileSync(path.join(repository, 'docs/operations/simulator.md'), 'utf8');
+  const text = readFileSync(path.join(repository, 'docs/behaviour/simulate.md'), 'utf8');
   const lines = Array.from(text.matchAll(/^\| `(\d+\w+ [^`]+)` \|/gm), ([, line = '']) =>
     line.replaceAll('\\|', '|'),
   );

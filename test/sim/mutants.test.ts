@@ -4,13 +4,11 @@
  * so further seeds follow; `npm run sim:mutants` reports the new ones.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { drills } from '../../sim/mutants/drills.ts';
 import { hunt, playControl } from '../../sim/mutants/hunt.ts';
 import { hunts, redundantSafeguards, type Hunt } from '../../sim/mutants/hunts.ts';
 import { mutants } from '../../sim/mutants/list.ts';
-import { mutantTable, withTable } from '../../sim/mutants/table.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
 
 const SEEDS = 25;
@@ -65,9 +63,3 @@ for (const row of hunts.filter((one) => !isScenarioProof(one))) {
     );
   });
 }
-
-test('the mutant table in the scenario docs is up to date', () => {
-  const page = readFileSync(new URL('../../docs/internals/scenarios.md', import.meta.url), 'utf8');
-  assert.equal(withTable(page), page, 'replace it by what `npm run sim:mutants -- --table` prints');
-  assert.ok(mutantTable().includes('| rule 4 | `no-check-quorum` | L1 | hub |'));
-});

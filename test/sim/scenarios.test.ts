@@ -9,7 +9,6 @@ import { mutants } from '../../sim/mutants/list.ts';
 import { runScenario } from '../../sim/scenarios/command.ts';
 import { scenarioNamed, scenarios } from '../../sim/scenarios/list.ts';
 import { playScenario } from '../../sim/scenarios/play.ts';
-import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 
 const SEEDS = ['1'];
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
@@ -233,16 +232,6 @@ test('reports a mistyped scenario name', () => {
         .scenario,
       parseArguments(['--list']).list,
     ],
-    ['blackout', 'yes'],
+    ['blackout', 'scenarios'],
   );
-});
-
-test('the scenario table in the docs is up to date', () => {
-  const page = readFileSync(new URL('../../docs/internals/scenarios.md', import.meta.url), 'utf8');
-  assert.equal(
-    withScenarioTable(page),
-    page,
-    'replace it by what `npm run sim -- --list=table` prints',
-  );
-  assert.ok(scenarioTable().includes('| `prevote-deadlock` |'));
 });

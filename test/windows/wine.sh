@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs smoke.ts under Wine, in a network namespace that has only loopback. It needs root and dist/.
-# docs/internals/test-coverage.md shows where to get the two programs.
+# test/windows/README.md shows where to get the two programs.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: $0 NODE.EXE BASH.EXE" >&2; exit 2; }
 node=$(realpath "$1") bash=$(realpath "$2") smoke=$(realpath "$(dirname "$0")/smoke.ts")

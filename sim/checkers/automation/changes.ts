@@ -1,11 +1,12 @@
 /**
- * Checks that every pushed change is tested, or that somebody is notified:
- * - L42: every change on a branch or pull request is covered by a run that reached a verdict,
- *   excluded by the user's own filter or marker, or notified.
- * - S195: a green status never stands on an untested change that the user did not exclude.
+ * Checks that every pushed change is tested, or that somebody is notified. It works from the commit
+ * graph and from what users can see. It imports nothing from the product, and does not know which
+ * commits the product has compared.
  *
- * It works from the commit graph and from what users can see. It imports nothing from the product,
- * and does not know which commits the product has compared.
+ * @invariant L42 Every change on a followed branch or pull request is covered by a run that reached
+ *   a verdict, excluded by the user's filter or marker, or notified. A notification, or the marker
+ *   of another commit in the same push, excuses it only until the next push.
+ * @invariant S195 A green status never stands on an untested change that the user did not exclude.
  */
 import type { CommitGraph } from '../../repositories/commit-graph.ts';
 import type { Push } from '../../repositories/forge.ts';

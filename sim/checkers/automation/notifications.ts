@@ -1,10 +1,12 @@
 /**
  * Compares what the receivers got with what the logs say happened.
- * - S70: no receiver is notified of an outcome that a run, or a trigger's occasion, never had.
- * - S71: one outcome has one ID for each receiver, whichever leader or cell sends it.
- * - S72: a delivery is recorded only after the receiver has accepted it.
- * - S73: a notification that is given up leaves a delivery problem.
- * - L24: every outcome reaches each subscriber in the end, or is given up.
+ *
+ * @invariant S70 No receiver is notified of an outcome that a run never had.
+ * @invariant S71 One outcome has one ID for each receiver, whichever leader or cell sends it.
+ * @invariant S72 A delivery is recorded only after the receiver has accepted it.
+ * @invariant S73 A notification that is given up leaves a delivery problem.
+ * @invariant L24 Every notification that is owed is delivered or given up, and no receiver delays
+ *   another.
  */
 import { parseKey } from '../../../src/features/notifications/core/outbox.ts';
 import { valueOf } from '../../../src/features/notifications/core/rows.ts';

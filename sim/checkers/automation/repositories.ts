@@ -1,10 +1,15 @@
 /**
- * Checks a followed repository against what happened on its forge:
- * - S190: a commit runs at most once for each time that it was pushed to a ref.
- * - S191: a fork's commit is fetched and run only after its approval, and only `main` gets the secret.
- * - S192: no commit is deployed after a newer one of its branch.
- * - L40: an acknowledged delivery, and the last commit of a polled ref, has a run or a reason.
- * - L41: in the end, the forge's status of each commit agrees with its runs.
+ * Checks a followed repository against what happened on its forge.
+ *
+ * @invariant S190 A commit of a followed repository runs at most once for each push of it to a ref,
+ *   and for each new base of its pull request.
+ * @invariant S191 A fork's commit is fetched and run only after its approval, and only a granted
+ *   branch gets a secret.
+ * @invariant S192 With `overlap: queue` or `replace`, no commit's effects begin after those of a
+ *   newer commit of its branch. Reruns, and manual builds in a partition, have no order.
+ * @invariant L40 An acknowledged delivery, and the last commit of a polled ref, has a run or a
+ *   recorded reason. A fork's commit may give way to a newer one without either.
+ * @invariant L41 In the end, the forge's status of each commit agrees with its runs.
  */
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';

@@ -1,6 +1,8 @@
 /**
- * - S165: a limited secret reaches only the runs that the cluster made from an admin's version of one
- *   of its triggers, and their reruns. Any other run that needs it is refused.
+ * Checks secrets that are limited to triggers. Any other run that needs one must be refused.
+ *
+ * @invariant S165 A limited secret reaches only the runs that the cluster made from an admin's
+ *   version of one of its triggers, and their reruns.
  */
 import { triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
 import { specOf } from '../../../src/core/cell/state/accessors.ts';

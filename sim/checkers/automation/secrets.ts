@@ -1,9 +1,12 @@
 /**
- * - S65: an execution gets exactly the secrets that its module names, with values that were set.
- * - S66: a run is accepted only if the secrets that it names exist.
- * - S67: a removed secret stays removed through takeovers and merges.
- * - S68: resealing changes neither the value nor the identity of any version.
- * - S69: a cached result is reused only if its execution had the current values of the secrets.
+ * Checks secrets across takeovers, merges and key rotations.
+ *
+ * @invariant S65 An execution gets exactly the secrets that its module names.
+ * @invariant S66 A run is accepted only if its secrets exist.
+ * @invariant S67 A removed secret stays removed.
+ * @invariant S68 Resealing changes neither the value nor the identity of a version.
+ * @invariant S69 A cached result is reused only with the values of the secrets that its execution
+ *   had.
  */
 import { specOf } from '../../../src/core/cell/state/accessors.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../../src/core/cell/state/state.ts';

@@ -1,7 +1,7 @@
 /**
  * L27: every time, delivery or file that should start a run ends in a success, a user's decision or
  * a notification. The checker reads no replicated state. It knows only what the workload did, what
- * the executors ran and what one receiver accepted. docs/internals/invariants.md lists its excuses.
+ * the executors ran and what one receiver accepted. sim/checkers/README.md lists its excuses.
  */
 import type { Notification } from '../../../src/ports/notifier.ts';
 import { WALL_EPOCH_MS } from '../../kernel/machine-clock.ts';

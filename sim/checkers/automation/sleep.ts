@@ -1,8 +1,12 @@
 /**
  * Checks each node at the moment at which it is asked to sleep.
- * - S98: it has no vote in the committed configuration of its cell.
- * - S99: it does not hold the only copy of a file that a run refers to, unless the file has expired.
- * - S100: it has no work, and starts none until it has slept or the command has evidently failed.
+ *
+ * @invariant S98 A node that is asked to sleep has no vote in the committed configuration of its
+ *   cell.
+ * @invariant S99 A node that is asked to sleep does not hold the only copy of a module's files,
+ *   unless they have expired.
+ * @invariant S100 A node that is asked to sleep has no work, and starts none until it has slept or
+ *   stayed awake for 4 × `stalledMs` (a minute by default).
  */
 import { nodeOfMember, type CellId, type Cid, type RunId } from '../../../src/core/lib/ids.ts';
 import { isFinal, isRunFinal } from '../../../src/core/cell/state/state.ts';

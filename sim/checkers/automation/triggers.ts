@@ -1,14 +1,19 @@
 /**
- * Checks triggers:
- * - S60: a scheduled time of one version is one run in all cells, and equal triggers fire it once.
- *   Only a cell that lacks that run and has listed other files on a share may make a duplicate.
- * - S61: an effectful module of an occasion is not claimed while another cell may run it, nor after
- *   it has succeeded, even in a duplicate run.
- * - S62: no time fires during a pause or from before its schedule, and `overlap` is honoured.
- * - S63: a removed trigger stays removed.
- * - S64: a merge keeps the history of both sides.
- * - S82: a webhook delivery that is withheld starts no run.
- * - L20: every scheduled time has fired or has a reason in the history.
+ * Checks triggers.
+ *
+ * @invariant S60 A scheduled time of one version is one run in all cells, and equal triggers fire
+ *   it once. Only a cell that lacks that run and has listed other files on a share may make a
+ *   duplicate.
+ * @invariant S61 An effectful module of an occasion is not claimed while another cell may run it,
+ *   nor after it has succeeded. Runs that a user fired manually are not checked.
+ * @invariant S62 No time fires during a pause or from before its schedule, and `overlap` is
+ *   honoured among the runs that the cell may run.
+ * @invariant S63 A removed trigger stays removed.
+ * @invariant S64 A merge keeps the history of both sides.
+ * @invariant S82 A webhook delivery starts no run while its source is being fetched, or if the
+ *   fetch failed.
+ * @invariant L20 Every scheduled time has fired or has a reason in the history. A trigger that was
+ *   edited or resumed is not checked.
  */
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';

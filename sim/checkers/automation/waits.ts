@@ -1,11 +1,12 @@
 /**
- * Checks `wait` modules:
- * - S75: a wait is never claimed. It ends only after its dependencies, and a duration or a timeout
- *   only after its time.
- * - S76: an acknowledged answer is the one that is recorded.
- * - S77: a cell that must leave effectful modules to another one ends no wait of a shared run.
- * - S78: a merge does not lose a rejection.
- * - S79: no module starts behind an approval whose inputs have been rebuilt since.
+ * Checks `wait` modules.
+ *
+ * @invariant S75 A `wait` module is never claimed. It ends only after its dependencies, by an
+ *   answer or when its time has come.
+ * @invariant S76 An acknowledged answer is the one that is recorded.
+ * @invariant S77 A cell that leaves effectful modules to another one ends no wait of a shared run.
+ * @invariant S78 A merge does not lose a rejection.
+ * @invariant S79 No module starts behind an approval whose inputs have been rebuilt since.
  */
 import type { CellEvent, Command } from '../../../src/core/cell/spec/types.ts';
 import { isRejected, specOf } from '../../../src/core/cell/state/accessors.ts';

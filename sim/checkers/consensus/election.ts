@@ -1,4 +1,10 @@
-/** Checks elections (S1, S6). Votes are checked when they are sent. */
+/**
+ * Checks elections (S1, S6). Votes are checked when they are sent.
+ *
+ * @invariant S1 A cell has at most one leader per term.
+ * @invariant S6 The term and vote on disk never regress. A member votes once per term, even across
+ *   restarts.
+ */
 import { isVoter } from '../../../src/core/raft/config.ts';
 import type { CellId, MemberId, NodeId, Term } from '../../../src/core/lib/ids.ts';
 import type { RaftEnvelope } from '../../../src/protocol/raft-codec.ts';
@@ -39,7 +45,7 @@ export class ElectionChecker implements Checker {
     this.#leading.set(node.id, { cell, term });
     const key = `${cell} ${term}`;
     const other = this.#leaders.get(key);
-    // S10: only voters can be elected (rule 9 in docs/internals/raft.md). Otherwise a node could
+    // S10: only voters can be elected (rule 9 in src/core/raft/README.md). Otherwise a node could
     // win with a set of votes that is not a quorum of any configuration.
     if (!isVoter(replica.raft.config, replica.self))
       this.#report(

@@ -1,7 +1,9 @@
 /**
- * S36: no node receives a message or log entry that its version cannot read, and a cell's feature
- * level only increases. A message counts as readable at level 0 if level 0 would encode it to the
- * same bytes.
+ * Checks clusters with mixed versions. A message counts as readable at level 0 if level 0 would
+ * encode it to the same bytes.
+ *
+ * @invariant S36 No node receives data that its version cannot read. A cell's level never
+ *   decreases.
  */
 import type { CellId, NodeId } from '../../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';

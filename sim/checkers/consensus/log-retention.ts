@@ -1,7 +1,9 @@
 /**
- * S37: no node discards a log with accepted runs unless another disk has all of them. A node whose
- * cell was merged keeps its log until its disk holds the import, or until it has been a worker
- * without a log for a minute by its own clock.
+ * Checks when nodes discard logs. A node whose cell was merged keeps its log until its disk holds
+ * the import, or until it has been a worker without a log for a minute by its own clock.
+ *
+ * @invariant S37 A log with accepted runs is deleted only if another disk has all that were not
+ *   removed. After a merge, a node keeps its log until its disk holds the import.
  */
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';

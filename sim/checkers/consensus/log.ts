@@ -1,4 +1,8 @@
-/** Checks leader completeness (S3). S2, S4 and S7 are checked in logs.ts. */
+/**
+ * Checks leader completeness (S3). S2, S4 and S7 are checked in logs.ts.
+ *
+ * @invariant S3 Every committed entry is in the log of every later leader.
+ */
 import type { CellId, NodeId, Term } from '../../../src/core/lib/ids.ts';
 import type { Checker, NodeView, Report } from '../checker.ts';
 import type { Logs } from './logs.ts';

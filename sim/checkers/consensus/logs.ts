@@ -2,6 +2,11 @@
  * Tracks every node's log and every cell's committed entries in O(new entries), for use by all
  * checkers. Entries are immutable, so a changed log is detected by comparing object identity from
  * the tail backwards.
+ *
+ * @invariant S2 Two logs with the same term at an index are identical up to that index.
+ * @invariant S4 All nodes apply the same entry at each index.
+ * @invariant S7 The commit index never decreases or exceeds the log. A leader commits by counting
+ *   only entries of its own term.
  */
 import { membersOf } from '../../../src/core/raft/config.ts';
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../../../src/core/lib/ids.ts';

@@ -1,4 +1,10 @@
-/** Checks configuration changes (S9, S11). S10 is checked in quorums.ts. */
+/**
+ * Checks configuration changes (S9, S11). S10 is checked in quorums.ts.
+ *
+ * @invariant S9 At most one configuration is uncommitted, and none precedes the term's no-op. Final
+ *   voter sets have 1, 3 or 5 members.
+ * @invariant S11 A member never regresses, and never returns after its removal.
+ */
 import { membersOf } from '../../../src/core/raft/config.ts';
 import {
   nodeOfMember,

@@ -2,6 +2,8 @@
  * Checks S10 by brute force: it collects the configurations of all nodes that could be elected, and
  * verifies that any two of their quorums intersect. The check runs when a configuration is appended
  * or the leader changes. Results are cached per pair of configurations.
+ *
+ * @invariant S10 Any two quorums of the configurations in use intersect. Only voters lead.
  */
 import { isVoter, votersOf } from '../../../src/core/raft/config.ts';
 import {

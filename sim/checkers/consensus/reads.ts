@@ -2,6 +2,9 @@
  * Checks S23 at the Raft level: a confirmed read index is at least the commit index that any node
  * had reached when the read was requested. The read therefore sees every earlier write.
  * (sim/history checks S23 from the clients' side.)
+ *
+ * @invariant S23 Client operations are linearizable within one cell, except reads on a cut-off
+ *   node. Client histories are not checked with `--parting`, or if the search reaches its limit.
  */
 import type { CellId, LogIndex, NodeId } from '../../../src/core/lib/ids.ts';
 import type { Checker, NodeView, Report } from '../checker.ts';

@@ -1,7 +1,9 @@
 /**
- * Checks for disruptions that are safe but unnecessary. L8: a quiet, healthy cluster has no
- * election or membership change. L10: one broken link causes no election. A scenario enables these
- * checks while the cluster is in such a state.
+ * Checks for disruptions that are safe but unnecessary. A scenario enables these checks while the
+ * cluster is quiet, or has one broken link.
+ *
+ * @invariant L8 A quiet cluster holds no election.
+ * @invariant L10 A single broken link does not change the leader.
  */
 import type { CellId, Term } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';

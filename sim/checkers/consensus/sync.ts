@@ -1,6 +1,9 @@
 /**
  * Checks that acknowledged data is durable (S5, S8). Each acknowledgement is compared with the data
  * that would survive a power loss at that moment.
+ *
+ * @invariant S5 Committed entries are on the synced disks of a quorum, and stay there.
+ * @invariant S8 Every vote, acknowledgement and reply is backed by a synced disk before it is sent.
  */
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';
@@ -91,7 +94,7 @@ export class SyncChecker implements Checker, LogListener {
         'S8',
         `${node.name} voted for ${to} in term ${term}, but the vote on its disk is for ${votedFor === '' ? 'no candidate' : votedFor}`,
       );
-    // Rule 10 in docs/internals/raft.md: the acknowledged entries must match the leader's own log.
+    // Rule 10 in src/core/raft/README.md: the acknowledged entries must match the leader's own log.
     if (message.type === 'appendReply' && message.ok)
       this.#agrees(node, to, message.term, message.index);
     // Acknowledged entries, or a snapshot that covers them, must be synced.

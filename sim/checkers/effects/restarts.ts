@@ -1,6 +1,10 @@
 /**
- * S193: within a run, an effectful module starts again only if it has failed or its node may have
- * been replaced. A node kills an exclusive module at its fence deadline only in the second case.
+ * Checks when effectful modules are killed and started again.
+ *
+ * @invariant S193 Within a run, an effectful module starts again only if it has failed or its node
+ *   may have been replaced. A node fences an exclusive module only if it has lost contact with a
+ *   quorum or with a working leader. The only voter does so only if another node has started, and
+ *   it has hung for the quorum timeout.
  */
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

@@ -5,6 +5,9 @@
  * - Every node that the log names as a holder has the files.
  * - Before a run succeeds, a holder is confirmed for all files reused from earlier results.
  * - No module starts without its input files and code.
+ *
+ * @invariant S24 A result's files are on as many synced disks as required. No module starts without
+ *   its files and code. Large values and short logs survive packing, takeovers and merges.
  */
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type {

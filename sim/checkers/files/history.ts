@@ -1,8 +1,9 @@
 /**
- * Checks the history of runs:
- * - S135: When a segment is recorded, it is on two synced disks, or on one if the cell has a single
- *   voter.
- * - S136: A run expires only after a recorded segment has its summary.
+ * Checks the history of runs.
+ *
+ * @invariant S135 A segment of the history is recorded only when it is on two synced disks, or on
+ *   one if the cell has a single voter.
+ * @invariant S136 A run expires only after a recorded segment has its summary.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Cid, RunId } from '../../../src/core/lib/ids.ts';

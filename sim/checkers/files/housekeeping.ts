@@ -1,8 +1,12 @@
 /**
- * Checks blob garbage collection. S32: a sweep never deletes a blob that is pinned or that a live
- * run references. A sweep cannot see runs and copies recorded while it queries the cell, so a blob
- * counts as needed only if it is needed both when the sweep starts and when it is deleted. L11:
- * unneeded blobs are eventually deleted.
+ * Checks blob garbage collection. A sweep cannot see runs and copies recorded while it queries the
+ * cell, so a blob counts as needed only if it is needed both when the sweep starts and when it is
+ * deleted.
+ *
+ * @invariant S32 Housekeeping deletes nothing that is pinned or that a live run refers to, and no
+ *   result pack of a retained run.
+ * @invariant L11 Files that are no longer needed are deleted. This is checked only if the retention
+ *   is short and all wall clocks agree.
  */
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { bundleBlobs } from '../../../src/core/cell/spec/files.ts';

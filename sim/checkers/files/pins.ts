@@ -1,9 +1,10 @@
 /**
- * - S85: the results of a succeeded run were made with one image for each name.
- * - S86: a cached result is reused only if it was made with the images that the run has pinned.
- * - S87: a run lists every image with which one of its results was made.
+ * Checks the images that runs pin. An environment of packages counts as an image.
  *
- * An environment of packages counts as an image.
+ * @invariant S85 The results of a succeeded run were made with one image for each name.
+ * @invariant S86 A cached result is reused only if it was made with the images that the run has
+ *   pinned.
+ * @invariant S87 A run lists every image with which one of its results was made.
  */
 import { beginsAs } from '../../../src/core/cell/spec/sentences.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';

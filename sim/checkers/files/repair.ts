@@ -1,6 +1,10 @@
 /**
- * L13: soon after the last fault, every file of a retained run is on two disks, provided that a
- * healthy node still has it. This covers artifacts, module logs, result packs and submitted files.
+ * Checks that lost copies are replaced. This covers artifacts, module logs, result packs and
+ * submitted files.
+ *
+ * @invariant L13 From level 5, every retained artifact and log that still exists is on two disks
+ *   within 120 s of healing. This is not checked if the retention is short, or only one node is
+ *   healthy.
  */
 import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';

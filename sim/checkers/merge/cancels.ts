@@ -1,6 +1,9 @@
 /**
- * S102: once an acknowledged cancel has reached a cell, no run of that request continues there. The
- * cancelled run does not end up as failed either, unless it was rejected or had been aborted.
+ * Checks cancels across merges. A cancelled run may end up as failed only if it was rejected or had
+ * been aborted.
+ *
+ * @invariant S102 No run of a request continues in a cell that an acknowledged cancel has reached,
+ *   and no failure hides the cancel. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';

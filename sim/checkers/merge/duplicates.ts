@@ -1,11 +1,11 @@
 /**
- * Checks the runs that different cells have created for one request:
- * - S21: a cell creates no run for a request that has one there, and none continues beside one that
- *   has succeeded. Two runs can therefore succeed only in cells that do not have each other's result.
- *   The key resolves to a run that has succeeded, or else to one that continues.
- * - S106: a run starts no module while a duplicate has one running. A held run has none
- *   running, and waits for a live duplicate that is not held. S41, S49 and S62 rely on this.
- * - S107: no request is lost. A run gives way only after a duplicate has ended for another reason.
+ * Checks the runs that different cells have created for one request (S21). Two of them can succeed
+ * only in cells that do not have each other's result. S41, S49 and S62 rely on S106.
+ *
+ * @invariant S106 Within a cell, at most one duplicate runs modules. A run is held only for a live
+ *   duplicate that is not held. This applies from level 6.
+ * @invariant S107 No request is lost: a run is cancelled as a duplicate only after another run of
+ *   its request has ended for a different reason. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import {

@@ -1,7 +1,9 @@
 /**
- * S104: a merge does not fail a run because of modules that one side is still running, or has
- * completed, with the same inputs. A failure stands once an effectful clean-up has started, or
- * the failed run has been rerun.
+ * Checks the failures that a merge keeps.
+ *
+ * @invariant S104 A merge does not fail a run because of modules that one side is still running, or
+ *   has completed, with the same inputs, unless an effectful clean-up has started or the failed run
+ *   was rerun. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';

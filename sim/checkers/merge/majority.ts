@@ -1,6 +1,9 @@
 /**
- * L12: a majority does not wait for an absent node. This runs before a `--parting` seed heals
- * everything, so the other nodes stay away in whatever state the faults have left them.
+ * Checks that a majority does not wait for an absent node. This runs before a `--parting` seed
+ * heals everything, so the other nodes stay away in whatever state the faults have left them.
+ *
+ * @invariant L12 A majority starts triggered runs while the other nodes stay away, even in the
+ *   middle of a merge. After healing, all nodes are in one cell that waits for no other.
  */
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cluster } from '../../cluster.ts';

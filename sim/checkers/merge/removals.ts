@@ -1,8 +1,9 @@
 /**
- * S103: once the deletion of a run has reached a cell, the run does not exist there, unless a user
- * has kept it on another side. If a deleted or expired run had succeeded, no copy or duplicate repeats
- * its effects.
- * S35: a merge removes no other run.
+ * Checks removed runs, and that a merge removes no other run (S35).
+ *
+ * @invariant S103 A deleted run does not exist in a cell that its removal has reached, unless a
+ *   user has kept it. If a deleted or expired run had succeeded, no copy or duplicate repeats its
+ *   effects there. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';

@@ -1,6 +1,8 @@
 /**
- * S105: a scheduled time that came after the removal of its trigger, or during a pause, starts no
- * module in a cell that the removal or pause has reached.
+ * Checks triggers that one side of a partition has removed or paused.
+ *
+ * @invariant S105 A scheduled time after a trigger's removal, or during its pause, starts no module
+ *   in a cell that the change has reached. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';

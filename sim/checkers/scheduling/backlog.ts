@@ -1,7 +1,9 @@
 /**
- * L14: a node's send queue to a peer on the work channel never holds much more than one message.
- * Otherwise keepalives and results would wait behind a large payload, and a payload larger than the
- * queue would never arrive.
+ * Checks that send queues stay short. Otherwise keepalives and results would wait behind a large
+ * payload, and a payload larger than the queue would never arrive.
+ *
+ * @invariant L14 Large payloads are sent once and with back-pressure: at most 4 MiB are queued for
+ *   a peer on the `work` channel.
  */
 import { MESSAGE_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import type { Report } from '../checker.ts';

@@ -1,6 +1,19 @@
 /**
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
+ *
+ * @invariant S16 A module has at most one live claim, or two if it is hedged. Its fences strictly
+ *   increase.
+ * @invariant S17 A worker never starts a module before the claim is committed.
+ * @invariant S18 At most one result is accepted per run, module and generation. A merge changes a
+ *   final phase only in a new generation, never discards the success of an effect, and reopens a
+ *   succeeded run only for a rejection.
+ * @invariant S19 A module is claimed only after its dependencies have succeeded, or have ended in a
+ *   run with conditions. A result or checkpoint matches the inputs that it names.
+ * @invariant S20 An effectful module's result counts only under the latest fence. Its executions
+ *   never overlap, as long as clock drift and suspends are within bounds.
+ * @invariant S22 Nothing is claimed after a run ends (unless a merge reopens it), after a cancel
+ *   (except as S39 allows), or from a list after a `fail-fast` failure.
  */
 import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';

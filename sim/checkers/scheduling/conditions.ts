@@ -1,7 +1,10 @@
 /**
- * Checks module conditions. S39: no module runs if its `if` is false. S40: no module is skipped if
- * its `if` is true, cleanup modules included. The checker derives the status of dependencies
- * independently, by walking all ancestors.
+ * Checks module conditions, including those of clean-up modules. The checker derives the status of
+ * dependencies independently, by walking all ancestors.
+ *
+ * @invariant S39 No module is claimed if its `if` is false. Reruns are not checked.
+ * @invariant S40 No module is skipped if its `if` is true, unless the run was cancelled twice, its
+ *   deadline has passed, or a duplicate has settled its request. Reruns are not checked.
  */
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import type {

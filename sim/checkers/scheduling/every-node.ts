@@ -1,4 +1,10 @@
-/** Checks the modules with `foreach: nodes` (S145, S146). */
+/**
+ * Checks the modules with `foreach: nodes` (S145, S146).
+ *
+ * @invariant S145 An item of `foreach: nodes` starts only on its own node.
+ * @invariant S146 Each matching node completes its item once, or the item fails, is skipped or
+ *   waits as `offline` says. Reruns are not checked.
+ */
 import { producersOf } from '../../../src/core/cell/state/foreach.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

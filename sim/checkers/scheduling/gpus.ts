@@ -1,6 +1,8 @@
 /**
- * - S83: two executions never use one GPU at the same time.
- * - S84: an execution gets as many GPUs as it requests, each with enough memory.
+ * Checks the assignment of GPUs.
+ *
+ * @invariant S83 Two executions never use one GPU at the same time.
+ * @invariant S84 An execution gets as many GPUs as it requests, each with enough memory.
  */
 import { requiresOfItems } from '../../../src/core/cell/spec/foreach-spec.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

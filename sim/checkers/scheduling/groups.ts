@@ -1,6 +1,9 @@
 /**
- * S41: at most one run of a `concurrency` group is in progress. A run is in progress from its first
- * claim until it has ended and, according to the ledger, all its executions have stopped.
+ * Checks concurrency groups. A run is in progress from its first claim until it has ended and,
+ * according to the ledger, all its executions have stopped.
+ *
+ * @invariant S41 At most one run of a `concurrency` group is in progress, counting executions that
+ *   are still stopping. A held duplicate is not in progress.
  */
 import type { CellEvent, Concurrency } from '../../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, RunId, RunNumber, SessionId } from '../../../src/core/lib/ids.ts';

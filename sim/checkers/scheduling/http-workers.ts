@@ -1,17 +1,23 @@
 /**
  * Checks HTTP workers, by comparing what they sent and received with the log. Each result carries a
- * ticket in its log lines, which shows whose result an entry records.
- * - S92: a worker gets only its own committed claims. A result counts at most once, and only for the
- *   claim under which it was computed. A worker that sends no fence does not get a module that it
- *   lost while it may still answer.
- * - S93: an acknowledged result is committed, and gets the same reply if it is sent again.
- * - S94: a result is refused once its module has a newer claim, and a refused one is not recorded.
- * - S95: a registration stays until it is removed, and a removal stays.
- * - S96: a worker gets only work of its types and labels that fits it, and no node runs such work.
- * - S97: a poll that is repeated with its key gets no second claim while the first is live.
+ * ticket in its log lines, which shows whose result an entry records. Once a worker without fences
+ * has claimed a module twice, for example for a retry, nobody can tell its results apart. S92 to
+ * S94 then accept them for either claim.
  *
- * Once a worker without fences has claimed a module twice, for example for a retry, nobody can tell
- * its results apart. S92 to S94 then accept them for either claim.
+ * @invariant S92 A worker gets only its own committed claims. A result counts at most once, and
+ *   only for the claim under which it was computed. A worker without fences does not get a module
+ *   that it lost while it may still answer; once it has claimed a module twice, its results count
+ *   for either claim.
+ * @invariant S93 An acknowledged result is committed, so S18 and S48 keep it. Within one cell and
+ *   generation, the same result gets the same reply until its worker is removed.
+ * @invariant S94 A result is refused once its module has a newer claim. Within one cell, a refused
+ *   result is never recorded.
+ * @invariant S95 A registration stays until it is removed, however long the worker is silent, and a
+ *   removal stays.
+ * @invariant S96 A worker gets only work of its types and labels, within its slots, CPU and memory.
+ *   No node runs such work.
+ * @invariant S97 A poll that is repeated with its key gets no second claim while the first is live.
+ *   A closed poll keeps no claim.
  */
 import type { Command, ModuleSpec, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import { findRun, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';

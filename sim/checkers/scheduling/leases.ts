@@ -1,11 +1,10 @@
 /**
- * S25: the planner leases of two leaders of one cell do not overlap. The lease is only an
- * optimisation (the log decides), so an overlap causes rejected claims but no inconsistency.
- * An overlap is excused if one of the leaders or their voters breaks an assumption of the lease:
+ * Checks planner leases. The lease is only an optimisation (the log decides), so an overlap causes
+ * rejected claims but no inconsistency. It is excused if a leader or a voter breaks an assumption
+ * of the lease.
  *
- * - Clocks drift more than the lease allows, or a machine was suspended (`clocks.ts`).
- * - The fast path was used: voters drop a leader whose process they found dead.
- * - A voter started within the last election timeout and does not remember its previous leader.
+ * @invariant S25 The planner leases of two leaders do not overlap, as long as clock drift is within
+ *   bounds.
  */
 import { nodeOfMember, type NodeId, type Term } from '../../../src/core/lib/ids.ts';
 import { votersOf } from '../../../src/core/raft/config.ts';

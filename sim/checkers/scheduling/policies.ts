@@ -2,6 +2,11 @@
  * Checks scheduling policies: S28 (limits), S29 (pauses), S30 (max-parallel of runs and of
  * `foreach` items) and S31 (barriers). Phases and pauses come from entry events, executions from
  * the ledger, and waves from an independent slow computation. Starvation is covered by L2.
+ *
+ * @invariant S28 Claims and executions never exceed a `limit`.
+ * @invariant S29 Nothing is claimed during a pause.
+ * @invariant S30 `max-parallel` is never exceeded.
+ * @invariant S31 No module passes a barrier early.
  */
 import {
   isFinal,

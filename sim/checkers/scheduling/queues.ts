@@ -2,9 +2,9 @@
  * Checks the claims that are granted ahead of a free slot. Whether one has started is taken from
  * its node, and not from the log.
  *
- * S121: no exclusive or long module is claimed ahead, and none that may have run before.
- * S122: a claim that never started costs its module no attempt, loss or timeout.
- * S123: a claim that its node has returned never starts.
+ * @invariant S121 No exclusive or long module is claimed ahead, and none that may have run before.
+ * @invariant S122 A claim that never started costs its module no attempt, loss or timeout.
+ * @invariant S123 A claim that its node has returned never starts.
  */
 import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';

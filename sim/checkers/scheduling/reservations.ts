@@ -1,7 +1,9 @@
 /**
- * S33: a node's reserved resources equal the sum over its running claims. Reserving less would
- * overcommit the node, and reserving more would leave a slot idle forever. Claims that only wait
- * for output replication reserve nothing.
+ * Checks the resources that claims reserve. Reserving less would overcommit the node, and reserving
+ * more would leave a slot idle forever. Claims that only wait for output replication reserve
+ * nothing.
+ *
+ * @invariant S33 A node's reserved resources equal the sum of its claims.
  */
 import type { CellState, SessionRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from '../checker.ts';

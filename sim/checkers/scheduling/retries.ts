@@ -1,7 +1,9 @@
 /**
- * S38: a module is not retried on a node where it failed while another suitable node is idle. This
- * is checked at planning time, against the leader's view at that moment, since the other node's
- * availability may change later.
+ * Checks where retries are placed. This is checked at planning time, against the leader's view at
+ * that moment, since the other node's availability may change later.
+ *
+ * @invariant S38 A retry does not go to a node where the module failed while another suitable node
+ *   is idle.
  */
 import type { ModuleRecord, SessionRecord } from '../../../src/core/cell/state/state.ts';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';

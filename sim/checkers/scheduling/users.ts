@@ -1,11 +1,12 @@
 /**
  * Checks each granted claim against what the users hold. It adds up the claims itself, and takes a
- * run's user and slot limit from the submit in the log.
+ * run's user and slot limit from the submit in the log. S171 requires that all modules have one
+ * priority and one size, and that any node can run them.
  *
- * S170: no claim is granted that takes the runs of a token over its slot limit.
- * S171: no claim goes to a user who holds more slots than another whose modules wait.
- *
- * S171 requires that all modules have one priority and one size, and that any node can run them.
+ * @invariant S170 No claim is granted that takes the runs of a token over its slot limit in that
+ *   cell.
+ * @invariant S171 Among modules of one priority and size, no claim goes to a user who holds more
+ *   slots than another who waits.
  */
 import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Actor } from '../../../src/records/access.ts';

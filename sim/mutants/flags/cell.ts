@@ -1,7 +1,7 @@
 /**
  * Test-only switches that each break one rule of the reducer, as described in `breaks`. The
  * simulator must detect every one (`npm run sim:mutants`). They are passed in through the hooks,
- * and the build removes them. See docs/internals/claims.md and docs/internals/merges.md.
+ * and the build removes them. See src/core/cell/README.md and src/core/cell/merge/DESIGN.md.
  */
 export const cellMutants = [
   {

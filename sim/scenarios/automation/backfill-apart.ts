@@ -1,4 +1,9 @@
-/** A backfill meets a partition that ends in a merge. */
+/**
+ * A backfill meets a partition that ends in a merge.
+ *
+ * @invariant S142 A backfill that one side of a partition has cancelled starts no run after the
+ *   merge.
+ */
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import { Backfills, days } from './backfills.ts';

@@ -1,4 +1,10 @@
-/** Starts and checks backfills for their scenarios. */
+/**
+ * Starts and checks backfills for their scenarios.
+ *
+ * @invariant S140 Each time of a backfill has exactly one run, and its effect runs at most once,
+ *   across lost leaders, resent writes and merges.
+ * @invariant S141 A backfill has no more unfinished runs than its `parallel`.
+ */
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
 import { timeKey } from '../../../src/features/triggers/core/backfill/statuses.ts';

@@ -1,6 +1,8 @@
 /**
  * A run waits three weeks for an approval, most of them with all nodes off. Neither the default
  * timeout nor the retention of files applies, so the deployment gets the artifact that was approved.
+ *
+ * @invariant L26 A wait can be answered after weeks, and its run's artifacts still exist.
  */
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { isOpen } from '../../../src/core/cell/waits/status.ts';

@@ -1,6 +1,9 @@
 /**
  * The leader dies after a receiver has accepted a notification and before the log says so. Other
  * receivers hang, refuse, or ask for a delay. Then a node restarts, dies, and leaves one alone.
+ *
+ * @invariant S74 Nothing is sent early or in excess: `Retry-After` is honoured, a brief restart is
+ *   not reported, and a stall is reported once.
  */
 import type { Occurrence } from '../../../src/records/automation/notifications.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';

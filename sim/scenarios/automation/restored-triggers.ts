@@ -1,6 +1,9 @@
 /**
  * A copy of the leader's state is restored an hour later. Its trigger then gets a time and a file
  * from before the restore, and from after it.
+ *
+ * @invariant S120 After a restore, an effectful run for an earlier time or file is held and has no
+ *   clean-up after a cancel, and one for a later time or file can start.
  */
 import { apply } from '../../../src/core/cell/cell.ts';
 import { holdEffects } from '../../../src/core/cell/lost-history.ts';

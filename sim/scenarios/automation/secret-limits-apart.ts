@@ -2,6 +2,9 @@
  * Secrets are limited to a trigger that a runner has added, and while a run that needs them waits.
  * During a partition, one side sets a limit, and the other changes that secret and its trigger. Another
  * secret is limited on one side, and removed and created again on the other.
+ *
+ * @invariant S166 A secret keeps its limit, and its triggers keep the secret, through a new value,
+ *   a merge and a key rotation.
  */
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';

@@ -1,6 +1,8 @@
 /**
  * A secret of a cached module changes, the key is rotated twice during a partition, and one side
  * removes a secret. In the end, only the node that does not lead can open the old ciphertexts.
+ *
+ * @invariant L22 After healing, every secret is sealed with the current key.
  */
 import { modulesOf } from '../../runner/stage.ts';
 import { demandResealed, removeSecret, rotateKey, setSecret } from '../../workload/secrets.ts';

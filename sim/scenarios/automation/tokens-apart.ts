@@ -2,6 +2,11 @@
  * Both sides of a partition create tokens: one request reaches both, one digest gets different
  * limits, and one name gets two owners. The merge widens no token, and the shared name approves
  * nothing until one of its tokens is revoked. Every write is sent twice.
+ *
+ * @invariant S160 A merge never widens the limits of a token, and an older node cannot look up a
+ *   limited token.
+ * @invariant S161 A token answers as a named approver only while it exists and no other token has
+ *   its name.
  */
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';

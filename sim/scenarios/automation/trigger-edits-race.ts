@@ -1,4 +1,9 @@
-/** Users save one trigger at the same moment, and their writes are resent, also across a partition. */
+/**
+ * Users save one trigger at the same moment, and their writes are resent, also across a partition.
+ *
+ * @invariant S101 Within one cell, only one edit that expects a version of a trigger replaces it,
+ *   and a resent edit gets its first reply.
+ */
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { triggerValueOf } from '../../../src/core/cell/occasions/rows.ts';
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';

@@ -1,6 +1,10 @@
 /**
  * Triggers stop doing their work without any run failing. Each problem is notified once, although
  * the leader dies, a write is resent and the cells split and merge, and it ends with its cause.
+ *
+ * @invariant S150 A problem of a trigger is notified once, whichever leader or cell finds it.
+ * @invariant L30 A problem of a trigger reaches every receiver of failures, and ends with its
+ *   cause.
  */
 import { openAlerts } from '../../../src/features/triggers/core/alerts.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';

@@ -1,4 +1,9 @@
-/** Both sides of a partition store summaries, delete runs, and end one run differently. */
+/**
+ * Both sides of a partition store summaries, delete runs, and end one run differently.
+ *
+ * @invariant S137 The history lists every run once, with its final result, or reports a gap. It
+ *   lists no deleted run.
+ */
 import { segmentsOf } from '../../../src/features/history/core/segments.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,6 +1,8 @@
 /**
  * The standby of a two-node cluster is switched on again after three other nodes have replaced it,
  * and its network comes up late.
+ *
+ * @invariant S45 A merge stops no execution that only the merge source had.
  */
 import { modulesOf } from '../../runner/stage.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,6 +1,9 @@
 /**
  * Two nodes watch one share and offer its files again and again, as they do after every restart.
  * Some files appear during a partition, on one side or on both.
+ *
+ * @invariant S80 A file that has started a run stays seen through edits, restarts and merges.
+ * @invariant S81 Each file has one run that is not cancelled, however many nodes offer it.
  */
 import { hasSeen } from '../../../src/features/triggers/core/seen-files.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';

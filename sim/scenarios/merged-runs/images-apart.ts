@@ -1,6 +1,10 @@
 /**
  * Images move between nodes while tags are rebuilt and rolled back, a holder dies during a transfer,
  * the network is partitioned, and one node runs an older version.
+ *
+ * @invariant S90 A name resolves to the most recently built image, and no other image is used in
+ *   its place.
+ * @invariant S91 An image is pulled once, and only the layers that a node lacks travel to it.
  */
 import type { ImageId, LocalImage, ResolvedImage } from '../../../src/ports/images.ts';
 import { buildImage, type SimImage } from '../../ports/image-engine.ts';

@@ -1,6 +1,9 @@
 /**
  * Users keep and release runs on both sides of a partition, while the other side expires or deletes
  * its copies. Earlier requests are resent after the merge, and must not take effect again.
+ *
+ * @invariant S130 A kept run exists until it is released, whatever another side of a partition did
+ *   with it, and a resent keep or release has no effect.
  */
 import { isKept } from '../../../src/core/cell/retention/kept.ts';
 import type { SimNode } from '../../sim-node.ts';

@@ -2,6 +2,10 @@
  * Short items on slow disks keep their slots busy, because nodes queue claims. The queues yield to
  * a pause, a drain, a cancel, a higher priority and an idle node (S124), and survive the loss of a
  * node and a partition.
+ *
+ * @invariant S124 On a reachable node, no queued claim starts after a pause, a drain or a cancel
+ *   was answered, or before a waiting module of a higher priority. An idle node takes queued claims
+ *   over.
  */
 import { ordinaryRun } from '../../../src/core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';

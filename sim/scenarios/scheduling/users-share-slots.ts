@@ -2,6 +2,9 @@
  * A user with many runs, a user with one, and a token with a slot limit compete for a cluster. The
  * limit (S170) and the even shares (S171) hold through resent submits, a leader change, a partition
  * and its merge. What the nodes really run is measured too (L35).
+ *
+ * @invariant L35 Users who wait at one priority use equal numbers of slots over time, up to their
+ *   slot limits, also with claims ahead.
  */
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Actor } from '../../../src/records/access.ts';

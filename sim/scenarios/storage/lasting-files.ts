@@ -1,6 +1,9 @@
 /**
  * Runs outlive the retention of files, and then a node is lost. The last run of a pipeline must still
  * have two copies of its log, and a kept run of all its files. Everything else must expire.
+ *
+ * @invariant S131 The logs of the last runs, the files of kept runs and the artifacts that
+ *   `cache-age` retains keep two copies beyond the retention of files, and other files expire.
  */
 import { blobRefs, logRefs } from '../../../src/core/cell/state/blob-refs.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';

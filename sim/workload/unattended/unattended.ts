@@ -1,6 +1,11 @@
 /**
  * The workload of `--triggers`: schedules, a webhook and a watched directory, on a cluster that
  * nobody looks after. It records what should run, and requires an ending for all of it (L27).
+ *
+ * @invariant S125 With `--triggers`, a module runs only for a time, delivery or file that was due,
+ *   and each has one run.
+ * @invariant L27 Every time, delivery or file that should start a run ends in a success, a user's
+ *   decision or a notification.
  */
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

@@ -10,7 +10,7 @@
 export type NodeId = string & { readonly brand: 'NodeId' };
 /**
  * A Raft member ID, `nodeId/storageId`, which identifies one disk of one node. A wiped disk is a
- * new member. See docs/internals/raft.md.
+ * new member. See src/runtime/storage/DESIGN.md.
  */
 export type MemberId = string & { readonly brand: 'MemberId' };
 /** A random 128-bit cell ID as 32 hex digits, assigned by the cell's `genesis` entry. */

@@ -1,7 +1,7 @@
 /**
  * Decides the leader's next membership change as a pure function of its view of the cluster. It
  * proposes at most one step. The Raft core refuses steps that are not yet legal, and the caller
- * retries later. See docs/internals/raft.md.
+ * retries later. See src/core/raft/README.md.
  *
  *   stable live members   1   2             3–4   5 or more
  *   voters                1   1 + standby   3     5, plus up to 2 standbys

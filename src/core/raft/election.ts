@@ -1,6 +1,6 @@
 /**
  * Leader election: rules 1, 3, 5, 7, 8, 9 and 11, and the target's side of a leadership transfer
- * (rule 2). The rules are numbered in docs/internals/raft.md.
+ * (rule 2). The rules are numbered in src/core/raft/README.md.
  */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -151,7 +151,7 @@ export function onPreVote(core: Core, from: MemberId, message: PreVote): void {
     core.links.get(core.leader) === 'down'
   ) {
     // The sender reports that the leader is gone, and this node's connection to the leader is down
-    // too. Redial the leader before replying (rule 8 in docs/internals/raft.md).
+    // too. Redial the leader before replying (rule 8 in src/core/raft/README.md).
     if (core.heldPreVotes.size >= HELD_PRE_VOTES_MAX) return;
     if (core.heldPreVotes.size === 0) core.outbox.note({ type: 'redial', peer: core.leader });
     core.heldPreVotes.set(from, message);
@@ -231,7 +231,7 @@ export function adoptTerm(core: Core, term: Term): void {
 
 /**
  * Handles a leadership transfer to this node by campaigning immediately, without PreVote (rule 2 in
- * docs/internals/raft.md).
+ * src/core/raft/README.md).
  */
 export function onTimeoutNow(core: Core, from: MemberId, message: Message<'timeoutNow'>): void {
   if (message.term !== core.term || core.state.role !== 'follower' || from !== core.leader) return;

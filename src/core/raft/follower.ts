@@ -126,7 +126,7 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
 
 /**
  * Sends a successful AppendReply. `index` must be the last index that the Append or snapshot
- * covered, never the follower's own last index (rule 10 in docs/internals/raft.md).
+ * covered, never the follower's own last index (rule 10 in src/core/raft/README.md).
  */
 function acknowledge(
   core: Core,

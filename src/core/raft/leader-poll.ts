@@ -1,6 +1,6 @@
 /**
  * Decides from the reports of some voters that no other node is leading the cell. Leases rely on it
- * during an election. See docs/internals/leases.md.
+ * during an election. See src/runtime/fencing/DESIGN.md.
  */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { quorumVote } from './quorum.ts';

@@ -107,7 +107,7 @@ export function ownMatchIndex(core: Core): LogIndex {
 
 /**
  * Advances the commit index. Only entries of the current term are committed by counting replicas;
- * earlier ones are committed implicitly (rule 6 in docs/internals/raft.md).
+ * earlier ones are committed implicitly (rule 6 in src/core/raft/README.md).
  */
 export function maybeCommit(core: Core, leading: LeaderState): void {
   const config = mutant(core, 'single-majority-in-joint')
@@ -126,7 +126,7 @@ export function maybeCommit(core: Core, leading: LeaderState): void {
 /**
  * Ends joint consensus by appending the final configuration, once the joint configuration and this
  * term's no-op are committed. A leader that is not in the new voter set must transfer leadership
- * instead (invariant S9 in docs/internals/invariants.md).
+ * instead (invariant S9).
  */
 export function maybeFinishJoint(core: Core, leading: LeaderState): void {
   const { config } = core;

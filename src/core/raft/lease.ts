@@ -1,8 +1,8 @@
 /**
  * Two checks of whether the leader is still in contact with a quorum: CheckQuorum (rule 4 in
- * docs/internals/raft.md) makes it step down, and the planner lease lets it plan claims. Both use
+ * src/core/raft/README.md) makes it step down, and the planner lease lets it plan claims. Both use
  * the *send* time of acknowledged Appends. Both are advisory: no commit, vote or read depends on
- * them. See docs/internals/leases.md.
+ * them. See src/runtime/DESIGN.md.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -41,7 +41,7 @@ function quorumContactAt(core: Core, leading: LeaderState): number {
 
 /**
  * Steps down after one election timeout without contact with a quorum (rule 4 in
- * docs/internals/raft.md).
+ * src/core/raft/README.md).
  */
 export function checkQuorum(core: Core): void {
   if (core.state.role !== 'leader' || mutant(core, 'no-check-quorum')) return;

@@ -58,35 +58,35 @@ export const SPARE_STANDBYS = 2;
 export const REMOVED_MAX = 1024;
 /**
  * The legal sizes of a voter set, which are never even (invariant S9 in
- * docs/internals/invariants.md).
+ * sim/checkers/README.md).
  */
 export const VOTER_COUNTS: readonly number[] = [1, 3, 5];
 
 /**
  * The delay after a failed election is uniform in [RETRY_MIN_MS, RETRY_MAX_MS) (rule 7 in
- * docs/internals/raft.md).
+ * src/core/raft/README.md).
  */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 400;
 /**
  * When the leader is lost, the voters start their campaigns one after another at this interval
- * (rule 11 in docs/internals/raft.md). Two candidates split the vote only if a message takes longer
- * than this.
+ * (rule 11 in src/core/raft/README.md). Two candidates split the vote only if a message takes
+ * longer than this.
  */
 export const TURN_MS = 50;
 /**
  * Maximum random delay added to a voter's scheduled campaign. It separates two voters that compute
- * the same start time because their configurations differ (rule 11 in docs/internals/raft.md).
+ * the same start time because their configurations differ (rule 11 in src/core/raft/README.md).
  */
 export const TURN_SPREAD_MS = 10;
 /**
  * Delay before the first campaign after the leader's process is found to be gone, so that the other
- * voters can notice too (rule 8 in docs/internals/raft.md).
+ * voters can notice too (rule 8 in src/core/raft/README.md).
  */
 export const LOST_LEADER_WAIT_MS = 10;
 /**
  * Delay after a failed PreVote when the leader's process is known to be gone (rule 8 in
- * docs/internals/raft.md).
+ * src/core/raft/README.md).
  */
 export const LOST_LEADER_RETRY_MS = 50;
 

@@ -1,6 +1,6 @@
 /**
  * Validates a proposed membership change and appends the configuration entry that starts it. See
- * docs/internals/raft.md.
+ * src/core/raft/README.md.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';

@@ -1,6 +1,6 @@
 /**
  * The Raft state machine of one member of one cell. It has no clock, disk or network: all input
- * goes through `step`, which returns the effects to perform. See docs/internals/raft.md and
+ * goes through `step`, which returns the effects to perform. See src/core/raft/README.md and
  * src/core/raft/DESIGN.md.
  */
 import { unreachable } from '../lib/assert.ts';

@@ -67,7 +67,7 @@ function replicateTo(
  * Returns the last index that may be sent to a member. A configuration entry that takes away a
  * member's vote is withheld from that member until it is committed. Otherwise the member could end
  * up with the longest log. It would refuse every candidate that still needs its vote under joint
- * consensus, yet could not campaign itself (rule 9 in docs/internals/raft.md). If the leader then
+ * consensus, yet could not campaign itself (rule 9 in src/core/raft/README.md). If the leader then
  * crashed or lost its unsynced copy, no member could ever be elected.
  */
 function lastIndexFor(core: Core, { member, leaves }: Progress): LogIndex {

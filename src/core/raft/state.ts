@@ -96,7 +96,7 @@ export class Core {
    */
   electionAt: number;
   /**
-   * When the leader's process was found to be gone (rule 8 in docs/internals/raft.md). Reset to
+   * When the leader's process was found to be gone (rule 8 in src/core/raft/README.md). Reset to
    * -Infinity on contact with any leader.
    */
   lostLeaderAt = -Infinity;
@@ -149,7 +149,7 @@ export class Core {
 
   /**
    * Returns how long a follower waits for a message from its leader before it campaigns (rule 11 in
-   * docs/internals/raft.md). Waiting longer would be pointless: by then, a leader without a quorum
+   * src/core/raft/README.md). Waiting longer would be pointless: by then, a leader without a quorum
    * has stepped down on its own (rule 4).
    */
   silenceTimeout(): number {
@@ -159,7 +159,7 @@ export class Core {
 
   /**
    * Returns this member's campaign delay in ms. Voters campaign one after another in configuration
-   * order, starting with the voter after `leader` (rule 11 in docs/internals/raft.md).
+   * order, starting with the voter after `leader` (rule 11 in src/core/raft/README.md).
    */
   turnAfter(leader: MemberId | ''): number {
     const voters: readonly string[] = votersOf(this.config);
@@ -170,7 +170,7 @@ export class Core {
   }
 
   /**
-   * Returns the random delay before retrying a failed election (rule 7 in docs/internals/raft.md).
+   * Returns the random delay before retrying a failed election (rule 7 in src/core/raft/README.md).
    */
   retryDelay(): number {
     if (mutant(this, 'full-timeout-retry')) return this.electionTimeout();
@@ -179,7 +179,7 @@ export class Core {
 
   /**
    * Whether the leader's process was found to be gone within the last election timeout. If so, this
-   * node may campaign without the usual wait (rule 8 in docs/internals/raft.md).
+   * node may campaign without the usual wait (rule 8 in src/core/raft/README.md).
    */
   get lostLeaderFresh(): boolean {
     return this.now - this.lostLeaderAt < this.timing.electionMs;
@@ -217,7 +217,7 @@ export class Core {
 
   /**
    * Whether this node may campaign, which requires being a voter in its own latest configuration
-   * (rule 9 in docs/internals/raft.md).
+   * (rule 9 in src/core/raft/README.md).
    */
   get mayCampaign(): boolean {
     return (
@@ -235,7 +235,7 @@ export class Core {
 
   /**
    * Makes this node a follower of `leader`, or of no leader if `leader` is ''. A former leader
-   * stops counting itself as the leader (rule 5 in docs/internals/raft.md).
+   * stops counting itself as the leader (rule 5 in src/core/raft/README.md).
    */
   becomeFollower(term: Term, leader: MemberId | ''): void {
     const wasLeader = this.state.role === 'leader';

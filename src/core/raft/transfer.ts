@@ -1,5 +1,5 @@
 /**
- * Leadership transfer (rule 2 in docs/internals/raft.md). The leader stops appending, sends the
+ * Leadership transfer (rule 2 in src/core/raft/README.md). The leader stops appending, sends the
  * target all missing entries, and then sends TimeoutNow.
  */
 import type { MemberId } from '../lib/ids.ts';

@@ -1,6 +1,6 @@
 /**
  * Data types of the Raft core: log entries, configurations, messages, inputs and effects. All times
- * are monotonic milliseconds on the node that records them. See docs/internals/raft.md.
+ * are monotonic milliseconds on the node that records them. See src/core/raft/README.md.
  */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import type { Mutants } from '../lib/mutants.ts';
@@ -78,7 +78,7 @@ export type RaftMessage = { readonly term: Term } & (
     }
   /**
    * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10 in
-   * docs/internals/raft.md). Otherwise `index` is a hint for where the logs may still match, and
+   * src/core/raft/README.md). Otherwise `index` is a hint for where the logs may still match, and
    * `hintTerm` is the term at that index. `sentAt` and `round` are 0 in replies to a snapshot or to
    * an Append of an earlier term.
    */
@@ -231,7 +231,7 @@ export type RaftEffect =
 
 /**
  * Sizes of this member's in-memory structures other than the log. Each has a bound in `limits.ts`
- * (invariant S26 in docs/internals/invariants.md).
+ * (invariant S26).
  */
 export interface RaftLoad {
   /** Size of the entries that this leader has appended but not committed. */

@@ -48,7 +48,7 @@ export interface ProcessExecutor extends Executor {
    * Kills the processes left by an earlier start of this node, and begins to delete its directories.
    * Never rejects. The node must not open a session before this finishes. A new session lets the
    * node's earlier modules run again, and an old exclusive execution must not overlap with a new one.
-   * See docs/internals/leases.md.
+   * See src/runtime/fencing/DESIGN.md.
    */
   warmUp(): Promise<void>;
   /** The supervisor's process ID, or undefined while there is none. */

@@ -1,7 +1,7 @@
 /**
  * Restores a backup into an empty data directory. The node gets a new identity and becomes the only
  * voter of a successor of the original cell, as after a takeover. The runs therefore keep their
- * IDs, and the two cells merge if they ever meet. See docs/internals/merges.md.
+ * IDs, and the two cells merge if they ever meet. See src/core/cell/merge/DESIGN.md.
  */
 import { randomBytes } from 'node:crypto';
 import {

@@ -1,7 +1,7 @@
 /**
  * Decides which cell this node works for and tracks its leader: searching for, creating, joining,
  * closing and switching cells. It consumes beacons and leader hints, and drives the worker and the
- * cell host. See docs/internals/leases.md and docs/internals/merges.md.
+ * cell host. See src/runtime/cluster/DESIGN.md.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
@@ -337,7 +337,7 @@ export class CellFinder {
 
   /**
    * Joins `other` if it outranks this cell. A cell that never had a run closes immediately; any
-   * other cell merges. See docs/internals/merges.md.
+   * other cell merges. See src/runtime/cluster/DESIGN.md.
    */
   #maybeClose(other: CellSighting): void {
     const { leader, replica } = this.#parts().host;

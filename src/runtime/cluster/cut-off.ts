@@ -1,7 +1,7 @@
 /**
  * A member without a quorum that would leave its runs to the other side is cut off. It founds no
  * cell until a client wants to write, so it usually rejoins through Raft, with nothing to merge.
- * Meanwhile it answers reads from its own log. See docs/internals/merges.md.
+ * Meanwhile it answers reads from its own log. See src/runtime/cluster/DESIGN.md.
  */
 import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import { supports } from '../../core/cell/spec/level.ts';

@@ -22,7 +22,7 @@ import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 export const NODES_MAX = 10_000;
 /**
  * The target maximum rate of beacons that a node receives, at any cluster size, not counting
- * those that arrive both directly and through gossip. See docs/internals/leases.md.
+ * those that arrive both directly and through gossip. See src/runtime/cluster/DESIGN.md.
  */
 const BEACONS_PER_SECOND_MAX = 25;
 /**

@@ -1,7 +1,7 @@
 /**
  * Decides whether the cell is idle, in which case heartbeats, keepalives, beacons and timers are
  * less frequent. No timeout changes, so nothing has to wake before the cell can work again. See
- * docs/internals/leases.md.
+ * src/runtime/cluster/DESIGN.md.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';

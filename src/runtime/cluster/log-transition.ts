@@ -1,7 +1,7 @@
 /**
  * Manages the previous log, which a node keeps between leaving one cell and receiving the log of
  * the next. This class decides whether to keep the old log, when to delete it, and when to restore
- * it. See docs/internals/raft.md and docs/internals/merges.md.
+ * it. See src/core/raft/README.md and src/core/cell/merge/DESIGN.md.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';

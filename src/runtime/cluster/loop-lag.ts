@@ -1,6 +1,6 @@
 /**
  * Detects sustained event loop lag. A node that is constantly late is a poor leader, even if each
- * delay is too short to cost it the leadership. See docs/internals/leases.md.
+ * delay is too short to cost it the leadership. See src/runtime/member/DESIGN.md.
  */
 
 /** How long the lag must last before it is reported. */

@@ -2,7 +2,7 @@
  * Merges this cell and all its runs into a higher-ranked cell. It runs on the leader only. Finished
  * runs are sent first, while work continues. Then scheduling stops, everything that has changed is
  * sent, and the cell closes once the merge target has it all. If the target disappears before that,
- * this cell resumes unchanged. See docs/internals/merges.md.
+ * this cell resumes unchanged. See src/core/cell/merge/DESIGN.md.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-executions.ts';

@@ -2,7 +2,7 @@
  * Decides which nodes this node is connected to. In a small cluster that is every node. In a large
  * one, the mesh is sparse: a node without the log keeps connections to the members and to a few
  * neighbours, which carry gossip and copies of files, and dials other nodes when it needs them. See
- * docs/internals/large-clusters.md.
+ * src/runtime/cluster/DESIGN.md#large-clusters.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';

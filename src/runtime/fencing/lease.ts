@@ -2,7 +2,7 @@
  * The worker's lease for exclusive modules. They may run only while no other node can be given their
  * claims, and the supervisor kills them when the lease ends. Each reply renews the lease from the
  * time when its request was sent, because the reply may have been delayed. See
- * docs/internals/leases.md.
+ * src/runtime/fencing/DESIGN.md.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';

@@ -1,7 +1,7 @@
 /**
  * Estimates the cluster's consensus wall time. Keepalives report each node's clock to the leader,
  * which replies with the majority's time, so that a node with a wrong clock can report it. See
- * docs/internals/leases.md.
+ * src/runtime/member/DESIGN.md.
  */
 import { wallText } from '../../core/lib/wall-text.ts';
 

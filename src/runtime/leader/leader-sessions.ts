@@ -1,7 +1,7 @@
 /**
  * The leader's in-memory state for each session: when the node was last seen, its capacity, and
  * whether it is connected. This state is not in the log, so a new leader treats every session as
- * just seen and gives it a full TTL. See docs/internals/leases.md.
+ * just seen and gives it a full TTL. See src/runtime/fencing/DESIGN.md.
  */
 import type {
   Fence,
@@ -238,7 +238,7 @@ export class LeaderSessions {
 
   /**
    * Returns the session TTL. It is longer in a large cell, where keepalives are less frequent. See
-   * docs/internals/leases.md.
+   * src/runtime/fencing/DESIGN.md.
    */
   ttlMs(baseMs: number): number {
     return Math.max(baseMs, 5 * (this.#sessions.size / 250) * 1000);

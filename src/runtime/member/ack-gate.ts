@@ -2,7 +2,7 @@
  * Delays acknowledgements in a cell with one voter and a standby, until the write is on both disks.
  * The gate waits at most one election timeout for the standby. A slower standby counts as lagging
  * and is ignored until it catches up. With three or more voters there is no delay. See
- * docs/internals/raft.md.
+ * src/core/raft/README.md.
  */
 import type { LogIndex, MemberId } from '../../core/lib/ids.ts';
 import type { Raft } from '../../core/raft/raft.ts';

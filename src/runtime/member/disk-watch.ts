@@ -2,7 +2,7 @@
  * Makes a leader step down when its disk hangs. Otherwise its heartbeats would prevent an election
  * while the whole cluster waits for the disk. The node may stand for election again once the disk
  * recovers. The only member stays the leader, because no other node could replace it. See
- * docs/internals/leases.md.
+ * src/runtime/member/DESIGN.md.
  */
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';

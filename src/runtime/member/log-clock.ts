@@ -2,7 +2,7 @@
  * Maintains log time, the clock used for timestamps in the log. Each member computes it as the last
  * applied timestamp plus the monotonic time elapsed since. A new leader therefore continues log
  * time regardless of its own wall clock. The wall clock is used only after startup or a clock
- * change, until a leader has supplied the time. See docs/internals/leases.md.
+ * change, until a leader has supplied the time. See src/runtime/member/DESIGN.md.
  */
 import type { Clock } from '../../ports/clock.ts';
 import { CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';

@@ -1,7 +1,7 @@
 /**
  * Decides when a node without slots passes the leadership to a voter with much more memory. Such a
  * node is usually a small third voter, and a leader needs more memory than a follower. The object
- * outlives terms, because it must remember earlier attempts. See docs/internals/leases.md.
+ * outlives terms, because it must remember earlier attempts. See src/runtime/member/DESIGN.md.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant, type Mutants } from '../../core/lib/mutants.ts';

@@ -105,7 +105,7 @@ export class RaftBatcher {
     if (voters.length === 1) return;
     // Never delay entries for the voter after the leader in the voter list. That voter stands for
     // election first if the leader fails, and wins only if its log is up to date. See
-    // docs/internals/raft.md.
+    // src/runtime/member/DESIGN.md.
     const successor = voters[(voters.indexOf(this.#self) + 1) % voters.length];
     for (const { member, matchIndex } of sender.progress())
       if (matchIndex < index && member !== successor)

@@ -5,7 +5,7 @@
  *
  * Each member therefore periodically records a mark, which pairs log time with its own uptime. A
  * run that finished after a mark is no older than the uptime since that mark. Marks survive
- * restarts, and a member without any treats all runs as new. See docs/internals/leases.md.
+ * restarts, and a member without any treats all runs as new. See src/runtime/member/DESIGN.md.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { FINISHED_AGE_MAX_MS, RUN_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';

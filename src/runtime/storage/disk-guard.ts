@@ -1,6 +1,6 @@
 /**
  * Makes disk errors fatal. After a failed write or sync the disk's contents are unknown, so nothing
- * is retried and no further callback runs. See docs/internals/raft.md.
+ * is retried and no further callback runs. See src/runtime/storage/DESIGN.md.
  *
  * A full disk is the exception. Earlier writes are intact and the failed one was never
  * acknowledged, so it is repeated in a fresh file once there is space.

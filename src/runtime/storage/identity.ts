@@ -1,6 +1,6 @@
 /**
  * The identity file, which ties a log to a node, a disk and a cell. A wiped disk gets a new
- * identity and is a new member. See docs/internals/raft.md.
+ * identity and is a new member. See src/runtime/storage/DESIGN.md.
  */
 import { decode } from 'cborg';
 import { SkeinError } from '../../errors.ts';

@@ -1,7 +1,7 @@
 /**
  * The old log that a node keeps while it joins a cell as a new member. The log's files are renamed
  * with the prefix `previous-`, which needs no disk space. A metadata file, `previous`, names the
- * cell that the node is joining. See docs/internals/raft.md.
+ * cell that the node is joining. See src/runtime/storage/DESIGN.md.
  *
  * The metadata file is first written under the name `leaving`. Once it exists, the old log is never
  * opened as the current one, and a restart finishes the renaming.

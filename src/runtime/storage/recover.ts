@@ -9,7 +9,7 @@
  * 2. A bad frame followed by an intact frame or another segment is corruption of synced data.
  * 3. A snapshot that is ahead of the log or conflicts with it was stored just before a crash, and
  *    its mark is missing. It holds only committed state, so the log is reset to it.
- *    See docs/internals/scenarios.md.
+ *    See sim/mutants/README.md.
  */
 import type { LogIndex } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';

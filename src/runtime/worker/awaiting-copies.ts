@@ -3,7 +3,7 @@
  * target is the node that reads the run's artifacts, or else is chosen from the run and the module.
  * If it is full or unresponsive, the next node is tried. If no candidate is left, the result lists
  * the nodes that failed, and the leader accepts it with the copies that exist. See
- * docs/internals/claims.md.
+ * src/core/cell/README.md.
  */
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';

@@ -1,4 +1,4 @@
-/** One test per membership rule in docs/internals/raft.md. */
+/** One test per membership rule in src/core/raft/README.md. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Tests the election, sync and membership rules of docs/internals/raft.md, each by name. */
+/** Tests the election, sync and membership rules of src/core/raft/README.md, each by name. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { diskRules } from './support/rules-disk.ts';

@@ -22,7 +22,7 @@ import { PATIENCE_MS, until } from './until.ts';
 
 /**
  * The time within which all module processes must be gone once their killed node has exited. The
- * protocol allows one second on an idle machine (see docs/internals/leases.md). Overlapping
+ * protocol allows one second on an idle machine (see src/runtime/fencing/DESIGN.md). Overlapping
  * executions are checked separately.
  */
 const ORPHANS_MS = 5000;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
+import { readInvariants } from '../../../sim/invariants.ts';
 import { hunts } from '../../../sim/mutants/hunts.ts';
 import { scenarios } from '../../../sim/scenarios/list.ts';
 
@@ -16,8 +17,7 @@ function idsIn(text: string, pattern: RegExp): string[] {
 }
 
 test('every invariant has a mutant that only it may catch, or a test here whose title starts with its ID', () => {
-  const page = read('../../../docs/internals/invariants.md');
-  const invariants = idsIn(page, /^\| ((?:[SLT]\d+(?:, )?)+) \|/gm);
+  const invariants = readInvariants().map(({ id }) => id);
   const proofs = [...hunts, ...scenarios.map(({ proof }) => proof)];
   const covered = new Set([
     // The entries of a list are alternatives, so a longer list does not show that any one can fail.

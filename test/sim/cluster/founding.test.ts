@@ -1,4 +1,4 @@
-/** Founding and joining at the worst moment (docs/internals/merges.md). */
+/** Founding and joining at the worst moment (src/runtime/cluster/DESIGN.md). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { timingProfiles } from '../../../src/options/timing.ts';

@@ -1,4 +1,4 @@
-/** Tests nodes that leave gracefully (docs/internals/raft.md), and their return. */
+/** Tests nodes that leave gracefully (src/core/raft/README.md), and their return. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cluster } from '../../../sim/cluster.ts';

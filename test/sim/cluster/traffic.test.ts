@@ -1,4 +1,4 @@
-/** Growth of cost (docs/internals/raft.md), pinned: 300 nodes, which take long, are in `npm run bench -- sim`. */
+/** Growth of cost (src/runtime/member/DESIGN.md), pinned: 300 nodes, which take long, are in `npm run bench -- sim`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { quietTraffic } from '../../../sim/scenarios/traffic.ts';

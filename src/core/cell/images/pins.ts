@@ -1,6 +1,6 @@
 /**
  * A run's image pins. The first node that needs an image resolves its name, and the first `pin`
- * command in the log decides the image for all executions of the run. See docs/internals/claims.md.
+ * command in the log decides the image for all executions of the run. See src/core/cell/README.md.
  * Packages are pinned in the same list and by the same rules (`package-pins.ts`).
  */
 import { IMAGES_PER_RUN_MAX, lockBytes, type ImagePin } from '../../../records/image-pin.ts';

@@ -1,6 +1,6 @@
 /**
  * Weighs two records of one run against each other. Nothing here changes a record, and the rules for
- * the run's fate apply to both in the same way. See docs/internals/merges.md.
+ * the run's fate apply to both in the same way. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';

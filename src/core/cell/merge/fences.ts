@@ -1,6 +1,6 @@
 /**
  * Keeps the fences of diverged cells from colliding, although the cells cannot communicate. See
- * docs/internals/merges.md.
+ * src/core/cell/merge/DESIGN.md.
  */
 import { CLAIMS_PER_BATCH_MAX } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';

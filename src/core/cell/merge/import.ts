@@ -1,7 +1,7 @@
 /**
  * Imports the state of another cell, one run at a time. An unknown run is added whole. If both
  * cells have a run, their progress is combined: a module that finished on either side is finished.
- * Importing the same data twice is therefore harmless. See docs/internals/merges.md.
+ * Importing the same data twice is therefore harmless. See src/core/cell/merge/DESIGN.md.
  */
 import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';

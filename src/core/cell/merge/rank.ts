@@ -1,6 +1,6 @@
 /**
  * The facts that decide which of two cells is the merge target. They are static and totally
- * ordered, so the decision never flaps. See docs/internals/merges.md.
+ * ordered, so the decision never flaps. See src/core/cell/merge/DESIGN.md.
  */
 import type { CellId } from '../../lib/ids.ts';
 

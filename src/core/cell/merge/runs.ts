@@ -1,6 +1,6 @@
 /**
  * Merges one run of another cell into this cell. Of two records of a run, one becomes the base, and
- * the other is folded into it. See docs/internals/merges.md.
+ * the other is folded into it. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';

@@ -2,7 +2,7 @@
  * Handles carried claims: executions that a node started in another cell and keeps running after
  * that cell has merged into this one. The runs have different numbers here, so the node first
  * requests the new numbers. It then lists the claims when it opens its session, like any
- * reconnecting node. See docs/internals/merges.md.
+ * reconnecting node. See src/core/cell/merge/DESIGN.md.
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { findRun, specOf } from '../state/accessors.ts';

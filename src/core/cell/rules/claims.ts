@@ -1,6 +1,6 @@
 /**
  * The commands `claimBatch` and `release`, which assign modules to nodes and take them away. See
- * docs/internals/claims.md.
+ * src/core/cell/README.md.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type NodeId } from '../../lib/ids.ts';

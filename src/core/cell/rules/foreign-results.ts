@@ -1,7 +1,7 @@
 /**
  * Keeps the results that another cell recorded for modules which did not succeed here, so that a
  * merge never reports finished work as cancelled or as never run. These results change only the
- * record. They never start a module. See docs/internals/merges.md.
+ * record. They never start a module. See src/core/cell/merge/DESIGN.md.
  */
 import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';

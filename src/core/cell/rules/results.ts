@@ -1,7 +1,7 @@
 /**
  * The `results` command. A result is recorded once per run, module and generation. A late result
  * from a node that was unreachable is accepted where that is safe, since the work is done. The
- * rules follow the order of docs/internals/claims.md.
+ * rules follow the order of src/core/cell/README.md.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';

@@ -1,6 +1,6 @@
 /**
  * Opens and closes sessions, which register a node as a worker of the cell. Leases are per session,
- * not per module. See docs/internals/leases.md.
+ * not per module. See src/runtime/fencing/DESIGN.md.
  */
 import { nodeCapabilities } from '../../../records/capabilities.ts';
 import { assert } from '../../lib/assert.ts';

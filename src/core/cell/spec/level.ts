@@ -19,7 +19,7 @@
  *    - A failure listed in `retry.never` ends both executions of a hedged module.
  *    - Individual items may be allowed to fail (`excusedItems`), and lists record their `fields`.
  *    - Finished runs keep `condition` and `continueOnError`.
- *    - Cells can split and merge (docs/internals/merges.md).
+ *    - Cells can split and merge (src/core/cell/merge/DESIGN.md).
  *    - Raft messages identify members by their disks alone.
  * 4: Commit 97e97275. A cell remembers removed duplicate runs, and offsets its fences by an amount
  *    derived from its id.

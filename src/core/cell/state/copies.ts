@@ -1,7 +1,7 @@
 /**
  * Tracks the replication of output files: how many nodes must have them before a result counts,
  * which nodes have them, and which modules still need them. A holder is a node rather than a
- * session, so its copies count again as soon as it reconnects. See docs/internals/claims.md.
+ * session, so its copies count again as soon as it reconnects. See src/core/cell/README.md.
  */
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';

@@ -2,7 +2,7 @@
  * Computes the inputs hash of a module from its dependencies' outputs, the files submitted with the
  * run and, for an item, its value or file. Two executions with the same inputs hash are
  * interchangeable, which is why a late result with an older fence can be accepted. See
- * docs/internals/claims.md.
+ * src/core/cell/README.md.
  */
 import { countingNeeds } from './conditions.ts';
 import { contentText, filesOf, filesOfParam } from '../spec/files.ts';

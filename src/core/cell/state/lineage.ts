@@ -1,7 +1,7 @@
 /**
  * Tracks a cell's lineage. A cell continues under a new id when it loses its quorum, and imports
  * the runs of cells that merge into it. A run's id stays valid through all of this. See
- * docs/internals/merges.md.
+ * src/core/cell/merge/DESIGN.md.
  */
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../lib/ids.ts';
 import { fenceOf } from '../../lib/ids.ts';

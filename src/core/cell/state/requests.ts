@@ -1,7 +1,7 @@
 /**
  * Deduplicates submits by request key, and assembles submits that arrive in parts. A key that was
  * evicted from the table must not create a second run, so keys older than the table's horizon are
- * refused with KEY_EXPIRED. See docs/internals/claims.md.
+ * refused with KEY_EXPIRED. See src/core/cell/README.md.
  *
  * The horizon is measured by the timestamps in the keys, not by log time. Otherwise a leader whose
  * clock was a month ahead would make the cell refuse every client for a month, and one whose clock

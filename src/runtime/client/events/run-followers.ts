@@ -1,6 +1,6 @@
 /**
  * Keeps run subscriptions working across merges. A run's number is valid in one cell only, so the
- * run is looked up again by its ID when this node changes cells. See docs/internals/merges.md.
+ * run is looked up again by its ID when this node changes cells. See src/core/cell/merge/DESIGN.md.
  */
 import type { RunId, RunNumber } from '../../../core/lib/ids.ts';
 import type { RunEvent } from '../../api.ts';

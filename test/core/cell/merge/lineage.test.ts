@@ -1,4 +1,4 @@
-/** Goal: a cell can continue another cell's runs exactly once, whatever both did in between (docs/internals/merges.md). */
+/** Goal: a cell can continue another cell's runs exactly once, whatever both did in between (src/core/cell/merge/DESIGN.md). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';

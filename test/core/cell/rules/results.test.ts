@@ -1,4 +1,4 @@
-/** One test per rule in docs/internals/claims.md about claims, fences and results. */
+/** One test per rule in src/core/cell/README.md about claims, fences and results. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';

@@ -1,4 +1,4 @@
-/** One test per rule in docs/internals/leases.md that the reducer enforces. */
+/** One test per rule in src/runtime/fencing/DESIGN.md that the reducer enforces. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { sessionOf } from '../../../../src/core/cell/state/accessors.ts';

@@ -1,4 +1,4 @@
-/** What must hold after every command (docs/internals/invariants.md), computed the slow way from the records. */
+/** What must hold after every command (sim/checkers/README.md), computed the slow way from the records. */
 import { strict as assert } from 'node:assert';
 import { liveFences, specOf } from '../../../../src/core/cell/state/accessors.ts';
 import { isFault, isMet } from '../../../../src/core/cell/state/conditions.ts';

@@ -1,4 +1,4 @@
-/** Invariants S1–S9 and S11 (docs/internals/invariants.md), checked after every step of every member. Throws `Violation`. */
+/** Invariants S1–S9 and S11 (sim/checkers/README.md), checked after every step of every member. Throws `Violation`. */
 import type { MemberId } from '../../../../src/core/lib/ids.ts';
 import { isJoint, isRemoved } from '../../../../src/core/raft/config.ts';
 import { quorumVote } from '../../../../src/core/raft/quorum.ts';

@@ -1,4 +1,4 @@
-/** Checks election rules 8–11 of docs/internals/raft.md. */
+/** Checks election rules 8–11 of src/core/raft/README.md. */
 import assert from 'node:assert/strict';
 import type { MemberId } from '../../../../src/core/lib/ids.ts';
 import { HELD_PRE_VOTES_MAX, TURN_MS } from '../../../../src/core/raft/limits.ts';

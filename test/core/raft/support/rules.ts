@@ -1,6 +1,7 @@
 /**
- * Checks election rules 1–7 of docs/internals/raft.md. Each runs against the core as it is (rules.test.ts) and against the core with
- * one rule switched off (mutants.test.ts), where at least one has to fail.
+ * Checks election rules 1–7 of src/core/raft/README.md. Each runs against the core as it is
+ * (rules.test.ts) and against the core with one rule switched off (mutants.test.ts), where at least
+ * one has to fail.
  */
 import assert from 'node:assert/strict';
 import type { RaftEffect, RaftMessage } from '../../../../src/core/raft/types.ts';

@@ -1,6 +1,6 @@
 /**
  * Decides between duplicate runs, which two sides of a partition created for one request. The run
- * that got further continues, and the other one is cancelled. See docs/internals/merges.md.
+ * that got further continues, and the other one is cancelled. See src/core/cell/merge/DESIGN.md.
  */
 import { cancelledFor, hasEffects } from '../../state/accessors.ts';
 import { cancelRun } from '../../rules/finish.ts';

@@ -2,7 +2,7 @@
  * Orders the runs of a concurrency group after a merge. They run in order of submission, whichever
  * side accepted them. A run is "overtaken" if a newer run of its group has already made progress.
  * An overtaken run is cancelled, because it would overwrite newer work. See
- * docs/internals/merges.md.
+ * src/core/cell/merge/DESIGN.md.
  */
 import { cancelledFor, hasEffects } from '../../state/accessors.ts';
 import { cancelRun } from '../../rules/finish.ts';

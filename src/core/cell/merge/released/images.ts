@@ -1,4 +1,4 @@
-/** Merges the image pins of a run that two cells have. See docs/internals/merges.md. */
+/** Merges the image pins of a run that two cells have. See src/core/cell/merge/DESIGN.md. */
 import { addUsers, imagesUsedBy, pinOf } from '../../images/pins.ts';
 import { failIfMixed } from '../../rules/results.ts';
 import type { CellEvent } from '../../spec/types.ts';

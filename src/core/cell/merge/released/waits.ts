@@ -1,4 +1,4 @@
-/** Merges the `wait` modules of a run that two cells have. See docs/internals/merges.md. */
+/** Merges the `wait` modules of a run that two cells have. See src/core/cell/merge/DESIGN.md. */
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { wasRunning } from '../../rules/carried-claims.ts';

@@ -1,6 +1,6 @@
 /**
  * Brings the runs of a request in line with what is known about it: users' cancels and pauses, and
- * the progress of duplicates. Doing so again changes nothing. See docs/internals/merges.md.
+ * the progress of duplicates. Doing so again changes nothing. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
 import { cancelRun } from '../finish.ts';

@@ -1,7 +1,7 @@
 /**
  * Queued claims: claims that were granted ahead of a free slot, and whose start is not recorded
  * yet. Such a module is `claimed` and reserves resources like any other, because its node may have
- * started it already. Only its attempt and start time are missing. See docs/internals/claims.md.
+ * started it already. Only its attempt and start time are missing. See src/core/cell/README.md.
  */
 import { supports } from '../../spec/level.ts';
 import { isExclusive, modulePolicy } from '../../spec/policy.ts';

@@ -1,6 +1,6 @@
 /**
  * Compares duplicate runs, which two sides of a partition created for one request. Nothing here
- * depends on which cell asks. See docs/internals/merges.md.
+ * depends on which cell asks. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
 import { supports } from '../../spec/level.ts';

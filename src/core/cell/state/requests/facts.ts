@@ -1,7 +1,7 @@
 /**
  * The tables `runCancels`, `runPauses` and `runReruns`, which keep what users have said about a
  * request. They outlive the run's record, and a merge sends them before any run. See
- * docs/internals/merges.md.
+ * src/core/cell/merge/DESIGN.md.
  */
 import { tables } from '../../../../records/tables.ts';
 import { mutant } from '../../../lib/mutants.ts';
