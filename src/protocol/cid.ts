@@ -2,8 +2,7 @@
  * Blob identifiers: CIDv1 with sha2-256, in base32. Each content has exactly one CID, and each CID
  * has one spelling.
  */
-import { CID } from 'multiformats/cid';
-import { create } from 'multiformats/hashes/digest';
+import { base32 } from 'multiformats/bases/base32';
 import { assert } from '../core/lib/assert.ts';
 import { SkeinError } from '../errors.ts';
 import type { Cid } from '../core/lib/ids.ts';
@@ -13,6 +12,7 @@ export type CidKind = 'raw' | 'manifest';
 
 /** The multicodec codes of raw and dag-cbor. */
 const CODES: Readonly<Record<CidKind, number>> = { raw: 0x55, manifest: 0x71 };
+const CID_VERSION = 1;
 const SHA2_256 = 0x12;
 export const DIGEST_BYTES = 32;
 
@@ -26,7 +26,11 @@ export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
     digest.byteLength === DIGEST_BYTES,
     `cannot build a CID from a digest of ${digest.byteLength} bytes`,
   );
-  return CID.createV1(CODES[kind], create(SHA2_256, digest)).toString() as Cid;
+  const head = [CID_VERSION, CODES[kind], SHA2_256, DIGEST_BYTES];
+  const bytes = new Uint8Array(head.length + DIGEST_BYTES);
+  bytes.set(head);
+  bytes.set(digest, head.length);
+  return base32.encode(bytes) as Cid;
 }
 
 /**
@@ -35,6 +39,21 @@ export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
  * hence `[a-h]`.
  */
 const FORM = /^baf(k|y)rei[a-h][a-z2-7]{50}[aeimquy4]$/;
+
+/** This is a class because an object literal with a getter takes far longer to create. */
+class ParsedCid {
+  readonly cid: Cid;
+  readonly kind: CidKind;
+
+  constructor(cid: Cid, kind: CidKind) {
+    this.cid = cid;
+    this.kind = kind;
+  }
+
+  get digest(): Uint8Array {
+    return base32.decode(this.cid).slice(-DIGEST_BYTES);
+  }
+}
 
 /**
  * Parses a CID. Every blob message contains one, so this uses a regular expression instead of a
@@ -47,13 +66,7 @@ export function readCid(
 ): { readonly cid: Cid; readonly kind: CidKind; readonly digest: Uint8Array } | undefined {
   const codec = FORM.exec(text)?.[1];
   if (codec === undefined) return undefined;
-  return {
-    cid: text as Cid,
-    kind: codec === 'k' ? 'raw' : 'manifest',
-    get digest() {
-      return CID.parse(text).multihash.digest;
-    },
-  };
+  return new ParsedCid(text as Cid, codec === 'k' ? 'raw' : 'manifest');
 }
 
 /** @throws SkeinError BLOB_INVALID */
