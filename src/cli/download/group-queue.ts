@@ -3,6 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 /** How long the first entry of a group waits for others. */
 const GATHER_MS = 100;
+/** Groups that are not full start this far apart, because a request costs more than a small file. */
+const GROUP_EVERY_MS = 400;
 const GROUP_MAX = 500;
 /** The number of groups in progress, so that one large file does not delay all later ones. */
 const LANES = 4;
@@ -13,6 +15,7 @@ export class GroupQueue<T> {
   readonly #working = new Set<Promise<void>>();
   readonly #hurry = new AbortController();
   #isGathering = false;
+  #groupAt = -Infinity;
 
   /** @param work It must not reject. */
   constructor(work: (group: T[]) => Promise<void>) {
@@ -46,9 +49,11 @@ export class GroupQueue<T> {
 
   async #next(): Promise<void> {
     this.#isGathering = true;
-    const gatherMs = this.#waiting.length < GROUP_MAX ? GATHER_MS : 0;
+    const restMs = this.#groupAt + GROUP_EVERY_MS - performance.now();
+    const gatherMs = this.#waiting.length < GROUP_MAX ? Math.max(GATHER_MS, restMs) : 0;
     await pause(gatherMs, undefined, { signal: this.#hurry.signal }).catch(() => undefined);
     this.#isGathering = false;
+    this.#groupAt = performance.now();
     const group = this.#waiting.splice(0, GROUP_MAX);
     this.#fill();
     if (group.length > 0) await this.#work(group);
