@@ -31,6 +31,7 @@ import { needsManifest } from '../../protocol/blob-manifest.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { inParallel } from '../in-parallel.ts';
 import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
+import { needsSyncs } from '../disk/durability.ts';
 import { FileHandles } from '../disk/file-handles.ts';
 import { writeWithHoles } from '../disk/sparse-files.ts';
 import { setAccessTime } from './access-time.ts';
@@ -165,7 +166,7 @@ export class DirectoryBlobStore implements BlobStore {
     this.#unsynced = new UnsyncedBlobs(
       (name) => this.fileOf(name),
       () => syncDirectory(this.fileOf(WHOLE)),
-      () => syncFileSystem(this.path),
+      async () => needsSyncs() && (await syncFileSystem(this.path)),
       journal,
       this.#lists,
     );
@@ -246,17 +247,21 @@ export class DirectoryBlobStore implements BlobStore {
         else done(undefined, list.subarray(offset, offset + length));
       });
     if (offset > 0 || length > SMALL_BYTES_MAX) return this.#read(cid, offset, length, done);
-    this.#small.read(cid, length, (outcome, batched) => {
-      const bytes = typeof outcome === 'number' ? batched : this.#readFresh(cid, length);
+    const end = (bytes: Uint8Array | undefined): void => {
       if (bytes === undefined) this.#read(cid, offset, length, done);
       else done(undefined, bytes);
-    });
+    };
+    const readNow = (): Uint8Array => readSmallFile(this.fileOf(wholeFile(cid)), length);
+    if (this.#isFresh(cid)) setImmediate(() => end(tryOr(readNow, undefined)));
+    else
+      this.#small.read(cid, length, (count, bytes) =>
+        end(typeof count === 'number' ? bytes : undefined),
+      );
   }
 
-  /** Reads a blob that was just written. It is in the page cache, so this does not block. */
-  #readFresh(cid: Cid, length: number): Uint8Array | undefined {
-    if (!this.#unsynced.has(cid)) return undefined;
-    return tryOr(() => readSmallFile(this.fileOf(wholeFile(cid)), length), undefined);
+  /** Whether a small blob was just written. It is then in the page cache, so no call for it blocks. */
+  #isFresh(cid: Cid): boolean {
+    return this.#unsynced.has(cid);
   }
 
   #read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
@@ -356,7 +361,7 @@ export class DirectoryBlobStore implements BlobStore {
     try {
       handle = await open(temporary, 'wx', 0o400);
       await handle.writeFile(bytes);
-      if (!later) await handle.datasync();
+      if (!later && needsSyncs()) await handle.datasync();
       await handle.utimes(new Date(), later ? UNSYNCED : SEAL);
       await rename(temporary, this.fileOf(wholeFile(cid)));
       this.#whole.forget(wholeFile(cid));
@@ -388,7 +393,8 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   sync(cid: Cid, done: BlobDone): void {
-    this.#unsynced.sync(cid, done);
+    if (needsSyncs()) this.#unsynced.sync(cid, done);
+    else done();
   }
 
   dropPart(cid: Cid, done: BlobDone): void {
@@ -446,6 +452,7 @@ export class DirectoryBlobStore implements BlobStore {
       return this.#lists.read(cid, (list) =>
         done(list === undefined ? this.#sealNow(cid) : 'whole'),
       );
+    if (this.#isFresh(cid)) return void setImmediate(() => done(this.#sealNow(cid)));
     this.#small.look(cid, (outcome) => {
       if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
       // The batch is small, and a round trip to the thread pool would take longer than the lookup.
@@ -577,7 +584,7 @@ export class DirectoryBlobStore implements BlobStore {
     for (const { cid, manifest } of manifests) {
       const temporary = this.temporary();
       try {
-        await writeFile(temporary, manifest!, { mode: 0o600, flush: true });
+        await writeFile(temporary, manifest!, { mode: 0o600, flush: needsSyncs() });
         await rename(temporary, this.fileOf(manifestFile(cid)));
       } catch (error) {
         await rm(temporary, { force: true }).catch(() => undefined);

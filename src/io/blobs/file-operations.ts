@@ -1,6 +1,6 @@
 /** Low-level file operations for the blob directory. */
 import fs from 'node:fs';
-import { chmod, open, rename, utimes } from 'node:fs/promises';
+import { chmod, rename, utimes } from 'node:fs/promises';
 import type { BlobDone } from '../../ports/blobs.ts';
 import { needsSyncs } from '../disk/durability.ts';
 import type { FileHandles } from '../disk/file-handles.ts';
@@ -55,11 +55,12 @@ export async function moveTo(target: string, file: string, sealed = false): Prom
  */
 export async function syncDirectory(folder: string): Promise<void> {
   if (process.platform === 'win32' || !needsSyncs()) return;
-  const handle = await open(folder, 'r');
+  // Only the call that waits for the disk is worth a round trip to the thread pool.
+  const fd = fs.openSync(folder, 'r');
   try {
-    await handle.sync();
+    await promised((done) => fs.fsync(fd, (error) => done(error ?? undefined)));
   } finally {
-    await handle.close();
+    fs.closeSync(fd);
   }
 }
 

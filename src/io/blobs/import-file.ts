@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
-import { chmod, open, rm, stat, utimes, type FileHandle } from 'node:fs/promises';
+import { open, rm, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -229,6 +229,17 @@ function stillWritten(file: string): SkeinError {
   return new SkeinError('MODULE_OUTPUT', message, { file });
 }
 
+/**
+ * Gives a file the modification time `SEAL`, which any later write would change. As for small files,
+ * the calls are synchronous.
+ */
+async function sealForHashing(file: string): Promise<void> {
+  // The module may have removed permissions. Hashing needs read access, and on some systems syncing
+  // needs write access.
+  fs.chmodSync(file, 0o600);
+  fs.utimesSync(file, new Date(), SEAL);
+}
+
 async function renameFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
@@ -238,14 +249,10 @@ async function renameFilesIn(
   const read: (NamedBlob & HashedFile)[] = [];
   const taken = new Map<Cid, HashedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {
-    // The module may have removed permissions. Hashing needs read access, and on some systems
-    // syncing needs write access.
-    await stored(chmod(file, 0o600));
-    // Set the fixed modification time `SEAL` before hashing. Any later write changes that time and
-    // is therefore detected.
-    await stored(utimes(file, new Date(), SEAL));
+    await stored(sealForHashing(file));
     const named = (read[at] = { ...(await readFile(file)), sealed: true });
-    if (!isSealed(await stored(stat(file)))) throw stillWritten(file);
+    const stats = fs.statSync(file, { throwIfNoEntry: false });
+    if (stats === undefined || !isSealed(stats)) throw stillWritten(file);
     const isHere = store.isDurable(named.cid);
     // Mark the blob as used now, so that it is not evicted to make space for the other files.
     if (isHere) store.onAdded(named.cid, named.size);

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { tryOr } from '../../errors.ts';
 import type { BlobDone } from '../../ports/blobs.ts';
+import { needsSyncs } from '../disk/durability.ts';
 import { inParallel } from '../in-parallel.ts';
 import { codeOf } from './file-operations.ts';
 import type { BlobJournal, JournalRecord } from './journal.ts';
@@ -268,7 +269,7 @@ export class UnsyncedBlobs {
       throw error;
     }
     try {
-      if (fs.fstatSync(fd).ctimeMs >= syncedUntil) await fdatasync(fd);
+      if (needsSyncs() && fs.fstatSync(fd).ctimeMs >= syncedUntil) await fdatasync(fd);
       // Mark the file as durable with the time `SEAL`, unless it was modified or replaced by a
       // synced copy in the meantime.
       const stats = fs.fstatSync(fd);
