@@ -3,7 +3,7 @@
  * them.
  */
 import { featureLevels } from '../core/cell/spec/level.ts';
-import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
+import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX, STRIPES } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { LOG_INDEX_PIECE_LENGTH } from '../core/lib/log-index.ts';
 import { readEntireList } from '../records/positional.ts';
@@ -88,6 +88,9 @@ const digest = text(NAME_LENGTH_MAX);
  * as recently used.
  */
 const repair = added(featureLevels.inventory, flag);
+
+/** Narrows a file list to the files of one stripe (`core/plan/spread/stripes.ts`). */
+const stripe = added(featureLevels.stripes, whole(0, STRIPES - 1));
 
 /**
  * All blob messages encoded as CBOR. Add new messages at the end, and send them only to nodes whose
@@ -211,12 +214,17 @@ const listed = union({
      * The blobs to check. `ageMs` is the time since a blob's run ended. `size` and `ageMs` matter
      * only if the recipient is to fetch missing blobs.
      */
-    blobs: list(struct({ cid, tree: flag, size: count, ageMs: count }), INVENTORY_BLOBS_MAX),
+    blobs: list(
+      struct({ cid, tree: flag, size: count, ageMs: count, stripe }),
+      INVENTORY_BLOBS_MAX,
+    ),
     /**
      * The first node to try when fetching missing blobs. If it is '', the recipient fetches
      * nothing.
      */
     source: text<NodeId | ''>(NAME_LENGTH_MAX),
+    /** Set if a live run needs the blobs. They are fetched as for `keep`, not slowly as a repair. */
+    live: added(featureLevels.stripes, flag),
   }),
   inventoryReply: struct({
     id: count,

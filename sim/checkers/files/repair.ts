@@ -8,9 +8,11 @@
  */
 import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';
+import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
+import { stripedLists } from '../../../src/core/plan/spread/stripes.ts';
 import { decodeTree } from '../../../src/protocol/tree-codec.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { Core } from '../../runner/core-heal.ts';
@@ -28,6 +30,8 @@ interface Retained {
   readonly cid: Cid;
   readonly kind: string;
   readonly owner: string;
+  /** Narrows a list to one stripe of its files. */
+  readonly stripe?: number;
 }
 
 /** Runs the cluster until every retained file has two copies, or reports one that does not. */
@@ -64,11 +68,12 @@ function singleCopyIn(
   alive: readonly SimNode[],
   hasCopy: (node: SimNode, cid: Cid) => boolean,
 ): string {
-  for (const { cid, kind, owner } of retainedIn(state))
+  for (const { cid, kind, owner, stripe } of retainedIn(state))
     for (const source of healthy) {
       if (!isSound(source, cid)) continue;
       const listed = kind === 'tree' ? decodeTree(source.blobs.whole.get(cid)!.bytes) : [];
-      const cids = [cid, ...listed.map((file) => file.cid)];
+      const files = listed.filter((_, at) => stripe === undefined || at % STRIPES === stripe);
+      const cids = [cid, ...files.map((file) => file.cid)];
       if (!cids.every((one) => isSound(source, one))) continue;
       if (!alive.some((other) => other !== source && cids.every((one) => hasCopy(other, one))))
         return `only ${source.name} has the ${kind} ${cid} of ${owner}`;
@@ -94,10 +99,21 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
   return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;
 }
 
-function* retainedIn({ runs }: CellState): Generator<Retained> {
-  for (const { spec, modules, shortId } of runs.values()) {
-    for (const { cid, kind, share } of submittedBlobs(spec))
-      yield { cid, kind: share === undefined ? kind : 'list of a share', owner: `run ${shortId}` };
+function* retainedIn(state: CellState): Generator<Retained> {
+  for (const run of state.runs.values()) {
+    const { spec, modules, shortId } = run;
+    const striped = stripedLists(state, run);
+    for (const { cid, kind, share } of submittedBlobs(spec)) {
+      const root = {
+        cid,
+        kind: share === undefined ? kind : 'list of a share',
+        owner: `run ${shortId}`,
+      };
+      // Each stripe needs two copies, even if no node is left that has the whole list.
+      if (striped.has(cid))
+        for (let stripe = 0; stripe < STRIPES; stripe++) yield { ...root, stripe };
+      else yield root;
+    }
     for (const cid of packsOf(modules).keys()) yield { cid, kind: 'pack', owner: `run ${shortId}` };
     for (const { index, outcome, executions, checkpoint } of modules) {
       const owner = `module ${index} of run ${shortId}`;

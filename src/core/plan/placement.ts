@@ -294,6 +294,14 @@ export class Choices {
     return undefined;
   }
 
+  /** Returns the node if it has capacity, and is neither ranked lower nor fuller than `other`. */
+  ifAsFree(node: NodeId, other: NodeCapacity): NodeCapacity | undefined {
+    const room = this.open.find(({ record }) => record.nodeId === node);
+    if (room === undefined || !hasCapacity(room, this.requirement)) return undefined;
+    const isFuller = room.milliCpu * other.totalMilliCpu < other.milliCpu * room.totalMilliCpu;
+    return isFuller || room.rank > other.rank ? undefined : room;
+  }
+
   /** Reserves capacity for one module on this node. */
   use(room: NodeCapacity): NodeCapacity {
     room.milliCpu -= this.requirement.milliCpu;

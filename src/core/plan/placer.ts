@@ -47,7 +47,10 @@ import {
   type Offer,
 } from './placement.ts';
 import type { Proposals } from './proposals.ts';
+import type { Queue } from './queues.ts';
 import type { ReadyModules } from './ready.ts';
+import { preferKeeper, pullLocalItem } from './spread/local-items.ts';
+import type { Spreads } from './spread/spreads.ts';
 import { triedNodes } from './tried.ts';
 import { isQueued } from '../cell/state/ahead/queued.ts';
 
@@ -160,11 +163,18 @@ export class Placer {
   private readonly proposals: Proposals;
   private readonly ready: ReadyModules;
   private readonly foresight: PendingResults;
+  private readonly spreads: Spreads;
 
-  constructor(proposals: Proposals, ready: ReadyModules, foresight: PendingResults) {
+  constructor(
+    proposals: Proposals,
+    ready: ReadyModules,
+    foresight: PendingResults,
+    spreads: Spreads,
+  ) {
     this.proposals = proposals;
     this.ready = ready;
     this.foresight = foresight;
+    this.spreads = spreads;
   }
 
   clear(): void {
@@ -202,22 +212,43 @@ export class Placer {
   ): NodeCapacity | 'wait' | undefined {
     const places = this.placesOf(look, module);
     const compared = isCompared(look, places) || specOf(module).affinity !== undefined;
+    const spread = this.spreads.ofItem(module);
+    const orKeeper = (room: NodeCapacity): NodeCapacity =>
+      spread === undefined ? room : preferKeeper(spread, module, places, choices, room);
     if (!compared) {
       const room = choices.best();
       if (room === undefined || costsOn(look, module, places).failures(room) === 0)
-        return room && choices.use(room);
+        return room && choices.use(orKeeper(room));
     }
     const decision = this.decide(look, choices, module, places);
     if (decision === undefined) return undefined;
-    const { room, waits } = decision;
-    if (waits) {
-      this.wait(look, module, places, room);
+    if (decision.waits) {
+      this.wait(look, module, places, decision.room);
       return 'wait';
     }
+    const room = orKeeper(decision.room);
     if (!compared) return choices.use(room);
-    this.placements.set(module, this.compared(look, choices, module, places, decision));
+    this.placements.set(
+      module,
+      this.compared(look, choices, module, places, { ...decision, room }),
+    );
     trimOldest(this.placements, PLACEMENTS_MAX);
     return choices.use(room);
+  }
+
+  /**
+   * Returns the module that gets the capacity reserved for the queue's first: that one, or a later
+   * item whose file the node keeps. Pass it to `ReadyModules.take`.
+   */
+  chooseModule({ state, now }: PlanContext, queue: Queue, room: NodeCapacity): ModuleRecord {
+    const first = queue.modules.peek()!;
+    const spread = this.spreads.ofItem(first);
+    const local = spread && pullLocalItem(state, now, spread, queue, room.record.nodeId);
+    if (local === undefined) return first;
+    const placement = this.placements.get(first);
+    this.placements.delete(first);
+    if (placement !== undefined) this.placements.set(local, placement);
+    return local;
   }
 
   /** Updates the node's backlog and fetched files after a module was placed on it. */

@@ -33,6 +33,7 @@ import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } fro
 import { Proposals, type Proposal } from './proposals.ts';
 import type { Bucket, Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
+import { Spreads } from './spread/spreads.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
 import { advanceFront, frontOf, slotOrder, type Front } from './users/fronts.ts';
@@ -72,6 +73,8 @@ function newSharedState(): SharedState {
 }
 
 export class Planner {
+  /** The leader notes here where it has sent the files of items. */
+  readonly spreads = new Spreads();
   private readonly unapplied: Unapplied;
   private readonly foresight: PendingResults;
   private readonly failing: FailingNodes;
@@ -99,7 +102,7 @@ export class Planner {
     this.failing = sight.failing;
     this.ranks = sight.ranks;
     this.ready = new ReadyModules(this.unapplied, this.foresight);
-    this.placer = new Placer(this.proposals, this.ready, this.foresight);
+    this.placer = new Placer(this.proposals, this.ready, this.foresight, this.spreads);
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
     this.first = new FirstClaims(this.unapplied);
     this.stragglers = new Stragglers(this.unapplied, this.foresight);
@@ -629,7 +632,7 @@ export class Planner {
 
   private place(seen: PlanContext, queue: Queue, room: NodeCapacity): ClaimItem {
     const { state, now } = seen;
-    const module = queue.modules.peek()!;
+    const module = this.placer.chooseModule(seen, queue, room);
     const session = room.record.id;
     const item: ClaimItem = { run: module.run.number, module: module.index, session };
     this.placer.placed(seen, module, room);
@@ -641,7 +644,7 @@ export class Planner {
       seen.narrowed.clear();
     }
     this.proposals.plan({ module, item, holding: this.unapplied.claim(module, session) });
-    this.ready.take(state, queue, room.record, now);
+    this.ready.take(state, queue, room.record, now, module);
     return item;
   }
 

@@ -301,15 +301,24 @@ export class ReadyModules {
     return undefined;
   }
 
-  /** Removes the first module of a queue and marks it as planned. */
-  take(state: CellState, queue: Queue, session: SessionRecord, now: number): void {
+  /**
+   * Removes a module from a queue and marks it as planned.
+   * @param module The first module, or an item that was pulled from behind it.
+   */
+  take(
+    state: CellState,
+    queue: Queue,
+    session: SessionRecord,
+    now: number,
+    module: ModuleRecord = queue.modules.peek()!,
+  ): void {
     this.users.served(queue, session, now);
-    const module = queue.modules.peek()!;
     const { run } = queue;
     run.marks[module.index] = PROPOSED;
     run.queued--;
     queue.since = now;
-    this.shorten(queue, now);
+    if (module === queue.modules.peek()) this.shorten(queue, now);
+    else this.queues.place(queue, now);
     if (this.mayNotClaim(state, run)) this.review(state, run, now);
   }
 

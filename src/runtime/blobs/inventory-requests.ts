@@ -15,6 +15,12 @@ import { COPY_RESPONSE_MS, COPY_RESEND_MS, INVENTORY_STALL_MS } from './limits.t
 export type InventoryRequest = Extract<BlobMessage, { type: 'inventory' }>;
 export type InventoryReply = Extract<BlobMessage, { type: 'inventoryReply' }>;
 export type InventoryBlob = InventoryRequest['blobs'][number];
+type Question = Omit<InventoryRequest, 'type' | 'id'>;
+
+/** What copies are counted of: a blob, a list with its files, or a list with one stripe of them. */
+export interface CountedRef extends BlobRef {
+  readonly stripe?: number | undefined;
+}
 
 /** A node's inventory: which of the queried blobs it has, and how much more it can store. */
 export interface NodeInventory extends Pick<InventoryReply, 'spareBytes' | 'retentionMs'> {
@@ -27,8 +33,8 @@ export interface NodeInventory extends Pick<InventoryReply, 'spareBytes' | 'rete
  * plain file and as a file list, because a node has a list only if it also has all the listed
  * files.
  */
-export function keyOf({ cid, tree }: BlobRef): string {
-  return tree ? `${cid}/` : cid;
+export function keyOf({ cid, tree, stripe }: CountedRef): string {
+  return tree ? `${cid}/${stripe ?? ''}` : cid;
 }
 
 export class InventoryRequests extends PendingRequests<InventoryReply> {
@@ -43,9 +49,18 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
 
   /** Whether the node is connected and runs a version that understands these requests. */
   canAsk(node: NodeId): boolean {
+    return supports(this.#levelWith(node), 'inventory');
+  }
+
+  /** Whether the node is connected and can store and report a part of a list. */
+  knowsStripes(node: NodeId): boolean {
+    return supports(this.#levelWith(node), 'stripes');
+  }
+
+  #levelWith(node: NodeId): number {
     const { self, level, ports } = this.context;
     const theirs = node === self ? level : ports.transport.levelOf(node);
-    return supports(Math.min(level, theirs), 'inventory');
+    return Math.min(level, theirs);
   }
 
   /**
@@ -62,13 +77,22 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
     for (let from = 0; ; from += INVENTORY_BLOBS_MAX) {
       const part = blobs.slice(from, from + INVENTORY_BLOBS_MAX);
       const reply = yield* wait<InventoryReply | undefined>((done) =>
-        this.#begin(node, part, source, done),
+        this.#begin(node, { blobs: part, source }, done),
       );
       if (reply === undefined) return undefined;
       for (const position of reply.has) if (position < part.length) has.add(keyOf(part[position]!));
       if (from + INVENTORY_BLOBS_MAX >= blobs.length)
         return { has, spareBytes: reply.spareBytes, retentionMs: reply.retentionMs };
     }
+  }
+
+  /** Makes a node store stripes of a live run's list, and returns whether it has synced them all. */
+  *keepStripes(node: NodeId, cid: Cid, stripes: readonly number[], source: NodeId): Flow<boolean> {
+    const blobs = stripes.map((stripe) => ({ cid, tree: true, size: 0, ageMs: 0, stripe }));
+    const reply = yield* wait<InventoryReply | undefined>((done) =>
+      this.#begin(node, { blobs, source, live: true }, done),
+    );
+    return reply?.has.length === blobs.length;
   }
 
   /** Returns the blobs that no reachable node reports having. */
@@ -103,15 +127,18 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
 
   #begin(
     node: NodeId,
-    blobs: readonly InventoryBlob[],
-    source: NodeId | '',
+    question: Question,
     done: (reply: InventoryReply | undefined) => void,
   ): void {
     let progress = 0;
     this.start({
       to: [node],
-      send: (id) =>
-        this.canAsk(node) && this.context.sendBlob(node, { type: 'inventory', id, blobs, source }),
+      send: (id) => {
+        const understood = this.knowsStripes(node) ? question : aboutWholeLists(question);
+        return (
+          this.canAsk(node) && this.context.sendBlob(node, { type: 'inventory', id, ...understood })
+        );
+      },
       onReply: (reply) => {
         if (reply.done) return 'final';
         if (reply.progress === progress) return 'alive';
@@ -121,4 +148,9 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
       done,
     });
   }
+}
+
+/** Widens a request for an older node, which has a stripe only if it has the whole list. */
+function aboutWholeLists({ blobs, source }: Question): Question {
+  return { blobs: blobs.map(({ stripe: _stripe, ...list }) => list), source };
 }

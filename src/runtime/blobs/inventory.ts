@@ -1,24 +1,32 @@
 /**
  * Answers inventory requests with the blobs that are complete and durable on this node. If a
- * request names a source, missing blobs are fetched first, at a limited rate and only into free
- * space.
+ * request names a source, missing blobs are fetched first. A repair does so at a limited rate and
+ * only into free space.
  */
 import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import { stripeAt } from '../../core/plan/spread/stripes.ts';
 import { BLOB_CHUNK_BYTES, INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { all, attempt, run, wait, type Flow } from '../flow.ts';
 import type { Routine } from '../routine.ts';
 import type { LocalBlobs } from './local-blobs.ts';
-import type { InventoryBlob, InventoryRequest } from './inventory-requests.ts';
+import {
+  keyOf,
+  type CountedRef,
+  type InventoryBlob,
+  type InventoryRequest,
+} from './inventory-requests.ts';
 import {
   COPY_RESPONSE_MS,
   INVENTORY_CACHED_MS,
   INVENTORY_JOBS_MAX,
+  PACK_FILE_BYTES_MAX,
   REPAIR_FAILURES_MAX,
 } from './limits.ts';
 import { isWithinRetention, retentionMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
+import { fetchAll } from './transfer/fetch-all.ts';
 
 /** A request in progress. It is abandoned when its sender stops repeating it. */
 interface Job {
@@ -29,6 +37,8 @@ interface Job {
   failures: number;
   /** The cancel function of each fetch in progress. */
   readonly fetching: Map<Cid, () => void>;
+  /** The list that was read last. A request names the stripes of a list one after another. */
+  list?: { readonly cid: Cid; readonly files: readonly BlobFile[] | Error };
 }
 
 type Missing = Pick<InventoryBlob, 'cid' | 'size' | 'ageMs'>;
@@ -42,7 +52,7 @@ export class Inventory {
    * Caches the files that were found intact, and the file lists whose files all were. Thousands of
    * runs may share most of their source files, which would otherwise be checked once per run.
    */
-  #cache = { lists: new Set<Cid>(), files: new Set<Cid>(), removals: 0, until: 0 };
+  #cache = { lists: new Set<string>(), files: new Set<Cid>(), removals: 0, until: 0 };
 
   constructor(context: NodeContext, blobs: LocalBlobs) {
     this.#context = context;
@@ -97,17 +107,19 @@ export class Inventory {
     for (const [key, { askedAt, fetching }] of this.#jobs) {
       if (this.#context.now() - askedAt < 2 * COPY_RESPONSE_MS) continue;
       this.#jobs.delete(key);
-      for (const cancel of fetching.values()) cancel();
+      // Queued fetches are cancelled first, or cancelling an active one would start them.
+      for (const cancel of [...fetching.values()].toReversed()) cancel();
     }
     return this.#jobs.size > 0;
   }
 
-  *#answer(job: Job, { blobs, source }: InventoryRequest) {
-    if (source !== '') yield* this.#fetchMissing(job, blobs, source);
+  *#answer(job: Job, { blobs, source, live }: InventoryRequest) {
+    if (source !== '' && live === true) yield* this.#fetchStripes(job, blobs, source);
+    else if (source !== '') yield* this.#fetchMissing(job, blobs, source);
     const intact = yield* all(blobs.map(({ cid }) => this.#isIntact(cid)));
     const has: number[] = [];
-    for (const [position, { cid, tree }] of blobs.entries())
-      if (intact[position] === true && (!tree || (yield* this.#hasFilesOf(job, cid))))
+    for (const [position, blob] of blobs.entries())
+      if (intact[position] === true && (!blob.tree || (yield* this.#hasFilesOf(job, blob))))
         has.push(position);
     return { has, spareBytes: yield* this.#spareBytes() };
   }
@@ -120,11 +132,19 @@ export class Inventory {
     return wait((done) => this.#blobs.confirm(cid, done));
   }
 
-  *#filesOf(list: Cid): Flow<readonly BlobFile[] | Error> {
-    return yield* attempt((done) => readTree(this.#context, this.#blobs, list, done));
+  *#filesOf(job: Job, { cid, stripe }: CountedRef): Flow<readonly BlobFile[] | Error> {
+    const files =
+      job.list?.cid === cid
+        ? job.list.files
+        : yield* attempt<readonly BlobFile[]>((done) =>
+            readTree(this.#context, this.#blobs, cid, done),
+          );
+    job.list = { cid, files };
+    if (files instanceof Error || stripe === undefined) return files;
+    return files.filter((_, position) => stripeAt(position) === stripe);
   }
 
-  *#hasFilesOf(job: Job, list: Cid): Flow<boolean> {
+  *#hasFilesOf(job: Job, list: CountedRef): Flow<boolean> {
     const { removals } = this.#blobs;
     const now = this.#context.now();
     if (this.#cache.removals !== removals || this.#cache.until <= now)
@@ -135,11 +155,13 @@ export class Inventory {
         until: now + INVENTORY_CACHED_MS,
       };
     const cache = this.#cache;
-    if (cache.lists.has(list)) return true;
-    const files = yield* this.#filesOf(list);
+    if (cache.lists.has(keyOf(list))) return true;
+    const files = yield* this.#filesOf(job, list);
     job.steps++;
     if (files instanceof Error) return false;
     const unchecked = files.map(({ cid }) => cid).filter((cid) => !cache.files.has(cid));
+    // Confirming a file syncs it. That is wasted on a node that has only the inputs of a few items.
+    if (unchecked.some((cid) => this.#blobs.get(cid) === undefined)) return false;
     for (let from = 0; from < unchecked.length; from += INVENTORY_BLOBS_MAX) {
       const cids = unchecked.slice(from, from + INVENTORY_BLOBS_MAX);
       const intact = yield* all(cids.map((cid) => this.#isIntact(cid)));
@@ -147,8 +169,44 @@ export class Inventory {
       for (const [at, cid] of cids.entries()) if (intact[at] === true) cache.files.add(cid);
       if (intact.includes(false)) return false;
     }
-    cache.lists.add(list);
+    cache.lists.add(keyOf(list));
     return true;
+  }
+
+  /** Fetches the files of all stripes in the order of their list, in which the items need them. */
+  *#fetchStripes(job: Job, blobs: readonly InventoryBlob[], source: NodeId): Flow {
+    for (const [cid, parts] of Map.groupBy(blobs, (blob) => blob.cid)) {
+      yield* this.#fetchPromptly(job, [cid], source, false);
+      const files = yield* this.#filesOf(job, { cid, tree: true });
+      if (files instanceof Error) continue;
+      const stripes = new Set(parts.map(({ stripe }) => stripe));
+      const wanted = files.filter((_, position) => stripes.has(stripeAt(position)));
+      const isSmall = wanted.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
+      const cids = wanted.map((file) => file.cid);
+      yield* this.#fetchPromptly(job, cids, source, isSmall);
+    }
+  }
+
+  /** Fetches and syncs blobs until one fails. The reply then shows what is missing. */
+  *#fetchPromptly(job: Job, cids: readonly Cid[], source: NodeId, isSmall: boolean): Flow {
+    const fetch: LocalBlobs['fetch'] = (cid, done, options) => {
+      const cancel = this.#blobs.fetch(cid, done, options);
+      job.fetching.set(cid, cancel);
+      return cancel;
+    };
+    const stored = (cid: Cid): void => {
+      job.fetching.delete(cid);
+      job.steps++;
+    };
+    const holders = source === this.#context.self ? [] : [source];
+    const options = { urgency: 'background', holders, isSmall } as const;
+    const error = yield* wait<Error | undefined>((done) =>
+      fetchAll({ fetch }, cids, options, done, stored),
+    );
+    job.fetching.clear();
+    if (error === undefined) return;
+    const message = `could not store a copy of a run's input on this node: ${error.message}`;
+    this.#context.note('warn', 'copy-not-made', message);
   }
 
   *#fetchMissing(job: Job, blobs: readonly InventoryBlob[], source: NodeId): Flow {
@@ -158,9 +216,9 @@ export class Inventory {
     // are counted when they are fetched below.
     const roots = wanted.map((blob) => (blob.tree ? { ...blob, size: 0 } : blob));
     yield* this.#fetchInGroups(job, roots, source);
-    for (const { cid, tree, ageMs } of wanted) {
+    for (const { cid, tree, stripe, ageMs } of wanted) {
       if (!tree || this.#blobs.get(cid) === undefined) continue;
-      const files = yield* this.#filesOf(cid);
+      const files = yield* this.#filesOf(job, { cid, tree, stripe });
       job.steps++;
       if (files instanceof Error) continue;
       const members = files.map((file) => ({ cid: file.cid, size: file.size, ageMs }));

@@ -69,6 +69,8 @@ interface Assignment {
 export interface AssignerInit {
   readonly context: NodeContext;
   readonly cell: CellId;
+  /** Returns the node that received an item's submitted file, which the log does not record. */
+  readonly originOf?: (item: ModuleRecord) => NodeId | undefined;
   /**
    * Called for a claim that is too large for any message. No node can receive it, so the module
    * must fail.
@@ -122,7 +124,8 @@ export class Assigner {
     if (session.assigned.get(fence) === Infinity) return;
     const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
-    const whole = withItemText(assignItemOf(state, module, fence));
+    const origin = this.#init.originOf?.(module);
+    const whole = withItemText(assignItemOf(state, module, fence, origin));
     this.#pacer.count(whole.item?.text?.length ?? 0);
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
     if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
@@ -272,7 +275,12 @@ function testsBooleanCell(module: ModuleRecord, { item, booleanColumns }: Assign
 }
 
 /** Describes a claim on a module whose dependencies have all ended. */
-export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fence): AssignItem {
+export function assignItemOf(
+  state: CellState,
+  module: ModuleRecord,
+  fence: Fence,
+  origin?: NodeId,
+): AssignItem {
   const { run } = module;
   const spec = specOf(module);
   const needs = spec.needs.map((need) => {
@@ -297,7 +305,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     inputsHash: inputsHashOf(state, run.number, module.index),
     needs,
     inputs,
-    inputHolders: holdersOf(state, module),
+    inputHolders: holdersOf(state, module, origin),
     checkpoint: checkpointFor(state, module),
     item:
       module.item === -1
@@ -406,7 +414,7 @@ function endWithout(module: ModuleRecord, need: number, lost: ReadonlySet<Module
   return { ...end, failures: failures.slice(0, NEED_FAILURES_MAX) };
 }
 
-function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[] {
+function holdersOf(state: CellState, module: ModuleRecord, origin?: NodeId): (readonly NodeId[])[] {
   const holders = filesOf(specOf(module)).inputs.map((source) => {
     const all =
       'param' in source
@@ -416,6 +424,7 @@ function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[
           );
     return [...new Set(all)].slice(0, HOLDERS_MAX);
   });
+  if (origin !== undefined) return [...holders, [origin]];
   // A `foreach` item uses a single file, which any of 100,000 items may have produced. Add the
   // holders of that specific file.
   return module.item === -1

@@ -203,6 +203,11 @@ export class Copies {
     this.#loose.came(run, node);
   }
 
+  /** Copies the files of a run again, after one of its lists has ceased to be spread. */
+  spreadAbandoned(run: RunNumber): void {
+    this.#loose.came(run);
+  }
+
   /** Handles a new run, which may come with files or reuse the results of earlier runs. */
   submitted(run: RunNumber): void {
     const state = this.#init.state();

@@ -12,6 +12,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { PlacementSource } from '../../core/plan/explain/placement.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { Planner, type PlannableSession } from '../../core/plan/planner.ts';
+import type { Spreads } from '../../core/plan/spread/spreads.ts';
 import type { NodeContext } from '../context.ts';
 import type { ProposalDone } from '../member/proposals.ts';
 import type { Replica } from '../member/replica.ts';
@@ -41,6 +42,7 @@ export interface PlanningInit {
 export class Planning {
   readonly #init: PlanningInit;
   readonly #planner = new Planner();
+  readonly spreads: Spreads = this.#planner.spreads;
   readonly #lookAround: RestartDelay;
   readonly #recalls: Recalls;
   #isDue = false;

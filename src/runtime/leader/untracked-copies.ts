@@ -42,11 +42,14 @@ import {
 } from '../blobs/limits.ts';
 import { rankedNodes, temporaryLast } from '../blobs/ranked-nodes.ts';
 import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
+import type { SpreadCopies } from './spread-copies.ts';
 
 export interface UntrackedCopiesInit {
   readonly context: NodeContext;
   readonly requests: Pick<CopyRequests, 'ask'>;
   readonly state: () => CellState;
+  /** Copies the lists that are spread over several nodes. Without it, no list is spread. */
+  readonly spread?: Pick<SpreadCopies, 'begin' | 'covers'>;
 }
 
 /** Files that two nodes should store. */
@@ -118,7 +121,9 @@ export class UntrackedCopies {
     const first = holder ?? this.#accepting.get(record.requestKey);
     this.#accepting.delete(record.requestKey);
     if (first !== undefined && !isTemporary(state, first)) this.#holders.set(record, first);
-    if (!state.finished.has(run)) this.#add(broughtWith(state, record, this.#holders));
+    if (state.finished.has(run)) return;
+    if (first !== undefined) this.#init.spread?.begin(record, first);
+    this.#add(broughtWith(state, record, this.#holders));
   }
 
   /**
@@ -229,6 +234,14 @@ export class UntrackedCopies {
       .slice(0, COPIES);
   }
 
+  /** Turns each spread list into a plain blob, because its files are copied stripe by stripe. */
+  #withoutSpread({ what, run, refs }: Wanted): readonly BlobRef[] {
+    const { state, spread } = this.#init;
+    const record = state().runs.get(run);
+    if (what !== 'brought' || record === undefined || spread === undefined) return refs;
+    return refs.map((ref) => (spread.covers(record, ref.cid) ? { ...ref, tree: false } : ref));
+  }
+
   #ensure(given: Wanted): void {
     const { context, requests, state } = this.#init;
     // Before a retry, reload the files: the checkpoint or log may have changed, or the run may be
@@ -256,7 +269,7 @@ export class UntrackedCopies {
       };
       const giveUp = requests.ask({
         node,
-        refs: wanted.refs,
+        refs: this.#withoutSpread(wanted),
         holders: wanted.first === '' ? [] : [wanted.first],
         check: false,
         urgent: false,

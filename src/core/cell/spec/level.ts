@@ -309,6 +309,8 @@ export const featureLevels = {
   unplaceableInTriggers: 7,
   /** The refs of a repository record their verdicts, bases and failed fetches. */
   verdicts: 7,
+  /** An `inventory` request can name a stripe of a list, and ask for a prompt copy. */
+  stripes: 7,
   /** The message `cellClosed`. */
   closeNotices: 7,
   /** The retention setting `cacheAgeMs`, and the table `expiredResults`. */

@@ -217,3 +217,6 @@ export const CLOCKS_DIFFER_MS = 60_000;
 export const NODE_GRACE_MS = 10_000;
 /** Rows in one group of `group-by`. @limit pipeline */
 export const GROUP_ROWS_MAX = 10_000;
+
+/** The number of stripes in a file list. It has many divisors, and is part of the wire protocol. */
+export const STRIPES = 24;

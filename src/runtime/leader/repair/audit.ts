@@ -17,9 +17,8 @@ import {
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
-import { lastsWithRun, retainedBy } from '../../blobs/retained.ts';
-import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
-import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
+import { countedRoots, lastsWithRun, type CountedRoot } from '../../blobs/retained.ts';
+import { SUBMITTED } from '../../../core/cell/state/blob-refs.ts';
 import { historyBlobs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';
@@ -51,7 +50,7 @@ interface Item {
   /** Undefined for a blob of a trigger or of the history. */
   readonly run: RunRecord | undefined;
   readonly module: number;
-  readonly blobs: readonly BlobRoot[];
+  readonly blobs: readonly CountedRoot[];
   /**
    * The module's artifacts at the time of the query. If the module has a newer result by the time
    * the responses arrive, its holders are not updated.
@@ -130,9 +129,7 @@ export class Audit {
     let blobCount = 0;
     let looked = 0;
     for (const [run, module] of owners) {
-      const retained = retainedBy(run, module);
-      const blobs =
-        module === SUBMITTED ? withoutUnsent(this.#init.state(), run, retained) : retained;
+      const blobs = countedRoots(this.#init.state(), run, module);
       const files = run.modules[module]?.outcome?.files;
       if (blobs.length > 0)
         batch.push({ run, module, blobs, files, asked: new Set(), answers: new Map() });
@@ -185,8 +182,8 @@ export class Audit {
     if ((this.#silentUntil.get(node) ?? 0) > context.now()) return this.#unanswered(node);
     const blobs = new Map<string, InventoryBlob>();
     for (const item of items)
-      for (const { cid, tree } of item.blobs)
-        blobs.set(keyOf({ cid, tree }), { cid, tree, size: 0, ageMs: 0 });
+      for (const { cid, tree, stripe } of item.blobs)
+        blobs.set(keyOf({ cid, tree, stripe }), { cid, tree, stripe, size: 0, ageMs: 0 });
     const stock = yield* inventory.ask(node, [...blobs.values()]);
     if (stock !== undefined) for (const { answers } of items) answers.set(node, stock);
     else {
@@ -201,14 +198,14 @@ export class Audit {
   }
 
   /** Whether a blob has too few copies, or has them only on leaving nodes while others stay. */
-  #isShort(item: Item, blob: BlobRoot): boolean {
+  #isShort(item: Item, blob: CountedRoot): boolean {
     const holders = holdersOf(item, blob);
     if (holders.length < COPIES) return true;
     const staying = this.#init.targets();
     return staying.size > 0 && !holders.some((node) => staying.has(node));
   }
 
-  #count(item: Item, blob: BlobRoot): void {
+  #count(item: Item, blob: CountedRoot): void {
     const { context, state, shortfall, ageOf } = this.#init;
     if (!this.#isShort(item, blob)) return shortfall.delete(blob);
     const known = shortfall.get(blob);
@@ -231,6 +228,7 @@ export class Audit {
     shortfall.set({
       cid: blob.cid,
       tree: blob.tree,
+      stripe: blob.stripe,
       size: blob.size,
       files: blob.files,
       ...((isLasting || (known?.isLasting && known.audit === this.#number)) && { isLasting: true }),
@@ -297,7 +295,7 @@ function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): 
   return [...named, ...rankedNodes(nodes, run?.number ?? TRIGGERS, module).slice(0, COPIES)];
 }
 
-function holdersOf({ answers }: Item, blob: BlobRoot): NodeId[] {
+function holdersOf({ answers }: Item, blob: CountedRoot): NodeId[] {
   const key = keyOf(blob);
   return [...answers].filter(([, { has }]) => has.has(key)).map(([node]) => node);
 }

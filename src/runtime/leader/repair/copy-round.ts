@@ -3,6 +3,7 @@
  * batch at a time.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
+import type { Spreads } from '../../../core/plan/spread/spreads.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import { keyOf, type InventoryBlob, type NodeInventory } from '../../blobs/inventory-requests.ts';
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
@@ -16,6 +17,7 @@ export interface CopyRoundInit extends Pick<
   AuditInit,
   'context' | 'inventory' | 'state' | 'targets' | 'ageOf' | 'shortfall'
 > {
+  readonly spreads?: Spreads;
   readonly copied: (blob: ShortBlob) => void;
 }
 
@@ -68,7 +70,7 @@ export class CopyRound {
    */
   #add(blob: ShortBlob): Batch | undefined {
     const { state, targets } = this.#init;
-    const { cid, tree, size, holder: source } = blob;
+    const { cid, tree, stripe, size, holder: source } = blob;
     const ageMs = blob.isLasting ? 0 : ageOfOwner(this.#init, blob.run);
     if (ageMs === undefined || !state().sessionOfNode.has(source)) return undefined;
     const others = [...this.#stocks].filter(([node]) => node !== source && targets().has(node));
@@ -83,7 +85,7 @@ export class CopyRound {
     }
     if (able.every((node) => blob.failed?.includes(node) === true)) blob.failed = [];
     const untried = able.filter((node) => blob.failed?.includes(node) !== true);
-    const target = temporaryLast(state(), rankedNodes(untried, blob.run, blob.module))[0]!;
+    const target = this.#targetFor(blob, untried);
     const batch = this.#batches.get(`${target} ${source}`) ?? {
       target,
       source,
@@ -91,9 +93,19 @@ export class CopyRound {
       bytes: 0,
     };
     this.#batches.set(`${target} ${source}`, batch);
-    batch.blobs.push({ cid, tree, size, ageMs });
+    batch.blobs.push({ cid, tree, stripe, size, ageMs });
     batch.bytes += size;
     return batch;
+  }
+
+  /** Prefers the keeper of a stripe, which is probably fetching it already. */
+  #targetFor({ run, module, cid, stripe }: ShortBlob, nodes: readonly NodeId[]): NodeId {
+    const state = this.#init.state();
+    const record = state.runs.get(run);
+    const spread = record && this.#init.spreads?.ofRun(record)?.get(cid);
+    const keeper = stripe === undefined ? undefined : spread?.keepers[stripe];
+    if (keeper !== undefined && nodes.includes(keeper)) return keeper;
+    return temporaryLast(state, rankedNodes(nodes, run, module))[0]!;
   }
 
   *#send({ target, source, blobs }: Batch): Flow {

@@ -12,7 +12,6 @@ import { backoffMs } from '../../../core/lib/backoff.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { Replication } from '../../api.ts';
-import { keyOf } from '../../blobs/inventory-requests.ts';
 import {
   AUDIT_CHANGES_MAX,
   AUDIT_EVERY_MS,
@@ -35,7 +34,7 @@ import { Shortfall, type ShortBlob } from './shortfall.ts';
 
 export interface RepairInit extends Pick<
   CopyRoundInit,
-  'context' | 'inventory' | 'state' | 'targets'
+  'context' | 'inventory' | 'state' | 'targets' | 'spreads'
 > {
   /** Returns how long ago a run with this `finishedAt` finished, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;
@@ -313,7 +312,8 @@ export class Repair implements Duty {
     const record = this.#init.state().runs.get(number);
     if (record === undefined) return;
     for (const blob of this.#shortfall.ofRun(number)) {
-      if (retainedBy(record, blob.module).some((ref) => keyOf(ref) === keyOf(blob))) continue;
+      const roots = retainedBy(record, blob.module);
+      if (roots.some(({ cid, tree }) => cid === blob.cid && tree === blob.tree)) continue;
       this.#shortfall.delete(blob);
       if (blob.shared) this.#auditLater();
     }

@@ -1,9 +1,8 @@
 /** The retained blobs that have fewer than two reachable copies, with their totals. */
-import type { BlobRef } from '../../../core/cell/spec/files.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
-import { keyOf } from '../../blobs/inventory-requests.ts';
+import { keyOf, type CountedRef } from '../../blobs/inventory-requests.ts';
 
-export interface ShortBlob extends BlobRef {
+export interface ShortBlob extends CountedRef {
   /** Set if the blob lasts as long as a run that refers to it (`lastsWithRun`). */
   readonly isLasting?: true;
   readonly size: number;
@@ -45,7 +44,7 @@ export class Shortfall {
   readonly #byRun = new Map<RunNumber, Set<ShortBlob>>();
   readonly #countByHolder = new Map<NodeId, number>();
 
-  get(ref: BlobRef): ShortBlob | undefined {
+  get(ref: CountedRef): ShortBlob | undefined {
     return this.#blobs.get(keyOf(ref));
   }
 
@@ -70,7 +69,7 @@ export class Shortfall {
     this.#count(blob, 1);
   }
 
-  delete(ref: BlobRef): void {
+  delete(ref: CountedRef): void {
     const blob = this.get(ref);
     if (blob === undefined) return;
     this.#blobs.delete(keyOf(blob));
