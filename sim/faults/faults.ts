@@ -146,7 +146,7 @@ export const NO_FAULTS: FaultMix = {
 
 /**
  * Largest drift that keeps any two clocks within 10 % of each other. See S20 in
- * sim/checkers/README.md.
+ * sim/checkers/scheduling/claims.ts.
  */
 export const DRIFT_MAX = 0.045;
 /** A fault that cannot be injected now is retried within this many virtual ms. */

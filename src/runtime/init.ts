@@ -228,7 +228,7 @@ export interface NodeRuntimeInit {
    * @default FULL_MESH_NODES_MAX
    */
   readonly fullMeshNodesMax?: number;
-  /** For tests: switches that disable individual safety rules. See sim/checkers/README.md. */
+  /** For tests: switches that disable individual safety rules. See sim/mutants/README.md. */
   readonly mutants?: Mutants<RaftMutant | CellMutant | RuntimeMutant>;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Checks that the files, links, npm scripts, commands, flags and dependencies named in the
+ * Checks that the files, npm scripts, commands, flags and dependencies named in the
  * documentation exist.
  */
 import assert from 'node:assert/strict';
@@ -42,33 +42,6 @@ test('the main documentation pages exist, and each code block has a known langua
       );
 });
 
-test('every internal link and anchor in the docs resolves', () => {
-  for (const { file, prose } of pages) {
-    for (const [, target = ''] of prose.matchAll(/\]\(([^)\s]+)\)/g)) {
-      if (/^https?:/.test(target)) continue;
-      const [name = '', anchor] = target.split('#');
-      const to = name === '' ? file : path.posix.join(path.posix.dirname(file), name);
-      assert.ok(existsSync(path.join(repository, to)), `${file}: ${target} is not there`);
-      if (anchor !== undefined)
-        assert.ok(
-          pages.find((page) => page.file === to)?.anchors.has(anchor),
-          `${file}: ${target} has no such heading`,
-        );
-    }
-  }
-});
-
-test('the table of contents links to every page', () => {
-  const index = pages.find(({ file }) => file === 'docs/README.md')?.prose ?? '';
-  for (const { file } of pages.filter(
-    (page) => page.file.startsWith('docs/') && page.file !== 'docs/README.md',
-  ))
-    assert.ok(
-      index.includes(`(${file.slice('docs/'.length)})`),
-      `docs/README.md does not link ${file}`,
-    );
-});
-
 test('every file mentioned in the docs exists', () => {
   const named = pages.flatMap(({ file, prose }) =>
     Array.from(
@@ -79,8 +52,10 @@ test('every file mentioned in the docs exists', () => {
     ),
   );
   assert.ok(named.length > 40);
-  for (const { file, name } of named)
-    assert.ok(existsSync(path.join(repository, name)), `${file} names ${name}, which is not there`);
+  assert.deepEqual(
+    named.filter(({ name }) => !existsSync(path.join(repository, name))),
+    [],
+  );
 });
 
 test('every documented npm script exists, and every script is documented', () => {

@@ -57,8 +57,7 @@ export const SPARE_STANDBYS = 2;
 /** Maximum number of evicted member IDs. Each one takes space in every configuration entry. */
 export const REMOVED_MAX = 1024;
 /**
- * The legal sizes of a voter set, which are never even (invariant S9 in
- * sim/checkers/README.md).
+ * The legal sizes of a voter set, which are never even (invariant S9).
  */
 export const VOTER_COUNTS: readonly number[] = [1, 3, 5];
 

@@ -6,7 +6,7 @@ import type { DocumentedCommand, HelpSection } from '../../../src/cli/help/docum
 import { fullName, helpPageOf } from '../../../src/cli/help/help-page.ts';
 import { commandTree } from '../../cli/harness.ts';
 import { anchorOf } from '../support/pages.ts';
-import { checkDirectory, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkDirectory, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   ok: 'Success. For `run`, `runs rerun`, `runs watch`, `runs wait` and `logs -f`, the run or module succeeded.',
@@ -59,13 +59,13 @@ function indexOf(
 /** @param level The `#` signs of the heading. */
 function sectionOf(command: DocumentedCommand, level: string): string {
   const page = helpPageOf(command);
-  const { reference = [], options = {} } = command.doc as CommandRow;
+  const { reference, options = {} } = command.doc as CommandRow;
   if (command.commands.length > 0)
     return joinBlocks([
       `${level} ${page.name}`,
       ...page.paragraphs,
       indexOf(command.commands, (each) => `#${anchorOf(fullName(each))}`),
-      ...reference,
+      detailsUnder(level, reference),
       ...command.commands.map((each) => sectionOf(each, `${level}#`)),
     ]);
   // test/cli/help/help.test.ts parses these examples.
@@ -73,7 +73,7 @@ function sectionOf(command: DocumentedCommand, level: string): string {
   const flagDetails = Object.entries(options).flatMap(([syntax, row]) =>
     typeof row === 'string' || row.reference === undefined
       ? []
-      : [`${level}# \`${/--[\w-]+/.exec(syntax)![0]}\``, ...row.reference],
+      : [`${level}# \`${/--[\w-]+/.exec(syntax)![0]}\``, detailsUnder(`${level}#`, row.reference)],
   );
   return joinBlocks([
     `${level} ${page.name}`,
@@ -81,7 +81,7 @@ function sectionOf(command: DocumentedCommand, level: string): string {
     ...page.paragraphs,
     `\`\`\`console\n${examples.join('\n\n')}\n\`\`\``,
     ...page.sections.map(listOf),
-    ...reference,
+    detailsUnder(level, reference),
     ...flagDetails,
   ]);
 }

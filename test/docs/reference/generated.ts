@@ -4,11 +4,12 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import path from 'node:path';
 import { GENERATED_NOTICE, repository } from '../support/pages.ts';
 
+const templates = path.join(repository, 'test/docs/templates');
 const isRewriting = process.argv.includes('--rewrite');
 
 /** Returns a file of test/docs/templates, in which `{{name}}` stands for a generated part. */
-export function fromTemplate(name: string, parts: Readonly<Record<string, string>>): string {
-  return readFileSync(path.join(repository, 'test/docs/templates', name), 'utf8').replaceAll(
+export function fromTemplate(name: string, parts: Readonly<Record<string, string>> = {}): string {
+  return readFileSync(path.join(templates, name), 'utf8').replaceAll(
     /^\{\{(\w+)\}\}$/gm,
     (_all, part: string) => parts[part] ?? assert.fail(`${name}: unknown part ${part}`),
   );
@@ -48,4 +49,9 @@ export function tableOf(heads: readonly string[], rows: readonly (readonly strin
 /** Joins blocks of Markdown, and leaves out the empty ones. */
 export function joinBlocks(blocks: readonly string[]): string {
   return blocks.filter((block) => block !== '').join('\n\n');
+}
+
+/** Returns the `reference` of a declaration, with its headings directly below a heading of `level`. */
+export function detailsUnder(level: string, reference: readonly string[] = []): string {
+  return joinBlocks(reference.map((block) => block.replace(/^#+ /, `${level}# `)));
 }

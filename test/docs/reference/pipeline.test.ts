@@ -9,7 +9,7 @@ import {
   type Keys,
 } from '../../../src/pipeline/fields/value-types.ts';
 import { anchorOf } from '../support/pages.ts';
-import { checkDirectory, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkDirectory, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 type Topics = Readonly<Record<string, readonly [title: string, keys: string]>>;
 
@@ -96,13 +96,15 @@ function sectionOf(name: string, key: Key): string {
   // `defaults` and `steps` reuse the keys of a module, whose details are shown only once.
   const elsewhere = new Set(Object.values<Key>(moduleKeys).map(({ reference }) => reference));
   const details = nested.flatMap(([path, { reference }]) =>
-    reference === undefined || elsewhere.has(reference) ? [] : [`### \`${path}\``, ...reference],
+    reference === undefined || elsewhere.has(reference)
+      ? []
+      : [`### \`${path}\``, detailsUnder('###', reference)],
   );
   return joinBlocks([
     `## \`${name}\``,
     facts.join(' · '),
     key.description,
-    ...(key.reference ?? []),
+    detailsUnder('##', key.reference),
     rows.length === 0
       ? ''
       : tableOf(['Key', 'Type', 'Default', 'Expressions', 'Description'], rows),

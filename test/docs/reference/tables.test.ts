@@ -9,7 +9,7 @@ import { errorCodes, SkeinError, type ErrorCode } from '../../../src/errors.ts';
 import { problemOf } from '../../../src/http/server/problem.ts';
 import { definitions, type OptionDefinition } from '../../../src/options/definitions.ts';
 import { timingProfiles, type ProfileName } from '../../../src/options/timing.ts';
-import { checkPage, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkPage, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 const root = new URL('../../../', import.meta.url);
 
@@ -25,14 +25,14 @@ const profileUses: Readonly<Record<ProfileName, string>> = {
 };
 
 function optionSection(option: OptionDefinition): string {
-  const { flag, env, value, repeatable, meaning, fallback, reference = [] } = option;
+  const { flag, env, value, repeatable, meaning, fallback, reference } = option;
   const facts = [
     ...(value === undefined ? [] : [`**Value**: \`${value}\`${repeatable ? ', repeatable' : ''}`]),
     ...(flag === '' ? [] : [`**Environment**: \`${env}\``]),
     ...(fallback === '' ? [] : [`**Default**: ${fallback}`]),
   ];
   const heading = `### \`${flag === '' ? env : `--${flag}`}\``;
-  return joinBlocks([heading, facts.join(' · '), meaning, ...reference]);
+  return joinBlocks([heading, facts.join(' · '), meaning, detailsUnder('###', reference)]);
 }
 
 test('options.md lists every option', () => {

@@ -37,6 +37,7 @@ export interface Directive {
 export interface Page {
   /** The path relative to the repository. */
   readonly file: string;
+  readonly text: string;
   /** The text without its fenced blocks. */
   readonly prose: string;
   readonly blocks: readonly Block[];
@@ -48,7 +49,7 @@ export interface Page {
 const patterns = [
   '*.md',
   'docs/**/*.md',
-  '{src,sim,bench,examples,deploy}/**/*.md',
+  '{src,sim,bench,examples,deploy,clients}/**/*.md',
   'test/**/README.md',
 ];
 
@@ -57,6 +58,11 @@ export const pages: readonly Page[] = patterns
   .map((file) => file.replaceAll('\\', '/'))
   .toSorted()
   .map(readPage);
+
+/** The pages of the manual that are not generated. */
+export const handwritten: readonly Page[] = pages.filter(
+  ({ file, text }) => file.startsWith('docs/') && !text.includes(GENERATED_NOTICE),
+);
 
 /** The pages that explain tasks to users. guides.test.ts runs their examples. */
 export const guides: readonly Page[] = pages.filter(({ file }) =>
@@ -70,9 +76,8 @@ function readPage(file: string): Page {
   let open:
     | { readonly language: string; readonly line: number; readonly lines: string[] }
     | undefined;
-  for (const [index, line] of readFileSync(path.join(repository, file), 'utf8')
-    .split('\n')
-    .entries()) {
+  const text = readFileSync(path.join(repository, file), 'utf8');
+  for (const [index, line] of text.split('\n').entries()) {
     const fence = /^\s*```(\S*)/.exec(line);
     const [, name, value = ''] = /^\s*<!-- ([a-z ]+)(?:: (.*))? -->$/.exec(line) ?? [];
     if (name !== undefined && open === undefined) directives.push({ name, value, line: index + 1 });
@@ -89,6 +94,7 @@ function readPage(file: string): Page {
     .map((line) => line.replace(/^#+ /, ''));
   return {
     file,
+    text,
     prose: prose.join('\n'),
     blocks,
     directives,
