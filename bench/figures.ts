@@ -22,3 +22,8 @@ function rounded(value: number): number {
 export function spreadText({ min, p50, p99, max, count }: Spread, unit: string): string {
   return `min ${min}, p50 ${p50}, p99 ${p99}, max ${max} ${unit} (${count} rounds)`;
 }
+
+/** Returns "minimum / median / maximum", or the only value. */
+export function rangeText({ min, p50, max, count }: Spread): string {
+  return count === 1 ? String(p50) : `${min} / ${p50} / ${max}`;
+}

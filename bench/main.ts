@@ -46,7 +46,7 @@ import { describeStartup, measureStartup } from './startup.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
 import { describeTurns, measureTurns } from './turns.bench.ts';
 import { describeVersions, VERSION_BENCHES, versionLibraries } from './versions.ts';
-import { describeWork, measureWork } from './work.bench.ts';
+import { describeWork, describeWorkRow, MAIN_ROWS, measureWork } from './work.bench.ts';
 
 /** The time that `--slow-sync` adds to each sync, which is typical of a consumer disk. */
 const SLOW_SYNC_MS = 10;
@@ -104,11 +104,12 @@ const alone: readonly Bench[] = [
     (full) =>
       measureWork({
         rounds: Number(values.rounds ?? (full ? 3 : 1)),
-        rows: values.rows?.split(',').map(Number),
+        rows: values.rows?.split(',').map(Number) ?? (full ? undefined : MAIN_ROWS),
         scale: Number(values.scale ?? 1),
         syncDelayMs: values['slow-sync'] ? SLOW_SYNC_MS : 0,
         isAlone: values.alone,
         checkout: values.checkout,
+        onRow: (row) => process.stdout.write(`${describeWorkRow(row)}\n`),
       }),
     describeWork,
   ),

@@ -5,19 +5,44 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { describeWork, measureWork } from '../../../bench/work.bench.ts';
+import { describeWorkRow, measureWork } from '../../../bench/work.bench.ts';
 import { GZIP, INPUTS, verifyOutputs, writeInputs } from '../../../bench/work/inputs.ts';
+import { bestSpeedUp, breakEvenWorkMs } from '../../../bench/work/speed-up.ts';
 
 const skip = process.platform === 'win32' && 'needs a POSIX system';
 
 test('the work benchmark times rows of each kind beside its peers', { skip }, async () => {
-  const figures = await measureWork({ rounds: 1, scale: 0.01, rows: [2, 3, 5, 6] });
-  assert.equal(figures.rows.length, 4);
-  for (const { row, timings, skipped } of figures.rows)
-    assert.ok(timings.length > 1 || skipped.length > 0, `row ${row} has no peer and no reason`);
-  const text = describeWork(figures);
-  assert.match(text, /^ {2}2\. foreach.*\n {4}Skein .*\n {4}xargs .* Skein takes [\d.]+ times /m);
-  assert.doesNotMatch(text, /NaN|Infinity/);
+  const { rows } = await measureWork({ rounds: 1, scale: 0.01, rows: [7, 10, 13] });
+  assert.equal(rows.length, 3);
+  const texts = rows.map(describeWorkRow);
+  for (const text of texts) {
+    assert.match(text, /Skein takes [\d.]+ times |skipped: /);
+    assert.doesNotMatch(text, /NaN|Infinity/);
+  }
+  assert.match(texts[1]!, /^10\. foreach.*\n.*\n +Skein .*\n +xargs .* Skein takes [\d.]+ times /);
+});
+
+test('the work benchmark reports each cost as soon as it is measured', { skip }, async (t) => {
+  const texts: string[] = [];
+  await measureWork({
+    rounds: 1,
+    scale: 0.02,
+    rows: [1, 2, 3, 4, 5, 6],
+    onRow: (row) => texts.push(describeWorkRow(row)),
+  });
+  assert.equal(texts.length, 6);
+  const skipped = texts.find((text) => text.includes('skipped: '));
+  if (skipped !== undefined) return t.skip(skipped);
+  for (const text of texts) assert.match(text, /^\d\. .*(\n +\d[\d.]* .*)+$/);
+});
+
+test('three machines are limited by their total CPU time or by the submitting machine', () => {
+  const spreadOut = { workMs: 100, totalMs: 150, entryMs: 20 };
+  assert.equal(bestSpeedUp(spreadOut), 2);
+  assert.equal(breakEvenWorkMs(spreadOut), 25);
+  const bottleneck = { workMs: 100, totalMs: 210, entryMs: 80 };
+  assert.equal(bestSpeedUp(bottleneck), 1.25);
+  assert.equal(breakEvenWorkMs(bottleneck), 80);
 });
 
 test('the work benchmark refuses a missing or wrong output', (t) => {

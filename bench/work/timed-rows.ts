@@ -1,12 +1,8 @@
-/** The workloads of the `work` benchmark, and the command with which each program runs them. */
+/** The workloads that `work` times, and the command with which each program runs them. */
 import { FLAC, GZIP, type FileKind } from './inputs.ts';
-
-export const NODES = 3;
+import type { Tool } from './testbed.ts';
 
 export type Contender = 'Skein' | 'xargs' | 'GNU parallel' | 'Ray';
-
-/** A program that must be installed. `ray` and `cloudpickle` are Python packages. */
-export type Tool = 'gzip' | 'flac' | 'xargs' | 'parallel' | 'python3' | 'ray' | 'cloudpickle';
 
 export interface Entry {
   /**
@@ -21,7 +17,7 @@ export interface Entry {
   readonly timesItself?: boolean;
 }
 
-export interface Row {
+export interface TimedRow {
   readonly title: string;
   readonly items: number;
   /** The slots of each node. */
@@ -63,8 +59,7 @@ modules:
     outputs: { packed: "\${{ item.name }}.gz" }
 `;
 
-/** Rows are numbered from 1. */
-export const ROWS: readonly Row[] = [
+export const TIMED_ROWS: readonly TimedRow[] = [
   {
     title: 'exec: files of 50 KB, sleep 0.1; gzip',
     items: 480,
@@ -117,15 +112,16 @@ export const ROWS: readonly Row[] = [
       Ray: ray('"$SLOTS" nap'),
     },
   },
-  {
-    title: 'executor.submit: separate empty calls',
-    items: 1000,
-    slots: 4,
-    needs: ['cloudpickle'],
-    contenders: {
-      Skein: { command: 'rounds skein "$SLOTS" empty', timesItself: true },
-      // Empty calls only need CPU time, so more workers than this would slow Ray down.
-      Ray: ray('4 empty'),
-    },
-  },
 ];
+
+export const SUBMIT_ROW: TimedRow = {
+  title: 'executor.submit: separate empty calls',
+  items: 1000,
+  slots: 4,
+  needs: ['cloudpickle'],
+  contenders: {
+    Skein: { command: 'rounds skein "$SLOTS" empty', timesItself: true },
+    // Empty calls only need CPU time, so more workers than this would slow Ray down.
+    Ray: ray('4 empty'),
+  },
+};
