@@ -16,7 +16,7 @@ class Lab extends Stage {
   readonly reader: SimNode;
 
   constructor(seed: string) {
-    super({ seed, mutants: new Set() }, { nodes: 3, slots: 1, takeover: 'any' });
+    super({ seed, mutants: new Set() }, { nodes: 3, slots: 1, takeover: 'always' });
     this.form();
     this.reader = this.others(this.leader)[0]!;
   }
