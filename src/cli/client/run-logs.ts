@@ -227,6 +227,13 @@ export function withModuleName(module: string, error: unknown): unknown {
     : error;
 }
 
+/**
+ * After this many modules in a row have succeeded without printing, the delay grows by this factor.
+ * Following an empty log costs the nodes more than running a short module.
+ */
+const SILENT_STREAK_MIN = 3;
+const SILENT_DELAY_FACTOR = 10;
+
 /** Follows the logs of up to `LOG_STREAMS_MAX` modules concurrently, and queues the others. */
 export class LogFollower {
   readonly #reader: LogReader;
@@ -237,6 +244,7 @@ export class LogFollower {
   readonly #delayMs: number;
   /** The timers of the running modules whose logs have not been requested yet. */
   readonly #delayed = new Map<string, NodeJS.Timeout>();
+  #silentStreak = 0;
   #error: unknown;
 
   /**
@@ -251,11 +259,15 @@ export class LogFollower {
 
   onModuleEvent(event: RunEventJson): void {
     const { module, phase, printed, attempt, items, result } = event;
-    if (items !== null || this.#known.has(module)) return;
+    if (items !== null) return;
+    if (printed) this.#silentStreak = 0;
+    else if (phase === 'succeeded') this.#silentStreak++;
+    if (this.#known.has(module)) return;
     const isRunning = phase === 'running' || phase === 'claimed';
     if (isRunning && this.#delayMs > 0) {
+      const factor = this.#silentStreak >= SILENT_STREAK_MIN ? SILENT_DELAY_FACTOR : 1;
       const start = (): NodeJS.Timeout =>
-        setTimeout(() => this.#add(module), this.#delayMs).unref();
+        setTimeout(() => this.#add(module), factor * this.#delayMs).unref();
       return void getOrCreate(this.#delayed, module, start);
     }
     clearTimeout(this.#delayed.get(module));
