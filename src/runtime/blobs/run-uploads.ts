@@ -1,6 +1,6 @@
 /**
  * Checks the reports of clients that upload a run's files while it runs, and records in the log how
- * many files have really arrived. See docs/internals/uploads.md.
+ * many files have really arrived. See src/io/blobs/upload/DESIGN.md.
  */
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';

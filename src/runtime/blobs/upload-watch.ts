@@ -1,6 +1,6 @@
 /**
  * Follows the runs whose files are still arriving from their clients, and fails the modules whose
- * files will not arrive. See docs/internals/uploads.md.
+ * files will not arrive. See src/io/blobs/upload/DESIGN.md.
  */
 import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
 import type { CellEvent } from '../../core/cell/spec/types.ts';

@@ -1,6 +1,6 @@
 /**
  * A large output value, held as its JSON text. Nodes measure, hash, store and forward the text, and
- * parse it only for code that reads the value. See docs/internals/blobs.md.
+ * parse it only for code that reads the value. See src/core/lib/values/DESIGN.md.
  */
 import type { Json } from '../../../records/json.ts';
 import type { Slice } from '../slice.ts';

@@ -1,7 +1,7 @@
 /**
  * Uploads the files of a run's lists in order, and reports the progress to the cluster. The node's
  * answer says where to continue, so files that were lost with a node are sent again. See
- * docs/internals/uploads.md.
+ * src/io/blobs/upload/DESIGN.md.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage, SkeinError } from '../../../errors.ts';

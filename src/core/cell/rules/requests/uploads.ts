@@ -1,6 +1,6 @@
 /**
  * The commands `upload` and `uploadFailed`, for runs whose files arrive while they run. See
- * docs/internals/uploads.md.
+ * src/io/blobs/upload/DESIGN.md.
  */
 import { tables } from '../../../../records/tables.ts';
 import type { CommandOf } from '../../spec/commands.ts';

@@ -1,6 +1,6 @@
 /**
  * References to result packs: blobs that hold output values or short logs in place of the state.
- * See docs/internals/blobs.md.
+ * See src/runtime/packs/DESIGN.md.
  */
 import type { Cid } from '../../../lib/ids.ts';
 import type { Outcome, PackRef } from '../../spec/types.ts';

@@ -1,6 +1,6 @@
 /**
  * Queries the table `uploads`, which says which files of a run have arrived from its client. A run
- * without a row had all its files when it was accepted. See docs/internals/uploads.md.
+ * without a row had all its files when it was accepted. See src/io/blobs/upload/DESIGN.md.
  */
 import type { Upload, UploadedList } from '../../../../records/upload.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
