@@ -3,12 +3,13 @@
  * response.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
-import type { BlobHasher, BlobStore } from '../../../ports/blobs.ts';
+import type { BlobStore } from '../../../ports/blobs.ts';
 import type { BlobMessage } from '../../../protocol/blob-codec.ts';
-import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import type { Piece } from '../../../protocol/piece-codec.ts';
 import type { NodeContext } from '../../context.ts';
-import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX, SPARE_CHUNKS_MAX } from '../limits.ts';
+import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX } from '../limits.ts';
+import { ChunkBuffers } from './chunk-buffers.ts';
+import { ChunkHasher } from './chunk-hasher.ts';
 import { PieceQueue } from './piece-queue.ts';
 import { ReceiveRate } from './receive-rate.ts';
 
@@ -29,10 +30,7 @@ interface AskOf {
 export type ChunkRequest = AskOf &
   ({ readonly cid: Cid; readonly chunk: number } | { readonly cids: readonly Cid[] });
 
-/**
- * A complete response. The digest is computed as the pieces arrive, while they are still in the CPU
- * cache. A pack has no digest, because each blob in it has its own.
- */
+/** A complete response. A pack has no digest, because each blob in it has its own. */
 export interface ChunkResponse {
   readonly bytes: Uint8Array;
   readonly digest: Uint8Array;
@@ -51,7 +49,6 @@ interface UnderWay {
   movedAt: number;
   bytes: Uint8Array;
   received: number;
-  hasher: BlobHasher | undefined;
 }
 
 export class ChunkRequests {
@@ -62,7 +59,7 @@ export class ChunkRequests {
    */
   giver: NodeId | undefined;
   readonly #context: NodeContext;
-  readonly #store: Pick<BlobStore, 'hasher'>;
+  readonly #hasher: ChunkHasher;
   readonly #send: (to: NodeId, message: BlobMessage) => boolean;
   readonly #underWay = new Map<number, UnderWay>();
   readonly #pieces: PieceQueue;
@@ -72,16 +69,15 @@ export class ChunkRequests {
    */
   readonly #heardAt = new Map<NodeId, number>();
   #nextId: number;
-  /** Chunk buffers kept for reuse, because allocating one costs more than copying the bytes. */
-  readonly #spare: Uint8Array[] = [];
+  readonly #buffers = new ChunkBuffers();
 
   constructor(
     context: NodeContext,
-    store: Pick<BlobStore, 'hasher'>,
+    store: Pick<BlobStore, 'hasher' | 'digest'>,
     send: (to: NodeId, message: BlobMessage) => boolean,
   ) {
     this.#context = context;
-    this.#store = store;
+    this.#hasher = new ChunkHasher(store);
     this.#send = send;
     this.#nextId = context.firstId();
     this.#pieces = new PieceQueue(context, (from, piece) => this.#take(from, piece));
@@ -100,7 +96,6 @@ export class ChunkRequests {
       movedAt: now,
       bytes: nothing,
       received: 0,
-      hasher: undefined,
     });
     if (this.#counts(ask)) this.rate.began(now);
     const zstd = this.#context.ports.compressor !== undefined;
@@ -144,32 +139,27 @@ export class ChunkRequests {
         ? message.bytes
         : this.#context.ports.compressor?.decompress(message.bytes, rawBytes);
     if (bytes === undefined) return this.#end(message.id, 'damaged');
-    if (offset === 0) under.bytes = this.#memory(total);
+    if (offset === 0) under.bytes = this.#buffers.take(total);
     under.bytes.set(bytes, offset);
-    if ('cid' in under.ask) under.hasher ??= this.#store.hasher();
-    under.hasher?.update(bytes);
     under.received += length;
     under.movedAt = this.#context.now();
     this.#heardAt.set(from, under.movedAt);
     // Count decompressed bytes, because the planner needs to estimate when a file will arrive.
     // Counting compressed bytes would make the link look slow for a file of zeros.
     if (this.#counts(under.ask)) this.rate.received(length, under.movedAt);
-    if (under.received === total) this.#end(message.id, undefined);
-  }
-
-  #memory(bytes: number): Uint8Array {
-    return (bytes === BLOB_CHUNK_BYTES ? this.#spare.pop() : undefined) ?? new Uint8Array(bytes);
+    if (under.received < total) return;
+    if ('cids' in under.ask) this.#complete(message.id, nothing);
+    else this.#hasher.digest(under.bytes, (digest) => this.#complete(message.id, digest));
   }
 
   /** Returns a response buffer to the pool. The caller must not use it afterwards. */
   reuse(bytes: Uint8Array): void {
-    if (bytes.byteLength === BLOB_CHUNK_BYTES && this.#spare.length < SPARE_CHUNKS_MAX)
-      this.#spare.push(bytes);
+    this.#buffers.giveBack(bytes);
   }
 
   /** Releases the pooled buffers. It is called when no requests are expected for a while. */
   rest(): void {
-    this.#spare.length = 0;
+    this.#buffers.clear();
   }
 
   refused(from: NodeId, { id, reason }: Extract<BlobMessage, { type: 'refuse' }>): void {
@@ -210,16 +200,23 @@ export class ChunkRequests {
     if (this.#counts(ask)) this.rate.ended(this.#context.now());
   }
 
-  #end(id: number, failure: ChunkRequestFailure | undefined): void {
+  #end(id: number, failure: ChunkRequestFailure): void {
     const under = this.#underWay.get(id);
     if (under === undefined) return;
     this.#drop(id, under.ask);
-    if (failure !== undefined) return under.ask.done(failure);
+    under.ask.done(failure);
+  }
+
+  #complete(id: number, digest: Uint8Array): void {
+    // The request may have ended while its response was being hashed.
+    const under = this.#underWay.get(id);
+    if (under === undefined || this.#context.stopped) return;
+    this.#drop(id, under.ask);
     if (!this.#counts(under.ask)) this.giver = under.ask.node;
     under.ask.done({
       bytes: under.bytes,
-      digest: under.hasher?.digest() ?? nothing,
-      tookMs: this.#context.now() - under.askedAt,
+      digest,
+      tookMs: under.movedAt - under.askedAt,
     });
   }
 }

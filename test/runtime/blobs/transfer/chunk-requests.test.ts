@@ -17,9 +17,14 @@ class Fixture {
   readonly fake = new FakeContext();
   readonly ids: number[] = [];
   readonly ends: string[] = [];
+  /** Each function completes a hash that is running on another thread. */
+  readonly hashes: (() => void)[] = [];
   readonly asks = new ChunkRequests(
     this.fake.context,
-    { hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }) },
+    {
+      hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }),
+      digest: (_bytes, done) => this.hashes.push(() => done(new Uint8Array(32))),
+    },
     (_to, message) => {
       if (message.type === 'want') this.ids.push(message.id);
       return true;
@@ -111,4 +116,18 @@ test('fetching a large file does not change the preferred source for small files
   });
   assert.deepEqual(one.ends, ['small came', 'large']);
   assert.equal(one.asks.giver, holder);
+});
+
+test('large responses are hashed two at a time, and each request ends only once', () => {
+  const one = new Fixture();
+  for (const [index, name] of ['first', 'second', 'third'].entries()) {
+    one.ask(name, BLOB_CHUNK_BYTES);
+    one.piece(index, 0, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES);
+  }
+  assert.deepEqual([one.hashes.length, one.ends.length], [2, 0]);
+  one.hashes.shift()!();
+  assert.equal(one.hashes.length, 2);
+  one.asks.peerDown(holder);
+  for (const complete of one.hashes) complete();
+  assert.deepEqual(one.ends, ['first came', 'second down', 'third down']);
 });

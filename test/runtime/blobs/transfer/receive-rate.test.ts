@@ -21,7 +21,10 @@ class Fixture {
   readonly ids: number[] = [];
   readonly asks = new ChunkRequests(
     this.fake.context,
-    { hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }) },
+    {
+      hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }),
+      digest: (_bytes, done) => done(new Uint8Array(32)),
+    },
     (_to, message) => {
       if (message.type === 'want') this.ids.push(message.id);
       return true;
