@@ -625,6 +625,7 @@ export const otherVariables: readonly string[] = [
   'SKEIN_API',
   'SKEIN_TLS_FINGERPRINT',
   'SKEIN_SYSTEM_FILES',
+  'SKEIN_BLOB_STREAM',
   'SKEIN_PROGRAM_DIR',
   'SKEIN_RUN_ID',
   'SKEIN_MODULE',

@@ -58,6 +58,7 @@ export async function openPorts(
       webSocket: options.transport === 'websocket',
       ...(options.p2pHost.length === 0 ? {} : { hosts: options.p2pHost }),
     },
+    blobStream: process.env['SKEIN_BLOB_STREAM'] !== 'off',
     bootstrap: options.bootstrap,
     mdns: options.mdns,
     earlySearch,

@@ -40,6 +40,7 @@ import { noiseCipher } from './noise-cipher.ts';
 import { PrivateNetwork } from './protector.ts';
 import { withFastPath } from './channels/fast-path.ts';
 import { linkLocalTcp } from './link-local-tcp.ts';
+import { withSharedPort, type PortGuest } from './shared-port.ts';
 import { avoidDecoderExceptions } from './tuning.ts';
 import { webSocketDialer } from './websocket/dial.ts';
 
@@ -91,6 +92,8 @@ export interface NodeInit {
   readonly listen: ListenOptions;
   readonly announce: readonly string[];
   readonly clones: CloneCheckInit;
+  /** Other protocols that are accepted on the same port. */
+  readonly guests?: readonly PortGuest[];
   /** If set, receives libp2p's own log. */
   readonly debug: Observer | undefined;
 }
@@ -157,7 +160,12 @@ async function createNode(
     },
     transports: [
       (components) =>
-        webSocket?.withWebSocketListener(tcp(components), components) ?? tcp(components),
+        withSharedPort(tcp(components), (server, options) => [
+          ...(init.guests ?? []),
+          ...(webSocket === undefined
+            ? []
+            : [webSocket.webSocketGuest(components, server, options)]),
+        ]),
       webSocketDialer,
     ],
     connectionProtector: () => network,

@@ -9,11 +9,13 @@
  * messages would be lost until TCP times out.
  */
 import type { Connection, Stream } from '@libp2p/interface';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Channel, TransportEvents } from '../../ports/transport.ts';
-import { bareAddress, isRelayed } from './addresses.ts';
+import { bareAddress, isRelayed, socketAddress, webSocketUrl } from './addresses.ts';
+import type { StreamSockets } from './blob-stream/sockets.ts';
 import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.ts';
 import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
@@ -26,6 +28,7 @@ export interface PeerTableInit {
   readonly clock: Clock;
   readonly notes: TransportLog;
   readonly events: TransportEvents;
+  readonly streamSockets: StreamSockets | undefined;
   readonly up: (peer: NodeId) => void;
   /**
    * Called when the last connection closes.
@@ -149,8 +152,9 @@ export class PeerTable {
     readChannel(channel, stream, {
       hello: (bytes) => this.#greeted(link, decodeHello(bytes)),
       message: (bytes) => {
-        if (link.hello !== undefined && this.#links.has(connection.id))
-          this.#init.events.message(link.peer, channel, bytes);
+        if (link.hello === undefined || !this.#links.has(connection.id)) return;
+        if (channel === 'blob' && link.blobs !== undefined) link.blobs.receive(bytes);
+        else this.#init.events.message(link.peer, channel, bytes);
       },
       broken: (error) => this.#frameDropped(link, channel, error),
     });
@@ -231,9 +235,41 @@ export class PeerTable {
       return false;
     }
     link.greeted(hello);
+    if (supports(Math.min(hello.level, this.#init.hello.level), 'blobStream'))
+      this.#enableBlobStreams(link);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
     for (const listener of this.#greetings) listener(link, hello.bootId);
     return true;
+  }
+
+  /** A link that is not plain TCP understands an offer of a stream, but declines it. */
+  #enableBlobStreams(link: Link): void {
+    const { notes, events, streamSockets } = this.#init;
+    const { peer, connection } = link;
+    const remote = connection.remoteAddr.toString();
+    const address = socketAddress(remote);
+    const isPlainTcp =
+      address !== undefined && !isRelayed(remote) && webSocketUrl(remote) === undefined;
+    link.enableBlobStreams({
+      sockets: isPlainTcp ? streamSockets : undefined,
+      dialled: connection.direction === 'outbound' ? address : undefined,
+      deliver: (bytes) => events.message(peer, 'blob', bytes),
+      abort: (reason) => this.#drop(link, reason),
+      opened: () =>
+        notes.log(
+          'debug',
+          'blob-stream-opened',
+          `sending files to ${shownAddress(link)} on a TLS stream`,
+          { peer },
+        ),
+      failed: (reason) =>
+        notes.log(
+          'debug',
+          'blob-stream-failed',
+          `sending files to ${shownAddress(link)} through libp2p, because the TLS stream failed: ${reason}`,
+          { peer },
+        ),
+    });
   }
 
   /**

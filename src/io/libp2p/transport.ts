@@ -33,6 +33,7 @@ import {
   withoutZone,
   type Listening,
 } from './addresses.ts';
+import { StreamSockets } from './blob-stream/sockets.ts';
 import { Bootstrap } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
 import { isLaterBoot, type CloneCheckInit } from './discovery/clone-check.ts';
@@ -81,6 +82,11 @@ export interface Libp2pTransportInit {
    */
   readonly level?: number;
   readonly listen: ListenOptions;
+  /**
+   * Whether files may travel on TLS streams beside libp2p. Benchmarks turn this off to compare.
+   * @default true
+   */
+  readonly blobStream?: boolean;
   /** Multiaddrs, `host:port` or DNS names. */
   readonly bootstrap: readonly string[];
   readonly mdns: boolean;
@@ -146,10 +152,12 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
       { option: 'announce' },
     );
   const gate = Promise.withResolvers<(channel: Channel, ...stream: InboundStream) => void>();
+  const streamSockets = init.blobStream === false ? undefined : new StreamSockets();
   const { node, listening, network } = await startLibp2p({
     ...init,
     announce,
     clones: cloneCheck(init),
+    guests: streamSockets === undefined ? [] : [streamSockets],
     debug: init.libp2pLog === true ? init.observer : undefined,
   });
   await serveClock(node, init.clock);
@@ -165,7 +173,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
       },
     );
   }
-  const settings = { ...init, bootstrap, announce };
+  const settings = { ...init, bootstrap, announce, streamSockets };
   const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
   if (supports(init.level ?? LEVEL, 'keyChannel')) await transport.keys.listen();
   await transport.links.listen();
@@ -195,6 +203,10 @@ function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): 
 type InboundStream =
   Parameters<PeerTable['inbound']> extends [Channel, ...infer Rest] ? Rest : never;
 
+interface Settings extends Libp2pTransportInit {
+  readonly streamSockets: StreamSockets | undefined;
+}
+
 /** The components that exist between `start` and `stop`. */
 interface Running {
   readonly events: TransportEvents;
@@ -212,7 +224,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly links: LinkMeter;
   readonly relay: Relay;
   readonly #listening: Listening;
-  readonly #init: Libp2pTransportInit;
+  readonly #init: Settings;
   readonly #node: SkeinLibp2p;
   readonly #notes: TransportLog;
   readonly #connector: Connector;
@@ -229,7 +241,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   #addressesUntil = -Infinity;
 
   constructor(
-    init: Libp2pTransportInit,
+    init: Settings,
     node: SkeinLibp2p,
     network: PrivateNetwork,
     listening: Listening,
@@ -512,6 +524,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       clock,
       notes,
       events,
+      streamSockets: this.#init.streamSockets,
       up: (peer) => {
         this.keys.peerUp();
         const address = table.linkAddress(peer);

@@ -291,6 +291,8 @@ export const featureLevels = {
   fenceTimeout: 7,
   /** The message `pollVoter`. */
   voterPolls: 7,
+  /** The `blob` channel can move to a TLS stream beside libp2p. */
+  blobStream: 7,
   /** A large output value is sent and logged as JSON text. */
   opaqueValues: 7,
   /** The maps in output values keep the order of their keys. */

@@ -7,6 +7,7 @@ import type { NodeId } from '../../../core/lib/ids.ts';
 import { nodeId } from '../../../core/lib/ids.ts';
 import type { Channel } from '../../../ports/transport.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
+import { BlobChannel, type BlobChannelInit } from '../blob-stream/channel.ts';
 import type { Hello } from './hello.ts';
 import {
   HELLO_TIMEOUT_MS,
@@ -61,6 +62,8 @@ export class Link {
   readonly openedAt: number;
   /** The peer's handshake message. It is undefined until the message has been accepted. */
   hello: Hello | undefined;
+  /** Carries the `blob` channel if both nodes know blob streams. */
+  blobs: BlobChannel | undefined;
   readonly #out: Readonly<Record<Channel, OutChannel>>;
   readonly #clock: Clock;
   #timer: Timer | undefined;
@@ -115,12 +118,20 @@ export class Link {
     this.#timer?.cancel();
   }
 
+  enableBlobStreams(init: Omit<BlobChannelInit, 'clock' | 'fallback'>): void {
+    this.blobs = new BlobChannel({ ...init, clock: this.#clock, fallback: this.#out.blob });
+  }
+
   send(channel: Channel, bytes: Uint8Array): boolean {
-    return this.isOpen && this.#out[channel].send(bytes);
+    return this.isOpen && this.#senderOf(channel).send(bytes);
   }
 
   queued(channel: Channel): number {
-    return this.#out[channel].queuedBytes;
+    return this.#senderOf(channel).queuedBytes;
+  }
+
+  #senderOf(channel: Channel): OutChannel | BlobChannel {
+    return channel === 'blob' && this.blobs !== undefined ? this.blobs : this.#out[channel];
   }
 
   /**
@@ -143,6 +154,7 @@ export class Link {
   /** Frees the timers and queues of a connection that is closed or closing. */
   closed(): void {
     this.#timer?.cancel();
+    this.blobs?.close();
     for (const channel of channels) this.#out[channel].close();
   }
 
