@@ -1,9 +1,9 @@
 /**
  * A fast path through the four layers of a connection: yamux, Noise, the pre-shared key and TCP.
  * Each layer is a stream with two buffers and event dispatch, which costs more for a small frame
- * than both ciphers, and copies a large frame several times. While all buffers are empty, nothing
- * can be reordered, so a frame is passed through all layers in one call, using their ciphers and
- * windows. The bytes on the wire are identical. Everything else takes the normal path: frames with
+ * than both ciphers. While all buffers are empty, nothing can be reordered, so a frame is passed
+ * through all layers in one call, using their ciphers and windows. The bytes on the wire are
+ * identical. Everything else takes the normal path: records that span socket reads, frames with
  * flags, other streams, full sockets and closing connections. The bulk channel only sends this way.
  *
  * This relies on private fields of libp2p. If they are not as expected, the fast path is disabled.
@@ -80,12 +80,6 @@ interface Muxer {
   readonly decoder: { readonly buffer: Sized };
 }
 
-/** A Noise record of which only the start has been received. */
-interface PartialRecord {
-  readonly bytes: Uint8Array;
-  received: number;
-}
-
 /** The yamux frame that is being encrypted. Encryption is synchronous, so connections share it. */
 const scratch = Buffer.alloc(FRAME_HEAD_BYTES + FAST_PATH_BYTES_MAX);
 const pathOfStream = new WeakMap<object, FastPath>();
@@ -131,7 +125,6 @@ class FastPath {
   readonly #noise: NoiseLayer;
   readonly #key: KeyLayer;
   readonly #tcp: TcpLayer;
-  #partial: PartialRecord | undefined;
 
   constructor(noise: NoiseLayer, muxer: Muxer) {
     this.#muxer = muxer;
@@ -139,13 +132,7 @@ class FastPath {
     this.#key = noise.stream;
     this.#tcp = noise.stream.maConn;
     const longWay = this.#tcp.onData.bind(this.#tcp);
-    this.#tcp.onData = (bytes) => {
-      if (this.#nothingWaitsIn()) return this.#receive(bytes);
-      const partial = this.#partial;
-      this.#partial = undefined;
-      if (partial !== undefined) this.#key.onData(partial.bytes.subarray(0, partial.received));
-      longWay(bytes);
-    };
+    this.#tcp.onData = (bytes) => (this.#nothingWaitsIn() ? this.#receive(bytes) : longWay(bytes));
   }
 
   /** @returns False if the bytes must take the normal path. */
@@ -205,36 +192,15 @@ class FastPath {
   #receive(read: Uint8Array): void {
     const bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
     this.#key.inboundXor.update(bytes, bytes);
-    let at = this.#partial === undefined ? 0 : this.#complete(this.#partial, bytes);
+    let at = 0;
     while (at + RECORD_HEAD_BYTES <= bytes.length && this.#nothingWaitsIn()) {
       const length = (bytes[at]! << 8) | bytes[at + 1]!;
-      if (length <= TAG_BYTES) break;
       const end = at + RECORD_HEAD_BYTES + length;
-      if (end > bytes.length) {
-        this.#partial = { bytes: Buffer.allocUnsafe(end - at), received: 0 };
-        this.#complete(this.#partial, bytes.subarray(at));
-        return;
-      }
+      if (length <= TAG_BYTES || end > bytes.length) break;
       this.#decrypt(bytes, at, end);
       at = end;
     }
     if (at < bytes.length) this.#key.onData(bytes.subarray(at));
-  }
-
-  /**
-   * Adds received bytes to a record, and decrypts it once it is complete.
-   * @returns The number of bytes that belonged to the record.
-   */
-  #complete(partial: PartialRecord, bytes: Uint8Array): number {
-    const { length } = partial.bytes;
-    const taken = bytes.subarray(0, length - partial.received);
-    partial.bytes.set(taken, partial.received);
-    partial.received += taken.length;
-    if (partial.received === length) {
-      this.#partial = undefined;
-      this.#decrypt(partial.bytes, 0, length);
-    }
-    return taken.length;
   }
 
   /** Decrypts the record from `at` to `end` and passes it on, or closes the connection. */
