@@ -1,5 +1,5 @@
 # Two of these modules run on HTTP workers. Start worker.py and worker.sh first; see
-# docs/pipelines/http-workers.md.
+# docs/reference/pipeline/commands.md#worker.
 name: http-worker
 params:
   text: { default: the quick fox and the lazy dog }

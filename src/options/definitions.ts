@@ -3,6 +3,12 @@
  * option has a flag and an environment variable. Secrets have no flag, because all users of a host
  * can read the command line of a process.
  */
+import { shareReference } from './reference/share.ts';
+import { gpuReference } from './reference/gpu.ts';
+import { cacheQuotaReference } from './reference/cache-quota.ts';
+import { packageOverlaysReference } from './reference/package-overlays.ts';
+import { allowContainerOptionReference } from './reference/allow-container-option.ts';
+import { allowContainerVolumeReference } from './reference/allow-container-volume.ts';
 
 export interface OptionDefinition {
   /**
@@ -63,6 +69,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Offer a directory, such as a mounted NAS, whose files pipelines use in place as `share:NAME/FILE`.',
+    reference: shareReference,
   },
   {
     flag: 'slots',
@@ -92,6 +99,7 @@ const optionDefinitions = [
     fallback: 'auto',
     meaning:
       'Give each module a private overlay of its `packages` on Linux, so that it cannot change them for others. `auto`: if the node may mount file systems, and its mounts are shared. `always`: also elsewhere, if necessary in a user namespace, where `sudo` fails.',
+    reference: packageOverlaysReference,
   },
   {
     flag: 'module-nice',
@@ -111,6 +119,7 @@ const optionDefinitions = [
     fallback: 'the detected GPUs, visible to all modules',
     meaning:
       'Offer one GPU, such as `A100` or `A100:memory=80GB:id=2`, and hide the GPUs from modules that request none. `auto` offers the detected GPUs, and `none` offers none.',
+    reference: gpuReference,
   },
   {
     flag: 'tool',
@@ -430,6 +439,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Allow a container option that `--module-user` or `--enforce-limits` would refuse, such as `privileged` or `network=host`.',
+    reference: allowContainerOptionReference,
   },
   {
     flag: 'allow-container-volume',
@@ -440,6 +450,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Allow containers to mount this host path or named volume, which `--module-user` would refuse.',
+    reference: allowContainerVolumeReference,
   },
   {
     flag: 'hours',
@@ -560,6 +571,7 @@ const optionDefinitions = [
     fallback: '10GiB',
     meaning:
       'Limit the total size of dependency caches (`cache: { key, paths }`). Least recently used caches are evicted first.',
+    reference: cacheQuotaReference,
   },
   {
     flag: 'blob-bandwidth',

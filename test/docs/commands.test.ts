@@ -186,8 +186,8 @@ test('the pipelines in the docs load and compile', async (t) => {
 test('the documented example of embedding Skein in a program runs successfully [full]', async (t) => {
   const programs =
     pages
-      .find(({ file }) => file === 'docs/pipelines/embedding.md')
-      ?.blocks.filter(({ language }) => language === 'ts') ?? [];
+      .find(({ file }) => file === 'docs/guides/other-languages.md')
+      ?.blocks.filter(({ text }) => text.includes('createNode(')) ?? [];
   assert.ok(programs.length > 0);
   for (const { text } of programs)
     assert.match(await runProgram(t, text), /^succeeded .*hello flock/m);

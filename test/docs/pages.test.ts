@@ -30,7 +30,7 @@ test('the main documentation pages exist, and each code block has a known langua
     'CONTRIBUTING.md',
     'docs/README.md',
     'docs/start/first-ten-minutes.md',
-    'docs/pipelines/migrating.md',
+    'docs/guides/migrate.md',
   ])
     assert.ok(files.includes(file), file);
   const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json', 'mermaid', 'python']);

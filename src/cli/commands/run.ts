@@ -58,6 +58,7 @@ import { sendWithFallback } from '../../pipeline/compile/fallback.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
+import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -69,8 +70,10 @@ export const NO_CACHE_HELP = 'Run cached modules too, and replace their cached r
 
 const runOptions = {
   ...compileOptions,
-  '--skip-unplaceable':
-    'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
+  '--skip-unplaceable': {
+    help: 'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
+    reference: skipUnplaceableReference,
+  },
   '--resume <run>': 'Use the parameters and the successful results of a finished run',
   '--rerun <module>': repeatable(
     'Run this module even if it has a result, and replace its cached result (repeatable)',

@@ -1,5 +1,5 @@
 /**
- * The matcher for all file patterns (docs/pipelines/patterns.md). Paths are relative and separated
+ * The matcher for all file patterns (docs/reference/expressions.md#file-patterns). Paths are relative and separated
  * by `/`. The web UI uses this file too.
  */
 import { expandBraces } from './braces.ts';

@@ -186,7 +186,7 @@ test('the tarball installs and works outside the repository', { skip }, async (t
     );
     const [, program = ''] =
       /```ts\n(import [^`]+createNode[^`]+(?:`[^`\n]*`[^`]*)*)```/.exec(
-        readFileSync(path.join(repository, 'docs/pipelines/embedding.md'), 'utf8'),
+        readFileSync(path.join(repository, 'docs/guides/other-languages.md'), 'utf8'),
       ) ?? [];
     assert.match(program, /node\.stop/);
     writeFileSync(path.join(project, 'package.json'), '{"type":"module"}');

@@ -22,6 +22,7 @@ import {
 } from '../../options.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
 import { scopeDoubts } from './scope-doubts.ts';
+import { slotsReference } from '../reference/slots.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -60,6 +61,7 @@ const create = defineCommand({
     },
     '--slots <count>': {
       help: 'Limit its runs to this many slots together',
+      reference: slotsReference,
       parse: wholeNumber(1, TOKEN_COUNT_MAX),
     },
     ...writeOptions,

@@ -4,6 +4,7 @@ import type { ExitCode } from '../../exit-codes.ts';
 import { defineCommand } from '../../command.ts';
 import { execOptions } from './flags.ts';
 import { usageError } from '../../../errors.ts';
+import { execReference } from '../reference/exec.ts';
 
 export const execCommand = defineCommand({
   usage: 'exec [command...]',
@@ -15,6 +16,7 @@ export const execCommand = defineCommand({
     "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
     "With `--all-nodes`, each line of output begins with its node's name, and each node's files go to `skein-RUN/NODE`.",
   ],
+  reference: execReference,
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
     ['Run a command on a node with a GPU', 'skein exec --gpu 1 -- nvidia-smi'],

@@ -13,6 +13,9 @@ export const durationField = defineField({
       type: types.duration,
       description:
         'An estimate of the running time. The scheduler uses it to start the critical path first, until it has measured the module.',
+      reference: [
+        'For example, `duration: 5m`. To place a module without it, the scheduler uses its time in earlier runs, or else the average of this run.',
+      ],
     },
   },
   read: (fields): Estimate => ({

@@ -10,6 +10,7 @@ import * as types from '../value-types.ts';
 import { defineField, type EnvFiles } from './field.ts';
 import { filesField, isOmitted } from './files.ts';
 import { envType, readEnv } from './read-env.ts';
+import { envReference } from '../reference/env.ts';
 
 const ENV_FILES_MAX = 16;
 
@@ -34,9 +35,15 @@ export const envField = defineField({
       type: envType,
       description:
         'Environment variables for this module. They override those of the pipeline. Names cannot start with `SKEIN_`.',
+      reference: envReference,
       expressions: true,
     },
-    'env-file': envFileKey,
+    'env-file': {
+      ...envFileKey,
+      reference: [
+        'For example, `env-file: build.env`. The values are taken literally. Anyone who can see the run can read them, so use [secrets](docs/guides/secrets-and-approvals.md) for passwords.',
+      ],
+    },
   },
   dependsOn: [filesField],
   draft: (fields, problems, { pipeline }): EnvDraft => ({

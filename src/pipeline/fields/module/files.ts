@@ -36,6 +36,8 @@ import {
 } from '../share-literal.ts';
 import type { TableSpec } from '../../params/table-spec.ts';
 import { FILE_PAIRS_HINT } from '../unsupported-keys.ts';
+import { inputsReference } from '../reference/inputs.ts';
+import { outputsReference } from '../reference/outputs.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
@@ -105,6 +107,7 @@ export const filesField = defineField({
       ),
       description:
         'The files to fetch before the module starts. Each key names an environment variable that receives their path. Each value is `${{ needs.MODULE.outputs.NAME }}`, a list of those, `${{ params.NAME }}`, or `share:NAME/PATH`. Not allowed with `call`.',
+      reference: inputsReference,
       expressions: true,
     },
     outputs: {
@@ -113,6 +116,7 @@ export const filesField = defineField({
       }),
       description:
         'The artifacts to keep, as a map from name to a path or pattern inside the working directory. An expression may use `params`, `matrix`, `item` and `git`; its value is never a pattern. Unlike in GitHub Actions, these are files; write values to `$SKEIN_OUTPUT`. Not allowed with `call`.',
+      reference: outputsReference,
       expressions: true,
     },
   },

@@ -39,6 +39,9 @@ export const needsField = defineField({
       type: names,
       description:
         'The modules that must succeed before this one starts. This module can use their outputs.',
+      reference: [
+        'With `needs: [build, test]`, the module can read `needs.build.outputs.NAME` and `needs.test.result`. It is skipped if either fails or is skipped, unless its [`if`](docs/reference/pipeline/control-flow.md#if) says otherwise.',
+      ],
     },
     dependsOn: { type: names, description: 'An alias of `needs`.' },
   },
@@ -54,6 +57,9 @@ export const afterField = defineField({
       type: names,
       description:
         'The modules that must finish before this one starts, whether or not they succeed.',
+      reference: [
+        '`after: backup` only orders the modules. It gives no access to the result or outputs of `backup`.',
+      ],
     },
   },
   dependsOn: [needsField],
@@ -83,6 +89,9 @@ export const togetherField = defineField({
       type: names,
       description:
         'Group names of your choice. When a module fails its last attempt, the other modules in its groups are cancelled.',
+      reference: [
+        'For example, give `lint` and `test` the line `together: checks`. Cleanup modules are not cancelled.',
+      ],
     },
   },
   read: (fields): Together => ({ together: checkTogether(fields) }),

@@ -62,11 +62,27 @@ export const policyField = defineField({
       type: types.oneOrList(keyType, { maxItems: LIMITS_PER_MODULE_MAX }),
       description:
         'The names of locks that the module holds while it runs. Across all runs in the cluster, one module at a time holds each lock.',
+      reference: [
+        '`mutex: nas` is short for [`limit: { key: nas, max: 1 }`](docs/reference/pipeline/scheduling.md#limit).',
+      ],
     },
     limit: {
       type: types.oneOrList(limitType, { maxItems: LIMITS_PER_MODULE_MAX }),
       description:
         'Limits how many modules with the same key run at once, across all runs in the cluster.',
+      reference: [
+        [
+          '```yaml',
+          '# limits.yaml',
+          'modules:',
+          '  scan: { run: scan, limit: { key: licences, max: 20 } }',
+          '  copy: { run: copy, needs: [scan], mutex: nas }',
+          '  print: { run: print, needs: [scan], mutex: [nas, printer], limit: { key: licences, max: 20 } }',
+          '```',
+        ].join('\n'),
+        'A module acquires all of its mutexes and limits at once, so they cannot deadlock.',
+        "`skein pipeline plan` lists a pipeline's mutexes and limits, and `skein queue` shows which modules hold them.",
+      ],
     },
   },
   read(fields, problems): Policy {
@@ -90,6 +106,17 @@ export const hedgeField = defineField({
       type: types.anyOf(types.boolean, hedgeType),
       description:
         'Starts a second execution on an idle node when the first takes much longer than predicted. The first result wins. Not allowed with `effectful`, `mutex` or `limit`.',
+      reference: [
+        [
+          '```yaml',
+          '# hedge.yaml',
+          'modules:',
+          '  render: { run: render, duration: 2m, hedge: true }',
+          '  encode: { run: encode, hedge: { factor: 3 } }',
+          '```',
+        ].join('\n'),
+        'The prediction is `duration`, or else the measured time. The execution that loses is cancelled, and a failure listed in `retry.never` stops both. A module is hedged at most once, and never in its first second.',
+      ],
       default: '`false`',
     },
   },

@@ -61,6 +61,9 @@ export const sourceField = defineField({
       type: types.anyOf(types.boolean, types.list(pathType, pathCount), folderType),
       description:
         "Selects which of the pipeline's source files the module receives. With `false`, its working directory starts empty. A list is short for `paths`.",
+      reference: [
+        '`source: [train.py, lib]` and `source: [., "!plot.py"]` select files. Symlinks to directories and to other files then become copies. With `source: { folder: web, paths: [src] }`, the module gets only `web/src`, as `src`.',
+      ],
       default: 'all source files',
     },
   },

@@ -19,6 +19,9 @@ export const timeoutField = defineField({
     timeout: {
       type: types.anyOf(types.duration, zero),
       description: 'The time limit of one attempt. `0` means no limit.',
+      reference: [
+        'With `timeout: 2h`, a module that runs for longer is stopped, and fails with `MODULE_TIMEOUT`. The time includes fetching its inputs, image and packages, but not waiting in the queue.',
+      ],
       default: '`30m`, or no limit with `wait`',
     },
     'timeout-minutes': {

@@ -41,6 +41,9 @@ export const outputsField = definePipelineField({
       type: types.mapOf(types.matching(outputPattern), types.anyOf(types.text(), outputType)),
       description:
         'The values and artifacts that this pipeline exposes when another one includes it with `uses`, such as `${{ modules.MODULE.outputs.NAME }}`.',
+      reference: [
+        '[Reusable pipelines](docs/reference/pipeline/commands.md#reusable-pipelines) has an example.',
+      ],
       expressions: true,
     },
   },

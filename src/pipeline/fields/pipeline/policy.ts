@@ -8,6 +8,7 @@ import { suggest } from '../../text/suggest.ts';
 import { parallel, priorities, priorityType } from '../module/policy.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
+import { priorityReference } from '../reference/priority.ts';
 
 const barrierWords = ['none', 'wave'] as const;
 
@@ -16,17 +17,35 @@ export const runPolicyField = definePipelineField({
     priority: {
       type: priorityType,
       description: 'The priority of the run, from 1 to 10. Higher priorities start first.',
+      reference: priorityReference,
       default: `\`${ordinaryRun.priority}\``,
     },
     'max-parallel': {
       type: types.integer(1, PARALLEL_MAX),
       description: 'The maximum number of modules of one run that run at once.',
+      reference: [
+        'For example, `max-parallel: 4`. `skein run FILE --max-parallel 2` overrides it, and 0 there removes the limit.',
+      ],
       default: 'no limit',
     },
     barrier: {
       type: types.choice(barrierWords),
       description:
         'With `wave`, a module also waits until all modules of earlier waves have finished. `skein pipeline plan` shows the waves.',
+      reference: [
+        'Here `clean-a` waits for `load-b` too, although it does not need it:',
+        [
+          '```yaml',
+          '# waves.yaml',
+          'barrier: wave',
+          'modules:',
+          '  load-a: { run: load a }',
+          '  load-b: { run: load b }',
+          '  clean-a: { run: clean a, needs: [load-a] }',
+          '  clean-b: { run: clean b, needs: [load-b] }',
+          '```',
+        ].join('\n'),
+      ],
       default: '`none`',
     },
   },

@@ -1,4 +1,4 @@
-/** Reads a table from CSV, TSV, JSON, JSON Lines or .xlsx. See docs/reference/tables.md. */
+/** Reads a table from CSV, TSV, JSON, JSON Lines or .xlsx. See docs/reference/pipeline/top-level.md#how-a-table-is-read. */
 import { sizeText } from '../../../core/text/size.ts';
 import { quote } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';

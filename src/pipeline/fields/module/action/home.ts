@@ -2,6 +2,7 @@
 import type { Fields } from '../../../text/map-reader.ts';
 import * as types from '../../value-types.ts';
 import { defineField } from '../field.ts';
+import { homeReference } from '../../reference/home.ts';
 
 const homes = ['node', 'temporary'] as const;
 
@@ -18,7 +19,7 @@ export const homeKey: types.Key = {
 };
 
 export const homeField = defineField({
-  keys: { home: homeKey },
+  keys: { home: { ...homeKey, reference: homeReference } },
   read(fields, problems, { pipeline }): Home {
     const home = readHome(fields);
     if ((fields.get('run') ?? fields.get('steps')) !== undefined)

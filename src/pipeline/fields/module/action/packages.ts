@@ -14,6 +14,7 @@ import * as types from '../../value-types.ts';
 import { defineField } from '../field.ts';
 import { actionField, isPythonPath, type PipelineAction } from './action.ts';
 import { readPackages } from './read-packages.ts';
+import { packagesReference } from '../../reference/packages.ts';
 
 export interface Packaging {
   /** The module's own packages, or those of the pipeline's `defaults`. */
@@ -44,7 +45,7 @@ export const packagesKey: types.Key = {
 };
 
 export const packagesField = defineField({
-  keys: { packages: packagesKey },
+  keys: { packages: { ...packagesKey, reference: packagesReference } },
   dependsOn: [actionField],
   draft: (fields, _problems, { keySpan }): PackagesDraft => ({
     packagesSpan: fields.get('packages')?.span ?? keySpan,

@@ -9,6 +9,7 @@ import * as types from '../../value-types.ts';
 import type { RunAction } from './run-action.ts';
 import { interpreterOf } from './shebang.ts';
 import { shellLineOf } from './shell-line.ts';
+import { shellReference } from '../../reference/shell.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
@@ -30,12 +31,16 @@ export const runSettingKeys: Keys<'shell' | 'working-directory'> = {
     type: types.nonEmptyText(),
     description:
       'The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}` in place of the script file.',
+    reference: shellReference,
     default: '`bash`',
   },
   'working-directory': {
     type: types.nonEmptyText(PATTERN_LENGTH_MAX),
     description:
       "The directory in which the command starts, relative to the module's working directory.",
+    reference: [
+      'For example, `working-directory: web`. Every execution gets a fresh working directory, which holds only the [source files](docs/reference/pipeline/top-level.md#source), and is deleted once the [`outputs`](docs/reference/pipeline/files.md#outputs) are stored.',
+    ],
     default: '`.`',
     expressions: true,
   },

@@ -4,6 +4,7 @@ import type { InputNode } from '../../../text/input.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
+import { offlineReference } from '../../reference/offline.ts';
 
 /** The value of `foreach` that stands for the cluster's nodes. */
 export const EVERY_NODE = 'nodes';
@@ -13,6 +14,7 @@ export const offlineKey: types.Keys<'offline'> = {
     type: types.choice(offlinePolicies),
     description:
       'With `foreach: nodes`, whether the item of a node that is offline, asleep, drained or without slots fails, is skipped, or waits for the node.',
+    reference: offlineReference,
     default: '`fail`',
   },
 };

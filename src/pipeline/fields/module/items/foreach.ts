@@ -106,6 +106,9 @@ export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
     type: types.anyOf(types.boolean, types.expression),
     description:
       'Cancels the remaining items when one item fails its last attempt. An expression may use `params`.',
+    reference: [
+      'With `fail-fast: false`, the other items continue, and the module fails once all have ended. To use the items that succeeded, set [`continue-on-error`](docs/reference/pipeline/failures.md#continue-on-error).',
+    ],
     default: '`true`, but `false` with `foreach: nodes`',
     expressions: true,
   },

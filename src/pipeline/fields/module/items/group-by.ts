@@ -5,6 +5,7 @@ import { GROUP_COLUMNS_MAX } from '../../../limits.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
+import { groupByReference } from '../../reference/group-by.ts';
 
 const KEY = 'group-by';
 
@@ -16,6 +17,7 @@ export const groupByKey: types.Keys<typeof KEY> = {
     }),
     description:
       'With `foreach` over a table parameter, runs the module once for each group of rows that are equal in these columns. Every other column of `item` is then a list.',
+    reference: groupByReference,
   },
 };
 

@@ -36,6 +36,8 @@ import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { checkShareLiteral, literalToJson, shareLiteralType } from '../../share-literal.ts';
 import { groupByKey, readGroupBy } from './group-by.ts';
+import { foreachReference } from '../../reference/foreach.ts';
+import { strategyReference } from '../../reference/strategy.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -62,6 +64,7 @@ export const itemsField = defineField({
       ),
       description:
         'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), from `share:NAME/PATH`, or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
+      reference: foreachReference,
       expressions: true,
     },
     ...groupByKey,
@@ -69,6 +72,7 @@ export const itemsField = defineField({
       type: strategyType,
       description:
         'Runs the module once for each combination of a matrix, whose values are available as `${{ matrix.NAME }}`. It cannot be combined with `foreach`.',
+      reference: strategyReference,
     },
     ...itemKeys,
     ...offlineKey,

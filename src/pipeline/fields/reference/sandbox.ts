@@ -1,0 +1,42 @@
+/** Describes the module key `sandbox` in the generated reference. */
+export const sandboxReference: readonly string[] = [
+  [
+    '```yaml',
+    '# sandboxed.yaml',
+    'modules:',
+    '  build:',
+    '    sandbox: true',
+    '    run: |',
+    '      echo "registry=https://npm.example.org" > ~/.npmrc',
+    '      echo built > result.txt',
+    '    outputs: { result: result.txt }',
+    '```',
+  ].join('\n'),
+  [
+    '| Place | In the sandbox |',
+    '|---|---|',
+    '| The working directory, inputs and outputs | As for any command |',
+    "| `$HOME` | A new, empty directory. The node's `XDG_…_HOME` variables are unset |",
+    '| `/tmp` and `/var/tmp` | One new, empty directory |',
+    "| Everything else, including shares, `packages` and the home directory of the node's user | Read-only |",
+    '| The network, devices and processes | Those of the node |',
+  ].join('\n'),
+  'The [steps](docs/reference/pipeline/commands.md#steps) and [services](docs/reference/pipeline/environment.md#services) of a module share its home and temporary directories, which are deleted when it ends. A sandbox adds about 10 ms to each command. For a single command, use [`skein exec --sandbox`](docs/guides/exec.md).',
+  [
+    '- The module runs only on a Linux node where [bubblewrap](https://github.com/containers/bubblewrap) works (`apt install bubblewrap`). It needs user namespaces, which most containers do not allow. Without such a node the module waits, and `skein module explain` says why.',
+    '- `sudo` and `apt-get install` fail. Use a [container](docs/reference/pipeline/environment.md#container) for a job that installs system packages.',
+    '- A tool that keeps its installation in the home directory needs its location, such as `RUSTUP_HOME`, in `env`.',
+    '- `sandbox` works with `run` and `steps`, but not with functions or `container`.',
+    "- **A sandbox prevents accidents, not attacks.** Unless the node has a [module user](docs/operations/isolation.md), the module can still read everything that the node's user can, and connect to the node's socket.",
+  ].join('\n'),
+  'On Ubuntu 24.04, AppArmor makes bubblewrap fail with `setting up uid map: Permission denied`. Save this profile as `/etc/apparmor.d/bwrap`, and run `sudo apparmor_parser -r /etc/apparmor.d/bwrap`. These steps have not been tested on Ubuntu.',
+  [
+    '```text',
+    'abi <abi/4.0>,',
+    'profile bwrap /usr/bin/bwrap flags=(unconfined) {',
+    '  userns,',
+    '}',
+    '```',
+  ].join('\n'),
+  'The profile lets every user of the host create user namespaces through bubblewrap. The node needs no restart.',
+];

@@ -1,0 +1,32 @@
+/** Describes the module key `strategy` in the generated reference. */
+export const strategyReference: readonly string[] = [
+  [
+    '```yaml',
+    '# versions.yaml',
+    'source: .',
+    'modules:',
+    '  test:',
+    '    strategy:',
+    '      matrix:',
+    '        python: [3.9, 3.10, 3.13]',
+    '        database: [sqlite, postgres]',
+    '        exclude: [{ python: 3.9, database: postgres }]',
+    '        include: [{ python: 3.13, coverage: true }]',
+    '      fail-fast: false',
+    '      max-parallel: 4',
+    '    requires: { tools: { python3: ">=${{ matrix.python }}" } }',
+    '    run: echo "testing with ${{ matrix.python }} and ${{ matrix.database }}"',
+    '```',
+  ].join('\n'),
+  'A matrix behaves like a `foreach` over its combinations. `include` and `exclude` work as in GitHub Actions, with [a few differences](docs/reference/import.md#differences-from-github-actions). An entry can name part of a map: `{ compiler: { name: tcc } }` matches `compiler: { name: tcc, version: 1 }`. Values are compared as with `==`, so `"20"` matches `20` and `Linux` matches `linux`.',
+  '`requires` and `continue-on-error` can depend on `matrix` or `item`, as in `continue-on-error: ${{ matrix.experimental }}`, if the list is known at submission.',
+  'The lists can also be computed:',
+  [
+    '| Source | Example |',
+    '|---|---|',
+    '| A dimension from a parameter | `python: ${{ fromJSON(params.versions) }}` |',
+    '| A dimension from another module. It must be the only dimension. | `shard: ${{ needs.plan.outputs.shards }}` |',
+    '| The whole matrix from a parameter or an output value | `matrix: ${{ fromJSON(needs.plan.outputs.matrix) }}` |',
+  ].join('\n'),
+  "A whole matrix is either a map of lists, with optional `include` and `exclude`, or a list of all combinations. The module's `if` can read the same output, as in `if: needs.plan.outputs.shards != '[]'`. Its command cannot.",
+];
