@@ -36,6 +36,7 @@ export const cacheReference: readonly string[] = [
     '| Any file, if a file was removed or a symlink changed | Newer than every restored file |',
   ].join('\n'),
   'If `paths` includes source files, the cache neither overwrites a changed one nor brings back a removed one.',
+  '### Virtualenvs and CMake directories',
   "Some files, such as those of a virtualenv or a CMake build directory, contain the path of their working directory. Skein detects this when it saves a cache, and runs later modules at the same path. If it cannot, the cache is a miss: `SKEIN_CACHE_HIT` is `false`, and the module's log says why.",
   [
     '| The path is unavailable because | Afterwards |',

@@ -34,6 +34,7 @@ export const containerReference: readonly string[] = [
     "- **GPUs** that the node [assigns](docs/reference/pipeline/scheduling.md#gpus) are passed in. NVIDIA devices need NVIDIA's Container Toolkit, with CDI for podman.",
     "- **Memory use** is measured and limited on a node that [enforces limits](docs/reference/options.md#--allow-container-option). Elsewhere, use `options: --memory 2g`. If Docker ignores an option, its warning is in the module's log.",
   ].join('\n'),
+  '### Stopping containers',
   'No container outlives its module. Cancellation and timeouts send SIGTERM, and SIGKILL after `grace`. A container ends at once if its node or the supervisor is killed, or if an exclusive module loses contact with the cluster. A node that starts removes any container of its own that the engine still lists. They have the label `skein.execution`.',
   'This does not hold for a container that a command starts with `docker run`, so `skein pipeline validate` warns about that.',
   "If Docker's daemon is killed with SIGKILL, a node that is not root cannot end containers that run as another user until the daemon returns.",
@@ -65,6 +66,7 @@ export const containerReference: readonly string[] = [
     '- `app:dev` also finds `localhost/app:dev` in podman, which is where `podman build -t app:dev` puts it.',
     "- If nodes have different images or do not answer, the first module's result says which image was chosen. That becomes a warning if an earlier run used a newer one. Copies that Skein made serve only the runs that have already chosen them.",
   ].join('\n'),
+  '### One image per run',
   'A run resolves a name when its first module needs it, so an earlier module can build the image, and a skipped module pulls nothing. From then on all modules, items, services and retries of the run use that image, even if the tag moves. `skein runs view` lists the images, and so does `images` in `GET /api/v1/runs/{run}`.',
   [
     '| Case | Image |',

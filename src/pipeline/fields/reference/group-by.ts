@@ -37,6 +37,7 @@ export const groupByReference: readonly string[] = [
     '| Group, such as a patient | Group by other columns, such as a sample | Numbered directories and lists, for the groups that share a row with it |',
     '| Row | Group | The artifacts and values of its group |',
   ].join('\n'),
+  'If a row does not succeed in the dependency, its group may be skipped:',
   [
     '| A row of the dependency | Its group |',
     '|---|---|',

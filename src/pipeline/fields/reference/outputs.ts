@@ -27,6 +27,7 @@ export const outputsReference: readonly string[] = [
   'In one directory, a file keeps its path below the last directory of the pattern that has no wildcard or expression. `out/${{ item.dir }}/${{ item.stem }}.mp4` yields `a/x.mp4` and `b/x.mp4`; see [Directory in, directory out](docs/reference/pipeline/control-flow.md#items-that-are-files). Files that would have the same path are prefixed with their module and item number. An existing file with different content is renamed to `NAME.~1~`.',
   'If you download into the same directory again, Skein names the files of the earlier result that the new one lacks. `--leftovers remove` removes them by the [rules for published files](docs/reference/pipeline/files.md#leftovers), and also the backups of unchanged downloads. `--leftovers keep` turns the warning off. Skein knows only the downloads that are recorded in your `~/.cache/skein`.',
   '### Lost artifacts',
+  'Artifacts are stored on the nodes, so Skein protects them against the loss of one:',
   [
     '| Event | Result |',
     '|---|---|',

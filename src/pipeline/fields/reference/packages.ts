@@ -20,6 +20,7 @@ export const packagesReference: readonly string[] = [
   ].join('\n'),
   'An entry may contain expressions, as in `"python=${{ matrix.python }}"`, and must yield one package. Do not repeat these tools in `requires.tools`, which asks for programs that are installed on the node. A module with `container` or a TypeScript function cannot have packages.',
   'A [function](docs/reference/python.md#functions-in-a-pipeline) runs with the Python of its packages, so its node needs none. If the list has no `python`, `python>=3.9` is added. A file with a PEP 723 block cannot also have `packages`.',
+  '### environment.yml and channels',
   '`packages: environment.yml` reads that file, relative to the pipeline file, when the run is submitted. Reruns and triggers use what was read then. You can also write its keys in place: `packages: { channels: [conda-forge, bioconda], dependencies: [samtools] }`.',
   [
     '| In the file | Effect |',
@@ -50,6 +51,7 @@ export const packagesReference: readonly string[] = [
   "The default channel is conda-forge. micromamba reads its usual settings: `~/.condarc`, `~/.mambarc`, `/etc/conda/.condarc`, and the node's `CONDA_*`, `MAMBA_*` and proxy variables. For example, this `.condarc` takes every channel from a mirror:",
   ['```text', 'channel_alias: https://mirror.example.com/conda', '```'].join('\n'),
   "A run records each package's build and checksum, without credentials. Each node downloads those builds through its own settings, and tries the resolving node's channels only if its own lack one.",
+  '### When packages cannot be installed',
   'If a node cannot read the channels, or has no solution after a minute, it pins an environment that it has already installed for the same list, and prefers the most recently used one. `skein run`, `skein exec`, `skein runs view` and the Parameters tab then show a warning. A node that has none waits for up to ten minutes per solve, and requeues the module if that fails.',
   [
     '| Code | Cause |',
@@ -58,6 +60,7 @@ export const packagesReference: readonly string[] = [
     '| `PACKAGES_UNAVAILABLE` | A download or the disk failed, also after the module was requeued three times |',
     '| `PACKAGES_CONFLICT` | The two sides of a partition have results from different builds of one list. Rerun the run |',
   ].join('\n'),
+  '### Packages with a module user',
   'With [`--module-user`](docs/operations/isolation.md), micromamba and the scripts of packages run as that user. The finished environment belongs to the node, and modules can only read it. Install micromamba where that user can run it.',
   "That user gets the channel, mirror, proxy, `ssl_verify` and `offline` settings from the node's `~/.condarc`, `~/.mambarc`, `~/.conda/.condarc` and `~/.config/conda/.condarc`. Modules can read them, so a URL with a password, a query or a `/t/` token is an error. To share credentials anyway, start the node with `CONDARC` or `MAMBARC` set to a `.condarc` that the module user can read, which then replaces those files.",
   '### When a module installs more',

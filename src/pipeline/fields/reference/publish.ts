@@ -46,6 +46,7 @@ export const publishReference: readonly string[] = [
   ].join('\n'),
   "Files are never renamed. If two items or modules have different files for one path, publishing fails and names the path. Case is ignored in this check, as on many file servers. Put the item in the output's path, as in the last row.",
   "If the destinations of two modules are equal or nested, the later module's files are published once both have ended. At most 64 outputs may overlap in this way.",
+  '### How files are written',
   [
     '- A file is written under a name that starts with `.skein-`, synced and renamed, so it appears whole. The files of a directory appear one by one.',
     "- `.skein-published` in the destination records which run, module and item published each file, for the latest 4,096 runs and 100,000 files. A run that is older than those can add files, but not replace any. Runs of different clusters, or of two sides of a partition, are ordered by their leaders' clocks. Delete the record if a wrong clock blocks new runs.",

@@ -62,6 +62,7 @@ export const requiresReference: readonly string[] = [
   'Among the nodes that fit, a module goes to the one with the lowest slot usage, unless the cluster has another placement policy. If the slowest node would need more than 40 ms to fetch its inputs, it goes where it would finish first. That estimate adds the wait for free slots, the time to fetch the missing inputs, and the predicted [`duration`](docs/reference/pipeline/scheduling.md#duration). Nodes assume 100 MiB/s until they have measured their bandwidth.',
   'If the best node is full, the module waits up to ten minutes for it while other modules use the free slots. It goes elsewhere as soon as moving the inputs becomes faster.',
   '`skein module explain RUN MODULE` shows the estimate for each node, and `skein pipeline plan FILE --cluster` does so before you submit.',
+  '### Short modules are queued on the nodes',
   'When all slots are busy, each node is given a few more modules in advance. It fetches their inputs, and starts one the moment a slot is free. This needs no setting, and applies to items and to modules without dependents, once modules with the same command have taken 5 s or less.',
   [
     '- A queued module is shown as `ready`, with the note `queued on NODE`. Its attempt and its timeout begin when it starts.',

@@ -22,6 +22,7 @@ export const servicesReference: readonly string[] = [
   'Services are killed at once, with the command, if their node dies or an exclusive module loses contact with the cluster.',
   "While a service is starting, the module's [progress](docs/reference/pipeline/commands.md#progress) and `skein module explain RUN MODULE` name it.",
   'Each service has its own log. Read it with `skein logs RUN MODULE --service NAME`, or with `?service=NAME` over HTTP. The log of a whole run marks its lines with `[NAME]`.',
+  'What a failing service does to its module depends on when it fails:',
   [
     '| The service | Result |',
     '|---|---|',

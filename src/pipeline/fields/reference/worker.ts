@@ -46,10 +46,12 @@ export const workerReference: readonly string[] = [
     '| 404 `WORKER_NOT_FOUND` | The worker was removed. Exit, or register again |',
     '| 400 | Correct the request, or send `:fail`. You still hold the claim |',
   ].join('\n'),
+  "### The worker's files",
   "The claim's `inputs` list each file as `{ path, size, executable }`. The path is `NAME/PATH`, where `NAME` is its key in the module's `inputs`. For a `foreach` over files, `item.value` and `${{ item }}` are such a path. Percent-encode paths in URLs.",
   "Upload each output under a path that matches the module's `outputs`, and list the responses in `files`. Add `?executable=true` for a program.",
   [
     '```text',
+    'api() { curl -sS -H "Authorization: Bearer $TOKEN" "$API/api/v1/$@"; }',
     'api "claims/$claim/inputs/PAGES/pages/page%201.txt" -o page.txt',
     'file=$(api "claims/$claim/outputs/counts.json" -T counts.json)',
     'api "claims/$claim:complete" -d "{\\"files\\": [$file]}"',
