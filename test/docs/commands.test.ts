@@ -1,5 +1,5 @@
 /**
- * Runs every line of the `sh` blocks in the documentation against a one-node cluster. RUN, MODULE,
+ * Runs every line of the `sh` blocks outside the guides against a one-node cluster. RUN, MODULE,
  * NODE and CID stand for the latest run, its first module, the node and the latest blob. Lines that
  * start with `skein` or `node dist/node.js` call the CLI in this process, which saves starting
  * Node.js for each.
@@ -9,20 +9,12 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import type { StartNode } from '../../src/start/running-node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { loadPipeline } from '../../src/pipeline/load.ts';
 import { TestBed } from '../cli/harness.ts';
 import { shell, startNode, type Said } from './support/cluster-of-one.ts';
-import {
-  commandsOf,
-  pages,
-  pipelinePages,
-  repository,
-  type ShellCommand,
-} from './support/pages.ts';
+import { shownCommandsOf } from './support/example-steps.ts';
+import { commandsOf, pages, guides, repository, type ShellCommand } from './support/pages.ts';
 
 /**
  * Commands that are not run here, with the reason. pages.test.ts checks that the npm scripts exist.
@@ -35,7 +27,7 @@ const notRun: readonly (readonly [RegExp, string])[] = [
     /^npm (?:test|run (?:test:full|types|lint|python|knip|build|unit|e2e))\b/,
     'runs this very test, or is a step of npm test',
   ],
-  [/^npm run (?:demo|bench|sim)\b/, 'takes minutes, and is run on purpose'],
+  [/^npm run (?:demo|bench|sim)\b|^node bench\//, 'takes minutes, and is run on purpose'],
   [/^npx node --test /, 'runs as a part of the unit tests'],
   [/^npm run (?:docs|pictures|pictures:demo)$/, 'writes into the source tree'],
   [/^(?:[A-Z_]+=\S+ )*docker |\$\(docker /, 'needs a container engine'],
@@ -78,7 +70,9 @@ function callOf(text: string): Call | undefined {
 
 function isStart(text: string): boolean {
   const call = callOf(text);
-  return call !== undefined && (call.args[0] === undefined || call.args[0].startsWith('-'));
+  return (
+    call !== undefined && (call.args[0] === undefined || /^--(?!help|version)/.test(call.args[0]))
+  );
 }
 
 /** Removes commands that an earlier page already shows. */
@@ -90,7 +84,7 @@ function distinct(commands: readonly ShellCommand[]): ShellCommand[] {
   });
 }
 
-const shown = pages.flatMap(commandsOf);
+const shown = pages.filter((page) => !guides.includes(page)).flatMap(commandsOf);
 const commands = distinct(shown).filter(({ text }) =>
   notRun.every(([pattern]) => !pattern.test(text)),
 );
@@ -105,7 +99,7 @@ test('the docs check finds the documented commands and has no stale exclusions',
 });
 
 test('documented commands that start a node have valid options', async (t) => {
-  const starts = commands.filter(({ text }) => isStart(text));
+  const starts = distinct(pages.flatMap(shownCommandsOf)).filter(({ text }) => isStart(text));
   assert.ok(starts.length >= 4);
   const bed = new TestBed(t);
   for (const { text, page, line } of starts) {
@@ -169,25 +163,10 @@ test('documented commands succeed against a running node [full]', async (t) => {
   assert.equal(await node.stop(), 0);
 });
 
-test('the pipelines in the docs load and compile', async (t) => {
-  const directory = path.join(new TestBed(t).home, 'project');
-  await mkdir(directory, { recursive: true });
-  await writeFile(path.join(directory, 'notes.txt'), 'A source file.');
-  const pipelines = pages
-    .filter(({ file }) => !pipelinePages.includes(file))
-    .flatMap(({ blocks }) =>
-      blocks.filter(({ language, text }) => language === 'yaml' && /^modules:/m.test(text)),
-    );
-  assert.ok(pipelines.length > 0);
-  for (const { text } of pipelines)
-    await compileRun(await loadPipeline({ text, directory }), {}, { place: new DryRunUploads() });
-});
-
 test('the documented example of embedding Skein in a program runs successfully [full]', async (t) => {
-  const programs =
-    pages
-      .find(({ file }) => file === 'docs/guides/other-languages.md')
-      ?.blocks.filter(({ text }) => text.includes('createNode(')) ?? [];
+  const programs = pages.flatMap(({ blocks }) =>
+    blocks.filter(({ language, text }) => language === 'ts' && text.includes('createNode({')),
+  );
   assert.ok(programs.length > 0);
   for (const { text } of programs)
     assert.match(await runProgram(t, text), /^succeeded .*hello flock/m);

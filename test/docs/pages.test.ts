@@ -7,7 +7,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { TestBed } from '../cli/harness.ts';
-import { commandsOf, pages, repository } from './support/pages.ts';
+import { shownCommandsOf } from './support/example-steps.ts';
+import { pages, repository } from './support/pages.ts';
 
 interface PackageJson {
   readonly scripts: Readonly<Record<string, string>>;
@@ -88,7 +89,7 @@ test('every documented command and flag exists', async (t) => {
   const shown = [
     ...inlineCode.map(({ file, code }) => ({ file, code })),
     ...pages.flatMap((page) =>
-      commandsOf(page).map(({ text }) => ({ file: page.file, code: text })),
+      shownCommandsOf(page).map(({ text }) => ({ file: page.file, code: text })),
     ),
   ];
   const commands = shown.flatMap(({ file, code }) => {
@@ -101,7 +102,8 @@ test('every documented command and flag exists', async (t) => {
             code,
             words:
               (rest[1] ?? '')
-                .split(/\s*\|\s*/)[0]
+                .replaceAll(/'[^']*'|"[^"]*"/g, 'TEXT')
+                .split(/\s*(?:\||&&|;| -- |\$\()/)[0]
                 ?.split(/\s+/)
                 .filter((word) => word !== '') ?? [],
           },

@@ -104,10 +104,10 @@ function sectionOf(name: string, key: Key): string {
     `## \`${name}\``,
     facts.join(' · '),
     key.description,
-    detailsUnder('##', key.reference),
     rows.length === 0
       ? ''
       : tableOf(['Key', 'Type', 'Default', 'Expressions', 'Description'], rows),
+    detailsUnder('##', key.reference),
     ...details,
   ]);
 }

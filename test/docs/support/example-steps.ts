@@ -3,7 +3,7 @@
  * comments that control them.
  */
 import assert from 'node:assert/strict';
-import type { Block, Directive, Page } from './pages.ts';
+import { commandsOf, type Block, type Directive, type Page, type ShellCommand } from './pages.ts';
 
 export interface CommandStep {
   readonly kind: 'command';
@@ -62,9 +62,19 @@ function stepsOfBlock({ language, text }: Block, directives: ReadonlyMap<string,
 }
 
 /** Splits a `console` block into commands and their output. A backslash continues a command. */
-export function promptsIn(block: string): Pick<CommandStep, 'host' | 'text' | 'shown'>[] {
+function promptsIn(block: string): Pick<CommandStep, 'host' | 'text' | 'shown'>[] {
   return block.split(/^(?=[a-z]*\$ )/m).flatMap((part) => {
     const [, host, text, shown = ''] = /^([a-z]+)?\$ +((?:.*\\\n)*.*)([^]*)/.exec(part) ?? [];
     return text === undefined ? [] : [{ host, text, shown: shown.trim() }];
   });
+}
+
+/** Returns the commands of all `sh` and `console` blocks, including those that are not run. */
+export function shownCommandsOf(page: Page): ShellCommand[] {
+  const blocks = page.blocks.map((block) => {
+    if (block.language !== 'console') return block;
+    const lines = promptsIn(block.text).map(({ text }) => text);
+    return { ...block, language: 'sh', text: lines.join('\n') };
+  });
+  return commandsOf({ ...page, blocks });
 }
