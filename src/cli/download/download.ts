@@ -8,6 +8,7 @@ import { inParallel } from '../../io/in-parallel.ts';
 import type { BlobFilesJson } from '../../http/views/blobs.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
+import { ownStorePath } from '../client/by-path.ts';
 import { waitForBlob } from '../client/remote-blobs.ts';
 import { isTransient, type Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
@@ -99,8 +100,11 @@ export async function saveAll(
     await ensureDirectory(targetOf(place.folder, { path: below }));
   const unlinked: DownloadFile[] = [];
   for (const file of wanted) if (!(await saveLink(place, file, false))) unlinked.push(file);
-  place.io.transfers?.(unlinked.reduce((sum, { size }) => sum + size, 0));
   const { packs, alone } = packed(unlinked);
+  // Copies from the store reuse their buffers, so tuning the garbage collector would only cost time.
+  const isStreamed = alone.length > 0 && (await ownStorePath(place.client)) === undefined;
+  const transferred = isStreamed ? unlinked : packs.flat();
+  place.io.transfers?.(transferred.reduce((sum, { size }) => sum + size, 0));
   await inParallel(packs, (files) => saveMany(place, files));
   await inParallel(alone, (file) => save(place, file));
   for (const folder of folders) await saveLink(place, folder, true);

@@ -7,6 +7,7 @@ import { readCid } from '../../../protocol/cid.ts';
 import { writeParts } from '../../disk/sparse-files.ts';
 import { nameChunks } from '../import-file.ts';
 import { isSealed, isUnsynced, wholeFile } from '../layout.ts';
+import { SMALL_BYTES_MAX } from '../small-io.ts';
 import { chunksOfFile, withDigests } from '../upload/chunks.ts';
 
 export class StoredFile {
@@ -53,7 +54,8 @@ export class StoredFile {
    */
   async copyTo(target: FileHandle, signal: AbortSignal): Promise<void> {
     const chunks = written(this.#chunks(), target, signal);
-    if (this.isFresh) {
+    // The store may have recreated a small file from older data, such as its journal.
+    if (this.isFresh && this.size > SMALL_BYTES_MAX) {
       for await (const _ of chunks);
       return;
     }
