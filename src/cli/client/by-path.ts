@@ -33,6 +33,10 @@ const LOCAL_FILE_SYSTEMS = new Set(
   }),
 );
 
+export function isOnLocalDisk(file: string): boolean {
+  return process.platform === 'linux' && LOCAL_FILE_SYSTEMS.has(statfsSync(file).type);
+}
+
 /** Returns the blob directory of the client's node, if this user owns it and uses its socket. */
 export async function ownStorePath(client: Client): Promise<string | undefined> {
   const dataDir = await client.dataDir();
@@ -51,7 +55,7 @@ export async function putByPath(
   const copied = new Map<string, NamedBlob>();
   // A pack of small files takes fewer steps than opening each of them twice.
   const large = files.filter(({ size }) => size > PACKED_BYTES_MAX);
-  if (large.length === 0 || process.platform !== 'linux') return copied;
+  if (large.length === 0) return copied;
   const storePath = await ownStorePath(client);
   if (storePath === undefined) return copied;
   const total = bytesOf(large);
@@ -77,7 +81,7 @@ export async function putByPath(
 
 /** Opens the file, so that the node is never asked for one that this process may not read. */
 function describe(file: string): RequestedFile | undefined {
-  if (!path.isAbsolute(file) || !LOCAL_FILE_SYSTEMS.has(statfsSync(file).type)) return undefined;
+  if (!path.isAbsolute(file) || !isOnLocalDisk(file)) return undefined;
   const descriptor = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = fstatSync(descriptor, { bigint: true });

@@ -98,8 +98,9 @@ class KnownPut {
     const copied = await this.#place.putByPath?.(changed);
     for (const [at, file] of this.#files.entries()) {
       const blob = copied?.get(file.file);
+      if (blob === undefined) continue;
       this.named[at] = blob;
-      if (blob !== undefined) this.#known.note(file, blob.cid, readAt);
+      this.#known.note(file, blob.cid, readAt);
     }
   }
 

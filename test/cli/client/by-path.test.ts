@@ -8,6 +8,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { isOnLocalDisk } from '../../../src/cli/client/by-path.ts';
 import { Client } from '../../../src/cli/client/client.ts';
 import { remoteBlobStore } from '../../../src/cli/client/remote-blobs.ts';
 import { saveBlob } from '../../../src/cli/download/save-blob.ts';
@@ -34,7 +35,7 @@ const SIZE = PACKED_BYTES_MAX + 1;
 const ID = 'a'.repeat(32);
 const TOKEN = 'the-token-of-the-node';
 const NOBODY = 65_534;
-const linuxOnly = { skip: process.platform !== 'linux' && 'inputs pass by path only on Linux' };
+const linuxOnly = { skip: !isOnLocalDisk(tmpdir()) && 'needs a local file system of Linux' };
 const rootOnly = { skip: process.geteuid?.() !== 0 && 'only root can give a file to another user' };
 
 async function setUp(t: TestContext, limits: Partial<HousekeeperInit> = {}) {
@@ -129,7 +130,7 @@ function mockClones(t: TestContext, isSupported: boolean): void {
 
 describe('inputs', linuxOnly, () => {
   for (const clones of [false, true])
-    test(`${clones ? 'cloned' : 'copied'} files get the CIDs of an upload, and are stored once`, async (t) => {
+    test(`${clones ? 'cloned' : 'copied'} files get the CIDs of an upload, and are stored once [full]`, async (t) => {
       mockClones(t, clones);
       const bed = await setUp(t);
       const sizes = [0, SIZE, 7, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1];
@@ -260,7 +261,7 @@ describe('guards', linuxOnly, () => {
 });
 
 describe('results', { skip: process.platform === 'win32' && 'Windows has no user IDs' }, () => {
-  test('a result is an independent copy, and a fresh one needs no request', async (t) => {
+  test('a result is an independent copy, and a fresh one needs no request [full]', async (t) => {
     const bed = await setUp(t);
     const bytes = Buffer.concat([randomBytes(SIZE)], BLOB_CHUNK_BYTES + SIZE);
     const { cid } = await bed.node.putBytes(bytes);
