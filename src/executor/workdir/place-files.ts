@@ -2,7 +2,7 @@
  * Recreates files from blobs, preserving permissions, timestamps, symlinks, directories and holes.
  */
 import { constants, mkdirSync, statSync, type Stats } from 'node:fs';
-import { chmod, copyFile, link, rm, stat, symlink } from 'node:fs/promises';
+import { chmod, copyFile, link, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { SkeinError } from '../../errors.ts';
@@ -130,7 +130,7 @@ export class Placer {
   }
 
   async #file({ source, executable, marks }: PlacedFile, target: string): Promise<void> {
-    const stats = await intact(source);
+    const stats = intact(source);
     const mode = marks?.mode ?? SHARED_MODE;
     const isShared =
       this.#links &&
@@ -142,7 +142,7 @@ export class Placer {
     if (isIsolated()) await rm(target, { force: true });
     await copyWithHoles(source, target, stats);
     // The blob may have been modified during a long copy.
-    if (stats.size >= LONG_BYTES_MIN) await intact(source);
+    if (stats.size >= LONG_BYTES_MIN) intact(source);
     await applyFileMetadata(target, { executable, marks });
   }
 
@@ -181,15 +181,14 @@ async function isCloned(source: string, target: string): Promise<boolean> {
  * Returns a blob's stats, or throws INPUT_MISSING if it was deleted or modified. It may have been
  * fetched long ago, and other modules use it too.
  */
-export async function intact(source: string): Promise<Stats> {
-  const stats = await stat(source).catch((error: NodeJS.ErrnoException) => {
-    throw error.code === 'ENOENT'
-      ? new SkeinError(
-          'INPUT_MISSING',
-          `blob ${path.basename(source)} was deleted from this node before the module started`,
-        )
-      : error;
-  });
+export function intact(source: string): Stats {
+  // The node has just looked the file up, so this takes less than a round trip to the thread pool.
+  const stats = statSync(source, { throwIfNoEntry: false });
+  if (stats === undefined)
+    throw new SkeinError(
+      'INPUT_MISSING',
+      `blob ${path.basename(source)} was deleted from this node before the module started`,
+    );
   if (!isSealed(stats) && !isUnsynced(stats))
     throw new SkeinError(
       'INPUT_MISSING',

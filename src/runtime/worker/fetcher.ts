@@ -9,7 +9,7 @@ import { fetchAll } from '../blobs/transfer/fetch-all.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
 import type { ClaimFiles } from './claim-files.ts';
-import type { RecentTrees } from './recent-trees.ts';
+import { RECENT_ITEM_LIST_FILES_MIN, type RecentTrees } from './recent-trees.ts';
 
 /** Why a file could not be fetched. */
 export interface FetchFailure {
@@ -27,16 +27,19 @@ export interface FetchTools {
 export class Fetcher {
   readonly #tools: FetchTools;
   readonly #holders: readonly NodeId[];
+  /** The list that contains the file of the claim's item. */
+  readonly #itemList: FilesRef | undefined;
   readonly #onCancel: (abandon: () => void) => void;
 
   /** @param onCancel Receives the function that cancels each request. */
   constructor(
     tools: FetchTools,
-    { inputHolders }: ClaimFiles,
+    { inputHolders, item }: ClaimFiles,
     onCancel: (abandon: () => void) => void,
   ) {
     this.#tools = tools;
     this.#holders = [...new Set(inputHolders.flat())];
+    this.#itemList = item?.source.type === 'file' ? item.source.files : undefined;
     this.#onCancel = onCancel;
   }
 
@@ -72,8 +75,9 @@ export class Fetcher {
   /** Reads a list whose blobs (`namesOf`) are on this node. */
   readList(ref: FilesRef): Flow<FileTree | Error> {
     const { context, blobs, recent } = this.#tools;
+    const filesMin = ref === this.#itemList ? RECENT_ITEM_LIST_FILES_MIN : undefined;
     return attempt<FileTree>((done) =>
-      recent.load(ref, (read) => readFiles(context, blobs, ref, read), done),
+      recent.load(ref, (read) => readFiles(context, blobs, ref, read), done, filesMin),
     );
   }
 }

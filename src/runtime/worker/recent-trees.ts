@@ -11,6 +11,8 @@ import type { NodeContext } from '../context.ts';
 
 /** Shorter lists are cheap to read and check. */
 export const RECENT_TREE_FILES_MIN = 100;
+/** The list of a `foreach` pays off sooner, because each of its items reads it. */
+export const RECENT_ITEM_LIST_FILES_MIN = 24;
 const TREES_MAX = 4;
 const CODE_CHECKS_MAX = 1024;
 /** The lists are dropped when none has been used for this long. */
@@ -48,11 +50,14 @@ export class RecentTrees {
     return ref.kind === 'tree' ? this.#trees.get(keyOf(ref)) : undefined;
   }
 
-  /** Returns a list, calling `read` unless it is remembered or another caller is reading it. */
-  load(ref: FilesRef, read: (done: TreeDone) => void, done: TreeDone): void {
+  /**
+   * Returns a list, calling `read` unless it is remembered or another caller is reading it.
+   * @param filesMin The length from which the list is remembered.
+   */
+  load(ref: FilesRef, read: (done: TreeDone) => void, done: TreeDone, filesMin?: number): void {
     if (ref.kind !== 'tree') return read(done);
     const known = this.get(ref);
-    if (known !== undefined) return done(undefined, this.add(ref, known));
+    if (known !== undefined) return done(undefined, this.add(ref, known, filesMin));
     const key = keyOf(ref);
     const waiting = this.#reading.get(key);
     if (waiting !== undefined) return void waiting.push(done);
@@ -60,14 +65,14 @@ export class RecentTrees {
     this.#reading.set(key, callers);
     read((error, decoded) => {
       this.#reading.delete(key);
-      const tree = error === undefined ? this.add(ref, decoded) : decoded;
+      const tree = error === undefined ? this.add(ref, decoded, filesMin) : decoded;
       for (const each of callers) each(error, tree);
     });
   }
 
   /** Remembers a list, and returns the instance that all executions should share. */
-  add(ref: FilesRef, decoded: FileTree): FileTree {
-    if (decoded.files.length < RECENT_TREE_FILES_MIN) return decoded;
+  add(ref: FilesRef, decoded: FileTree, filesMin = RECENT_TREE_FILES_MIN): FileTree {
+    if (decoded.files.length < filesMin) return decoded;
     const key = keyOf(ref);
     const tree = this.#trees.get(key) ?? decoded;
     this.#trees.delete(key);

@@ -125,6 +125,14 @@ test('the files of a list cross the network once, and their items run where they
   lab.demandThirdCopiesAtMost(3);
 });
 
+test('a node does not read the list again for each item [full]', (t) => {
+  const lab = new Lab();
+  const { mock } = t.mock.method(lab.keeper.runtime!.blobs, 'readWhole');
+  lab.begin();
+  lab.demandSuccess(KEY, 3000);
+  assert.ok(mock.callCount() <= 5, `${mock.callCount()} reads for about 20 items`);
+});
+
 for (const [step, thirdCopies] of [
   [1, 0],
   [10, 12],

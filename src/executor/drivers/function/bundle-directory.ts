@@ -41,7 +41,7 @@ export class BundleDirectory {
   async #copy(hash: string, source: string): Promise<void> {
     const temporary = `${this.fileOf(hash)}.${++this.#copies}.tmp`;
     try {
-      await intact(source);
+      intact(source);
       await copyFile(source, temporary, constants.COPYFILE_FICLONE);
       grantAccess(temporary, 'read');
       await rename(temporary, this.fileOf(hash));
