@@ -12,9 +12,9 @@ import {
   HELD_MESSAGES_MAX,
   IDLE_MS,
   OPEN_AFTER_BYTES,
+  PROVEN_BYTES,
   RETRY_MS,
   RETRY_MS_MAX,
-  WINDOW_BYTES_MAX,
 } from './limits.ts';
 import { SegmentReader } from './segments.ts';
 import { StreamSender } from './sender.ts';
@@ -167,7 +167,7 @@ export class BlobChannel {
     const { clock, fallback } = this.#init;
     const { key, sender } = outgoing;
     this.#closeOutgoing();
-    const hasWorked = failure === undefined || sender.acknowledgedBytes > WINDOW_BYTES_MAX;
+    const hasWorked = failure === undefined || sender.acknowledgedBytes > PROVEN_BYTES;
     if (hasWorked) this.#retryMs = RETRY_MS;
     if (failure !== undefined) {
       this.#retryAt = clock.now() + this.#retryMs;

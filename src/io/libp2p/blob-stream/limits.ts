@@ -1,5 +1,5 @@
 /** Limits and timeouts of blob streams. */
-import { QUEUE_BYTES_MAX, QUEUE_MESSAGES_MAX } from '../limits.ts';
+import { QUEUE_BYTES_MAX, QUEUE_MESSAGES_MAX, STREAM_WINDOW_BYTES } from '../limits.ts';
 
 /** A stream is opened after this much traffic, which costs about as much as its handshake. */
 export const OPEN_AFTER_BYTES = 256 * 1024;
@@ -15,6 +15,8 @@ export const TICK_MS = 500;
 /** The delay before a failed stream is replaced. It doubles while streams keep failing. */
 export const RETRY_MS = 5000;
 export const RETRY_MS_MAX = 10 * 60_000;
+/** A stream that has carried this much resets that delay. */
+export const PROVEN_BYTES = 4 * 1024 * 1024;
 /** A stream is replaced after this much data, well within AES-GCM's limit (RFC 8446, 5.5). */
 export const BYTES_PER_KEY_MAX = 64 * 1024 ** 3;
 
@@ -25,13 +27,11 @@ export const BYTES_PER_KEY_MAX = 64 * 1024 ** 3;
 export const HELD_BYTES_MAX = QUEUE_BYTES_MAX.blob - 4096;
 export const HELD_MESSAGES_MAX = QUEUE_MESSAGES_MAX / 2;
 
-/** The bounds of the data in flight. The largest window fills 1 Gbit/s at a round trip of 30 ms. */
-export const WINDOW_BYTES_MIN = 64 * 1024;
-export const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Without a backlog, the window grows up to this size on a fast link, so that small files do not
- * each need an acknowledgement. The bound matters if the link is fast only for short bursts.
+ * The bounds of the data in flight. If a fast link suddenly slows down, heartbeats wait behind a
+ * whole window, so it is no larger than libp2p's.
  */
-export const WINDOW_UNPROVEN_BYTES_MAX = 512 * 1024;
+export const WINDOW_BYTES_MIN = 64 * 1024;
+export const WINDOW_BYTES_MAX = STREAM_WINDOW_BYTES;
 /** The window shrinks while data waits this long in the network, because heartbeats wait with it. */
 export const QUEUE_DELAY_MS_MAX = 50;

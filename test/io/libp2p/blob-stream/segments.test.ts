@@ -8,7 +8,6 @@ import {
   TICK_MS,
   WINDOW_BYTES_MAX,
   WINDOW_BYTES_MIN,
-  WINDOW_UNPROVEN_BYTES_MAX,
 } from '../../../../src/io/libp2p/blob-stream/limits.ts';
 import {
   CHECK,
@@ -67,7 +66,7 @@ test('the window grows under a backlog or on a fast link, and shrinks when the l
   assert.equal(settledAt(120, true), WINDOW_BYTES_MAX);
   assert.equal(settledAt(200, true), WINDOW_BYTES_MIN);
   assert.equal(settledAt(1, false), WINDOW_BYTES_MIN);
-  assert.equal(settledAt(1, false, 50_000), WINDOW_UNPROVEN_BYTES_MAX);
+  assert.equal(settledAt(1, false, 50_000), WINDOW_BYTES_MAX);
 });
 
 for (const [what, answers, afterMs, expected] of [
