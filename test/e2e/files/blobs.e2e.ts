@@ -49,7 +49,10 @@ async function progress(node: TestNode, cid: string): Promise<BlobProgressJson> 
   return status === 200 ? (body as BlobProgressJson) : { cid, size: 0, bytesHere: 0, whole: false };
 }
 
-scenario('blobs', { size: 3 }, async (cluster, step) => {
+/** Without a limit, a transfer could end before the test has killed a node. */
+const env = { SKEIN_BLOB_BANDWIDTH: '16MiB' };
+
+scenario('blobs', { size: 3, env }, async (cluster, step) => {
   const [first, second, third] = cluster.alive as [TestNode, TestNode, TestNode];
   const bytes = randomBytes(24 * MIB + 321);
   let cid = '';
