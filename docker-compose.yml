@@ -1,4 +1,4 @@
-# A cluster of four nodes. Start it with `docker compose up --build`; see docs/operations/docker.md.
+# A cluster of four nodes. Start it with `docker compose up --build`; see docs/cluster/docker.md.
 # The nodes differ only in their names and volumes, except that node1 publishes its HTTP port on
 # loopback. To test a failover, kill any of them: `docker compose kill node1`.
 

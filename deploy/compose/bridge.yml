@@ -1,5 +1,5 @@
 # One node per machine, on a bridge network with published ports. Copy .env.example to .env, fill it
-# in, and run `docker compose -f bridge.yml up --detach --wait`. See docs/operations/deployment.md.
+# in, and run `docker compose -f bridge.yml up --detach --wait`. See docs/cluster/docker.md.
 
 name: skein
 

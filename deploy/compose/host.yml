@@ -1,5 +1,5 @@
 # One node per machine, on the machine's own network (Linux). Copy .env.example to .env, fill it in,
-# and run `docker compose -f host.yml up --detach --wait`. See docs/operations/deployment.md.
+# and run `docker compose -f host.yml up --detach --wait`. See docs/cluster/docker.md.
 
 name: skein
 

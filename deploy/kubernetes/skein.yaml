@@ -1,5 +1,5 @@
 # A cluster of three nodes. It needs your image and a secret named `skein` with the entries
-# `cluster-key` and `http-token`. See docs/operations/deployment.md.
+# `cluster-key` and `http-token`. See docs/cluster/docker.md.
 
 # Gives each pod a stable DNS name, by which the nodes find each other.
 apiVersion: v1

@@ -1,5 +1,11 @@
 # A GitHub Actions workflow that lends four runners to a cluster. Copy it to .github/workflows.
-# See docs/operations/temporary-nodes.md for the secret and the variables.
+# Set the secret SKEIN_KEY to the cluster key, and these variables of the repository:
+#   SKEIN_BOOTSTRAP       the addresses of the permanent nodes, separated by commas
+#   SKEIN_PACKAGE_URL     a URL of the file that `npm pack` writes
+#   SKEIN_EXIT_WHEN_IDLE  the idle time, 5m by default
+# Start it with `gh workflow run workflow.yml`. The runners must be able to reach a permanent node,
+# which relays to the others. The log names the modules that run, and is public in a public
+# repository. See docs/cluster/elastic.md.
 name: Lend runners to Skein
 
 # Never add `pull_request` or `pull_request_target`: the cluster key gives full control of the cluster.

@@ -9,6 +9,21 @@ import { cacheQuotaReference } from './reference/cache-quota.ts';
 import { packageOverlaysReference } from './reference/package-overlays.ts';
 import { allowContainerOptionReference } from './reference/allow-container-option.ts';
 import { allowContainerVolumeReference } from './reference/allow-container-volume.ts';
+import {
+  enforceLimitsReference,
+  moduleNiceReference,
+  moduleUserReference,
+} from './reference/isolation.ts';
+import { bootstrapReference, noMdnsReference, transportReference } from './reference/network.ts';
+import { tlsCertReference, tlsSelfSignedReference } from './reference/https.ts';
+import {
+  exitWhenIdleReference,
+  roamingReference,
+  takeoverReference,
+} from './reference/membership.ts';
+import { onBacklogReference, onIdleReference, wakeOnLanReference } from './reference/elastic.ts';
+import { blobQuotaReference, dataDirReference } from './reference/storage.ts';
+import { logFormatReference, logLevelReference } from './reference/log-events.ts';
 
 export interface OptionDefinition {
   /**
@@ -79,6 +94,12 @@ const optionDefinitions = [
     fallback: 'the number of cores',
     meaning:
       'Offer this many CPU slots to modules, from 0 to 65536. With 0, the node can still lead and store data but runs no modules.',
+    reference: [
+      "On Linux, the default respects the CPU quota of the node's cgroup (v1 or v2) and of every parent, and the offered memory respects their limits. A quota is rounded down to whole slots, but to at least one. Limits are read when the node starts.",
+      '#### A small third voter',
+      'With `--slots 0`, a Raspberry Pi or a NAS votes and stores the log, but runs no modules. Every voter holds all retained runs in memory, so give it 1 GB. The [performance page](docs/behaviour/performance.md#a-small-voter) has its memory with many runs and with a large one.',
+      'A node without slots spends some CPU and disk writes to save memory. A leader needs more memory than a follower. If a node without slots is elected, it passes the leadership within seconds to a healthy voter with at least twice its memory. It waits five minutes if that voter has just lost the leadership itself.',
+    ],
   },
   {
     flag: 'reserve',
@@ -89,6 +110,9 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Keep CPU slots and memory for the node itself, such as `cpu=1,memory=2GiB`. They are deducted from what modules are offered.',
+    reference: [
+      '`--reserve` keeps resources for the node itself, so that busy modules do not delay its heartbeats. It affects only scheduling: a module can still use more than it requested, unless the node [enforces limits](docs/reference/options.md#--enforce-limits). Such a node always keeps some memory for itself.',
+    ],
   },
   {
     flag: 'package-overlays',
@@ -109,6 +133,7 @@ const optionDefinitions = [
     fallback: '10',
     meaning:
       "Lower the CPU priority of modules by this much, from 0 to 19, as `nice -n` does. With 0, they have the node's priority and can delay its heartbeats.",
+    reference: moduleNiceReference,
   },
   {
     flag: 'gpu',
@@ -149,6 +174,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), an SRV name such as _skein._tcp.example.org, or a wss:// or ws:// URL. Required where mDNS is not available.',
+    reference: bootstrapReference,
   },
   {
     flag: 'p2p-host',
@@ -188,6 +214,7 @@ const optionDefinitions = [
     fallback: 'tcp',
     meaning:
       'Choose how other nodes connect to this one: `tcp` or `websocket`. With `websocket`, the p2p port can be behind an HTTPS proxy or tunnel, and still accepts TCP. Every node can dial both.',
+    reference: transportReference,
   },
   {
     flag: 'no-mdns',
@@ -195,6 +222,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'mDNS is on',
     meaning: 'Disable node discovery by multicast DNS.',
+    reference: noMdnsReference,
   },
   {
     flag: 'http-host',
@@ -231,6 +259,10 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Accept webhooks on this additional TCP port, which serves nothing else. 0 picks any free port.',
+    reference: [
+      "With a certificate, this port also serves HTTPS. Use that with GitLab's secret token, which is sent as it is.",
+      "By default, Gitea and Forgejo do not deliver to private addresses. Add the node's host to `ALLOWED_HOST_LIST` in the `[webhook]` section of their `app.ini`.",
+    ],
   },
   {
     flag: 'hook-host',
@@ -257,6 +289,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Serve HTTPS as well as HTTP on the HTTP port, with the certificate chain in this PEM file. A renewed file is used without a restart.',
+    reference: tlsCertReference,
   },
   {
     flag: 'tls-key',
@@ -273,6 +306,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       'Serve HTTPS as well as HTTP on the HTTP port, with a self-signed certificate that is kept in the data directory. Clients pin the fingerprint that the node prints.',
+    reference: tlsSelfSignedReference,
   },
   {
     flag: 'cluster-name',
@@ -304,6 +338,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       'Mark a node that often leaves the network, such as a laptop. It votes only if no other node can, never takes over runs or schedules, and is shown as away instead of offline.',
+    reference: roamingReference,
   },
   {
     flag: 'exit-when-idle',
@@ -313,6 +348,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run as a temporary node, which hands over its artifacts and exits once it has had no work for this long, such as 5m. It implies `--no-vote`, and is never reported as offline.',
+    reference: exitWhenIdleReference,
   },
   {
     flag: 'takeover',
@@ -323,6 +359,7 @@ const optionDefinitions = [
     fallback: 'two',
     meaning:
       'Choose what happens when a majority of the voters is unreachable. `two`: in a two-node cluster the remaining node takes over all runs, while a minority of a larger cluster accepts only new runs. `always`: take over all runs. `never`: wait for a quorum.',
+    reference: takeoverReference,
   },
   {
     flag: 'fence',
@@ -332,6 +369,9 @@ const optionDefinitions = [
     fallback: 'none; confirm with `skein node vouch`',
     meaning:
       'Run this command to ensure that an unreachable node is off. It must exit with 0 once the node is off, and receives $SKEIN_FENCED_NODE, $SKEIN_FENCED_ID and $SKEIN_FENCED_ADDRESSES.',
+    reference: [
+      'Use a command that powers the machine off through a smart plug, a BMC or a hypervisor. The leader runs it without a terminal, so it cannot prompt for a password. It is killed with its process group after 60 s or when the node exits, and is retried once a minute.',
+    ],
   },
   {
     flag: 'notify-stalled',
@@ -341,6 +381,9 @@ const optionDefinitions = [
     fallback: 'only the receivers from `skein notify add`',
     meaning:
       'Notify this address when the cluster has had no leader or no majority for 30 s. If the address is a secret, use the environment variable or the configuration file.',
+    reference: [
+      'A stalled cluster has no leader, so each node sends `stalled` itself, to the receivers in its copy of the log. A node without a log does not know them, and a node that restarts during the stall may not. This option gives such a node an address of its own.',
+    ],
   },
   {
     flag: 'heartbeat-url',
@@ -350,6 +393,9 @@ const optionDefinitions = [
     fallback: 'no heartbeat',
     meaning:
       'Send a request to this URL once a minute while the cluster can start runs, so that an outside monitor notices when it cannot. If the URL is a secret, use the environment variable or the configuration file.',
+    reference: [
+      'The request is a GET. The node sends none while it has no leader, or is on the smaller side of a partition. With one URL for all nodes you monitor the cluster, and with one URL each you monitor the nodes. A request that fails is logged as `heartbeat-failed`.',
+    ],
   },
   {
     flag: 'profile',
@@ -412,6 +458,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       "Make `requires.memory` a hard limit and `requires.cpu` a share, and bound each module's number of processes. The node refuses to start without a delegated cgroup v2.",
+    reference: enforceLimitsReference,
   },
   {
     flag: 'module-user',
@@ -421,6 +468,7 @@ const optionDefinitions = [
     fallback: "the node's user",
     meaning:
       'Run modules as this user, who cannot read the cluster key or control the node. It implies `--no-local-trust`. The node refuses to start if it cannot switch users.',
+    reference: moduleUserReference,
   },
   {
     flag: 'no-local-trust',
@@ -429,6 +477,10 @@ const optionDefinitions = [
     fallback: "the node's user and root need no token",
     meaning:
       "Reject HTTP requests over TCP without a token, even from the node's own user and root. The Unix socket needs none.",
+    reference: [
+      "A proxy or tunnel that runs as the node's user or root looks like that user, unless it adds a header such as `X-Forwarded-For`. Without this option, it makes every visitor an admin, and a `notify` address on loopback has the same rights.",
+      "With it, the node's user still reaches the Unix socket with the command line and the Python client, and root does with `--data-dir`. A browser logs in with `skein open`. Health checks need no token.",
+    ],
   },
   {
     flag: 'allow-container-option',
@@ -460,6 +512,9 @@ const optionDefinitions = [
     fallback: 'always',
     meaning:
       'Take new work only during these hours of local time, such as `19-07` or `18:30-06:00`. Running modules finish.',
+    reference: [
+      'The hours follow daylight saving time, and `TZ` selects another time zone. Outside them, the node has the condition `off-hours`, which leaves the cluster healthy. It counts as present for `--skip-unplaceable`, so modules that only it can run wait for it.',
+    ],
   },
   {
     flag: 'not-on-battery',
@@ -467,6 +522,9 @@ const optionDefinitions = [
     group: 'Elastic capacity',
     fallback: 'off',
     meaning: 'Take no new work while the host runs on battery. Running modules finish.',
+    reference: [
+      'The power source is read every 10 s and after a suspension: from `/sys/class/power_supply` on Linux, `pmset` on macOS and PowerShell on Windows. If it cannot be determined, as in most virtual machines, the node refuses to start. If that happens later, the node takes no work and reports `power-unknown`.',
+    ],
   },
   {
     flag: 'on-backlog',
@@ -476,6 +534,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run this command when modules wait for capacity, to add nodes. One node of the cluster runs it, with $SKEIN_BACKLOG_MODULES and the requirements as JSON on standard input.',
+    reference: onBacklogReference,
   },
   {
     flag: 'backlog-after',
@@ -493,6 +552,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run this command on this node when it is idle and the cluster can do without it, such as `systemctl suspend`.',
+    reference: onIdleReference,
   },
   {
     flag: 'idle-after',
@@ -517,6 +577,9 @@ const optionDefinitions = [
     group: 'Elastic capacity',
     fallback: '2m',
     meaning: 'Kill an `--on-backlog` or `--on-idle` command after this time.',
+    reference: [
+      "Both commands run in the system's shell, as the node's user. One that fails or times out is tried again after the cool-down. Until it succeeds, or for an hour, `skein status` shows the condition `on-backlog-failed` or `on-idle-failed` with its last line of output. `wake-failed` means that a node could not send a packet.",
+    ],
   },
   {
     flag: 'wake-on-lan',
@@ -526,6 +589,7 @@ const optionDefinitions = [
     fallback: 'never woken',
     meaning:
       'Allow other nodes to wake this one through this network interface when waiting work fits it. `auto` uses the only interface.',
+    reference: wakeOnLanReference,
   },
   {
     flag: 'data-dir',
@@ -535,6 +599,7 @@ const optionDefinitions = [
     fallback: '$XDG_DATA_HOME/skein/N, with the first N not in use',
     meaning:
       'Store the Raft log, snapshots and node key in this directory. Each node needs its own.',
+    reference: dataDirReference,
   },
   {
     flag: 'scratch-dir',
@@ -544,6 +609,9 @@ const optionDefinitions = [
     fallback: 'in the data directory, or beside it with --module-user',
     meaning:
       "Create the modules' working directories under this directory. With `--module-user`, that user must be able to reach it.",
+    reference: [
+      'With `--module-user`, the data directory stays closed to that user, so modules run outside it: in `/var/lib/skein-work` for the data directory `/var/lib/skein`, or below `--scratch-dir`. The module user must be able to enter the directories above it, and for `sandbox: true`, to read them. If it is on a different mount from the data directory, outputs and logs are copied once more.',
+    ],
   },
   {
     flag: 'blob-retention',
@@ -553,6 +621,7 @@ const optionDefinitions = [
     fallback: '7d',
     meaning:
       'Keep files this long after their last use and after the last run that refers to them has finished.',
+    reference: ['The minimum is ten minutes.'],
   },
   {
     flag: 'blob-quota',
@@ -562,6 +631,7 @@ const optionDefinitions = [
     fallback: '80%',
     meaning:
       'Limit the disk space for files to a size such as 200GiB, or a share of the disk such as 50%. Least recently used files that no active run needs are evicted first. 5% of the disk, up to 10 GiB, always stays free.',
+    reference: blobQuotaReference,
   },
   {
     flag: 'cache-quota',
@@ -590,6 +660,7 @@ const optionDefinitions = [
     group: 'Logging',
     fallback: 'info',
     meaning: 'Set the minimum log level: `debug`, `info`, `warn` or `error`.',
+    reference: logLevelReference,
   },
   {
     flag: 'log-format',
@@ -599,6 +670,7 @@ const optionDefinitions = [
     group: 'Logging',
     fallback: 'pretty on a terminal, otherwise json',
     meaning: 'Set the log format: `pretty`, or `json` for one object per line.',
+    reference: logFormatReference,
   },
   {
     flag: '',

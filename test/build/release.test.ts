@@ -55,7 +55,7 @@ test('the lock file, Python client and manual match the package version', () => 
   for (const [file, pattern] of [
     ['package-lock.json', /"name": "skein",\s+"version": "(.+)"/g],
     [PYPROJECT, /^version = "(.+)"/gm],
-    ['docs/getting-started/install.md', /skein-([\d.]+)\.tgz/g],
+    ['docs/start/install.md', /skein-([\d.]+)\.tgz/g],
     ['docs/start/first-ten-minutes.md', /skein[- ](\d+\.\d+\.\d+)/g],
   ] as const) {
     const found = readFileSync(join(root, file), 'utf8').matchAll(pattern);

@@ -1,5 +1,5 @@
 /**
- * Checks the Dockerfile and docker-compose.yml against docs/operations/docker.md, without a
+ * Checks the Dockerfile and docker-compose.yml against docs/cluster/docker.md, without a
  * container engine.
  */
 import assert from 'node:assert/strict';

@@ -216,7 +216,7 @@ async function runProgram(t: TestContext, text: string): Promise<string> {
 }
 
 test("the documented demo summary uses the same labels as the demo's source", async () => {
-  const page = await readFile(path.join(repository, 'docs/getting-started/demo.md'), 'utf8');
+  const page = await readFile(path.join(repository, 'examples/demo/README.md'), 'utf8');
   const shown = /```text\n([^]*?No result was lost or recorded twice\.)\n```/.exec(page)?.[1] ?? '';
   const source = (
     await Promise.all(

@@ -18,7 +18,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { createToken, nodeServer, OWNER, serve } from './access-cluster.ts';
 
-/** The audited operations that are not one write to the log. docs/operations/access.md lists them. */
+/** The audited operations that are not one write to the log. docs/reference/cli/audit.md lists them. */
 const AUDITED_FIRST = [
   'DELETE /api/v1/blobs/{cid}',
   'POST /api/v1/blobs/{cid}:pin',

@@ -17,6 +17,7 @@ import { defineCommand, type Session } from '../command.ts';
 import { connectionOptions, outputAs, readOptions } from '../options.ts';
 import { waitForBlob } from '../client/remote-blobs.ts';
 import { formats } from '../output/output.ts';
+import { blobReference, listReference } from './reference/storage.ts';
 
 const put = defineCommand({
   usage: 'put <file>',
@@ -71,6 +72,7 @@ const list = defineCommand({
   usage: 'list',
   alias: 'ls',
   summary: "List the node's blobs, least recently used first",
+  reference: listReference,
   examples: [['List the blobs', 'skein blob list']],
   options: readOptions,
   async run({ io, client, printList }) {
@@ -181,6 +183,7 @@ export const blobCommand = defineCommand({
   details: [
     'A blob is a file that is named by its content ID (CID). Any node can fetch a blob from the others by its CID. The examples abbreviate CIDs, but the commands need them in full.',
   ],
+  reference: blobReference,
   subcommands: [put, get, list, verify, pin, unpin, gc, remove],
 });
 

@@ -6,6 +6,7 @@ import type { FenceTimeoutJson } from '../../http/routes/fence-timeout.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { parseDuration } from '../../pipeline/text/units.ts';
 import { usageError } from '../../errors.ts';
+import { clusterReference } from './reference/cluster.ts';
 
 const VOUCHED = `The unreachable nodes are confirmed to be off. All runs and schedules continue in a few seconds. Nodes that return will rejoin automatically.\n${VOUCH_WARNING}`;
 const RECOVERED = [
@@ -46,6 +47,9 @@ const fenceTimeout = defineCommand({
     'The setting applies to the whole cluster, and to modules that are already running. A longer one takes effect once no node is offline.',
   ],
   arguments: { duration: 'From the default of the profile, usually `4s`, to `5m`; or `default`' },
+  reference: [
+    "An election alone does not count as lost contact, unless the leader is gone and the voters' disks stall too. The only node of a cluster never kills its modules, however long it stalls or sleeps. The leader of two nodes does so only if its process hangs for about 20 s.",
+  ],
   examples: [
     ['Show the timeout', 'skein cluster fence-timeout'],
     ['Tolerate stalls of up to 30 seconds', 'skein cluster fence-timeout 30s'],
@@ -89,5 +93,6 @@ function describeFenceTimeout({
 export const clusterCommand = defineCommand({
   usage: 'cluster',
   summary: 'Recover from a loss of quorum, and set the fence timeout',
+  reference: clusterReference,
   subcommands: [recover, fenceTimeout],
 });

@@ -20,6 +20,9 @@ export const openCommand = defineCommand({
   details: [
     'If no browser is available, as over SSH, a login link is printed instead. Set `BROWSER` to choose the browser.',
   ],
+  reference: [
+    "A login lasts 12 hours, even if the node restarts. It ends early if its token is revoked or the node's own token changes. Controls that the token's role or scope does not allow are disabled. [The web UI](src/web/README.md) describes the pages.",
+  ],
   examples: [
     ['Open the web UI', 'skein open'],
     ['Print a login link for another user or browser', 'skein open --print'],

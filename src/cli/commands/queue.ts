@@ -41,6 +41,7 @@ const pause = defineCommand({
   details: [
     'No new modules are started. Modules that are already running continue, and their results count.',
   ],
+  reference: ['New runs are still accepted, and the pause survives restarts.'],
   examples: [['Pause the cluster for maintenance', 'skein queue pause --reason maintenance']],
   options: { '--reason <text>': 'Record a reason for the pause', ...writeOptions },
   async run({ io, write, flags, print }) {
@@ -86,6 +87,10 @@ const placement = defineCommand({
     '`least-loaded`, the default, chooses the node with the largest share of free slots. `round-robin` uses the nodes in turn. `packed` fills one node before the next, so that idle nodes can sleep. Requirements, `affinity` and large inputs take precedence, and running modules stay where they are.',
   ],
   arguments: { policy: '`least-loaded`, `round-robin` or `packed`' },
+  reference: [
+    '`round-robin` chooses the node that got a module least recently, whatever its size, and a new leader starts a new round. `packed` prefers a busy node, and then the one that has been online longest. Earlier failures on a node also take precedence over the policy.',
+    'The policy survives restarts and merges. If both sides of a partition changed it, the later change by their clocks applies. `skein pipeline plan` always predicts with `least-loaded`.',
+  ],
   examples: [
     ['Show the policy', 'skein queue placement'],
     ['Use as few nodes as possible', 'skein queue placement packed'],

@@ -59,6 +59,7 @@ import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
 import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
+import { runReference } from './reference/run.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -116,6 +117,7 @@ export const runCommand = defineCommand({
     '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
+  reference: runReference,
   examples: [
     ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
     [

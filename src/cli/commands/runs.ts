@@ -112,6 +112,13 @@ const remove = defineCommand({
   usage: 'rm <run...>',
   summary: 'Delete finished runs and their module results',
   details: ['Their summaries are deleted from the history too.'],
+  reference: [
+    [
+      '- The run disappears from the history at once, and a merge deletes any copy that the other side of a partition still has. A run that was [kept](docs/guides/earlier-results.md#keep-a-result) there stays outside the history until it is released.',
+      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [sweep](docs/cluster/disk-space.md), or on `skein blob gc`.',
+      '- Earlier backups still contain the summary.',
+    ].join('\n'),
+  ],
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
   options: { '--expired': 'Accept expired runs too, and delete their summaries', ...writeOptions },
   async run({ client, write, flags, print }, names) {

@@ -12,6 +12,7 @@ import { isHumanReadable } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
 import { defineCommand } from '../command.ts';
 import { readOptions } from '../options.ts';
+import { statusReference } from './reference/status.ts';
 
 export const statusCommand = defineCommand({
   usage: 'status',
@@ -20,6 +21,7 @@ export const statusCommand = defineCommand({
     'The output begins with what is wrong, what still works and what to do. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
     'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition, a problem of a trigger or unavailable files.',
   ],
+  reference: statusReference,
   examples: [
     ['Show the status through a local node', 'skein status'],
     ['Check the cluster from a script or a monitoring system', 'skein status --check'],

@@ -1,6 +1,6 @@
 /**
  * Serves the job queue API and the distributed orchestration API of other systems, so that their
- * scripts work with only the address changed. See docs/operations/compatible-apis.md.
+ * scripts work with only the address changed. See docs/reference/api/job-queue.md.
  */
 import type { FastifyInstance } from 'fastify';
 import { hintOf } from '../../error-hints.ts';

@@ -1,6 +1,6 @@
 /** Describes the node option `--allow-container-option` in the generated reference. */
 export const allowContainerOptionReference: readonly string[] = [
-  'On a node with [`--module-user`](docs/operations/isolation.md), every container runs as that user, without capabilities and with `no-new-privileges`. That includes a service without `run`, so its image must work for an arbitrary user.',
+  'On a node with [`--module-user`](docs/cluster/isolation.md), every container runs as that user, without capabilities and with `no-new-privileges`. That includes a service without `run`, so its image must work for an arbitrary user.',
   [
     "- Rootless engines and Docker's `userns-remap` map users differently, so the node takes no modules with containers on them.",
     "- The node's user needs access to the engine, and the module user must have none, because that access amounts to root. A command therefore cannot run `docker build`. Build images in a separate cluster, or with a builder that needs no daemon.",
@@ -17,7 +17,7 @@ export const allowContainerOptionReference: readonly string[] = [
     '| Others | `--env NAME=VALUE`, `--platform`, `--quiet`, `--stop-signal`, `--stop-timeout`, `--tmpfs` |',
   ].join('\n'),
   "Any other option needs `--allow-container-option NAME`, which allows every value, or `--allow-container-option NAME=VALUE`. Consent applies to every pipeline. Options such as `privileged`, `user=root`, `volume`, `mount` and `env-file` can give a pipeline the cluster key. A container that is allowed `--user root` keeps the engine's default capabilities.",
-  'On a node with [`--enforce-limits`](docs/operations/resource-limits.md), a container gets the memory limit, CPU share and process limit of its module, and no swap. Each service container gets its own limits of the same size.',
+  'On a node with [`--enforce-limits`](docs/reference/options.md#--enforce-limits), a container gets the memory limit, CPU share and process limit of its module, and no swap. Each service container gets its own limits of the same size.',
   [
     '- If the kernel kills a process in any of them, the module fails with `MODULE_MEMORY`, whatever its exit code.',
     "- A module without services reports its container's CPU time and peak memory, which includes the file cache.",

@@ -1,4 +1,4 @@
-/** Declares the statuses that runs give to commits. See docs/automation/commit-statuses.md. */
+/** Declares the statuses that runs give to commits. See docs/guides/ci.md. */
 import { NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
 import { choice, flag, list, struct, text, values, whole, type Infer } from '../shape.ts';
 import {

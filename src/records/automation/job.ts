@@ -1,4 +1,4 @@
-/** Declares what the compatible HTTP APIs store. See docs/operations/compatible-apis.md. */
+/** Declares what the compatible HTTP APIs store. See docs/reference/api/job-queue.md. */
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import { struct, text, values, type Infer } from '../shape.ts';
 import { JOB_PARAMETERS_LENGTH_MAX, JOB_TYPES_MAX } from './trigger-limits.ts';

@@ -1,4 +1,4 @@
-/** Recognises nodes that run with `--roaming`. See docs/operations/laptops.md. */
+/** Recognises nodes that run with `--roaming`. See docs/cluster/remote-machines.md. */
 import { joinedNode } from '../../core/cell/rules/joined-nodes.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';

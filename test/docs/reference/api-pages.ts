@@ -1,5 +1,6 @@
 /** Renders the OpenAPI document as the pages of docs/reference/api. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { anchorOf } from '../support/pages.ts';
 import { fromTemplate, joinBlocks, tableOf } from './generated.ts';
@@ -89,6 +90,13 @@ export function apiPages(document: ApiDocument, metrics: string): Record<string,
   return new Reference(document, new Set(usedOnce)).pages(metrics);
 }
 
+/** Returns the text about a whole resource, if test/docs/templates/api has one. */
+function introductionOf(page: string): string {
+  const name = `api/${page}.md`;
+  const hasTemplate = existsSync(new URL(`../templates/${name}`, import.meta.url));
+  return hasTemplate ? fromTemplate(name).trim() : '';
+}
+
 class Reference {
   readonly #schemas: Readonly<Record<string, Schema>>;
   readonly #inlined: ReadonlySet<string>;
@@ -135,6 +143,7 @@ class Reference {
     return joinBlocks([
       `# HTTP API: ${title}`,
       'See the [overview](README.md) for authentication, errors and notation.',
+      introductionOf(page),
       routes.length < INDEXED_ROUTES_MIN ? '' : tableOf(['Route', 'Purpose'], index),
       ...routes.flatMap(({ name, operation }) => [`## ${name}`, ...this.#operation(operation)]),
     ]);

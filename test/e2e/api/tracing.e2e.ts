@@ -32,7 +32,7 @@ interface Span {
 }
 
 const manual = readFileSync(
-  join(import.meta.dirname, '../../../docs/cluster/monitor.md'),
+  join(import.meta.dirname, '../../../docs/reference/options.md'),
   'utf8',
 );
 const files = {

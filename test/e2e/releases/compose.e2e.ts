@@ -1,7 +1,7 @@
 /**
  * docker-compose.yml on a real engine: four nodes come up, the published one is killed in the middle of a run, the run
  * ends, the node comes back. Needs an engine that answers and that has the base image already (BASE_IMAGE, BUILD_IMAGE
- * as in docs/operations/docker.md); the packages are fetched by the build.
+ * as in docs/cluster/docker.md); the packages are fetched by the build.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -112,7 +112,7 @@ function startNginx({ cluster, lan }: World): {
     '-out',
     certificate,
   ]);
-  const manual = readFileSync(new URL('../../../docs/operations/remote-nodes.md', import.meta.url));
+  const manual = readFileSync(new URL('../../../docs/cluster/remote-machines.md', import.meta.url));
   const server = /^server \{[^`]+/m
     .exec(manual.toString())![0]
     .replaceAll('/etc/ssl/skein', directory)

@@ -2,6 +2,7 @@
 import { AUDIT_ENTRIES_MAX } from '../../../core/cell/spec/limits.ts';
 import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
+import { auditReference } from '../reference/access.ts';
 
 export const auditCommand = defineCommand({
   usage: 'audit',
@@ -9,6 +10,7 @@ export const auditCommand = defineCommand({
   details: [
     `The cluster keeps the last ${AUDIT_ENTRIES_MAX} administrative changes, and as many other changes.`,
   ],
+  reference: auditReference,
   examples: [
     ['List the latest changes', 'skein audit'],
     ['Find out who cancelled runs today', 'skein audit --action cancel --since 24h'],

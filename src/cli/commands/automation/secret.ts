@@ -16,6 +16,7 @@ import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, repeatable, writeOptions } from '../../options.ts';
 import { warnIfUndone } from '../../client/undone-write.ts';
+import { limitReference, secretReference } from '../reference/secrets.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
@@ -69,6 +70,7 @@ const limit = defineCommand({
     "A runner can still read the secret by running a module beside a trigger's modules, because they share a user.",
   ],
   arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
+  reference: limitReference,
   examples: [
     [
       'Limit a secret to two triggers',
@@ -165,6 +167,7 @@ export const secretCommand = defineCommand({
   details: [
     'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret that is not limited to triggers.',
   ],
+  reference: secretReference,
   subcommands: [set, limit, list, remove],
 });
 

@@ -1,6 +1,6 @@
 /** Describes `--slots` in the generated reference. */
 export const slotsReference: readonly string[] = [
-  'All runs that this [token](docs/operations/access.md) starts hold at most that many slots together, even on an idle cluster. That includes its reruns and the triggers that it starts by hand. `skein module explain` and the web UI name the limit for a module that waits for it.',
+  'All runs that this [token](docs/cluster/team.md) starts hold at most that many slots together, even on an idle cluster. That includes its reruns and the triggers that it starts by hand. `skein module explain` and the web UI name the limit for a module that waits for it.',
   [
     '| Case | Behaviour |',
     '|---|---|',

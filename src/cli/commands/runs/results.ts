@@ -25,7 +25,7 @@ export const results = defineCommand({
     'In CSV, text that a spreadsheet would read as a formula gets a leading apostrophe. JSON has the exact values.',
   ],
   reference: [
-    'A large run stores its values and short logs in [replicated blobs](docs/cluster/disk-space.md#replication). If no reachable node has one of them:',
+    'A large run stores its values and short logs in [replicated blobs](docs/reference/cli/blob.md#replication). If no reachable node has one of them:',
     [
       '| Reader | Effect |',
       '|---|---|',

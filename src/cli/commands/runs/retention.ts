@@ -14,6 +14,7 @@ import { readOptions, wholeNumber, writeOptions } from '../../options.ts';
 import { localTime, oneLine } from '../../output/format.ts';
 import { usageError } from '../../../errors.ts';
 import { ageText } from '../../../core/text/retention-age.ts';
+import { retentionReference } from '../reference/storage.ts';
 
 const view = defineCommand({
   usage: 'view',
@@ -88,6 +89,7 @@ export const retentionCommand = defineCommand({
   details: [
     "By default, runs are retained for 7 days, and each trigger keeps its last 25 runs. A pipeline's `retention` key overrides these settings.",
   ],
+  reference: retentionReference,
   subcommands: [view, set, reset],
 });
 

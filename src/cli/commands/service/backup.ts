@@ -1,6 +1,7 @@
 /** `skein backup` and `skein restore`. The implementation is imported on demand. */
 import { defineCommand } from '../../command.ts';
 import { backupOptions, restoreOptions } from './flags.ts';
+import { backupReference, restoreReference } from '../reference/backup.ts';
 
 const actions = () => import('./backup-actions.ts');
 
@@ -12,6 +13,7 @@ export const backupCommand = defineCommand({
     'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
   ],
   arguments: { file: 'The file to write, which only you can read' },
+  reference: backupReference,
   examples: [['Back up the cluster', 'skein backup cluster.backup']],
   options: backupOptions,
   run: async ({ io, flags }, file) => (await actions()).backup(io, file, flags),
@@ -25,6 +27,7 @@ export const restoreCommand = defineCommand({
     'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
   ],
   arguments: { file: 'A file that `skein backup` wrote' },
+  reference: restoreReference,
   examples: [
     ['Restore a cluster on a new host', 'skein restore cluster.backup'],
     ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],

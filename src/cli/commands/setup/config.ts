@@ -22,6 +22,7 @@ import { outputOption } from '../../options.ts';
 import { printData } from '../../output/output.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
+import { configReference } from '../reference/setup.ts';
 
 interface Setting {
   readonly key: string;
@@ -129,6 +130,9 @@ const unset = defineCommand({
 const schema = defineCommand({
   usage: 'schema',
   summary: 'Print the JSON Schema of the configuration file',
+  reference: [
+    "For completion and validation in an editor, run `skein config schema > config.schema.json` in the file's directory, and start the file with `# yaml-language-server: $schema=./config.schema.json`. The schema checks keys and the form of values. `skein config view` also checks addresses, ranges and combinations.",
+  ],
   examples: [
     ['Save the schema for completion in an editor', 'skein config schema > config.schema.json'],
   ],
@@ -143,6 +147,7 @@ export const configCommand = defineCommand({
   details: [
     'The file is `$XDG_CONFIG_HOME/skein/config.yaml`, or the one that `SKEIN_CONFIG` names. A flag overrides an environment variable, which overrides the file.',
   ],
+  reference: configReference,
   subcommands: [view, set, unset, schema],
 });
 

@@ -31,6 +31,9 @@ export const joinCommand = defineCommand({
   arguments: {
     invitation: 'The invitation. If it is omitted or `-`, it is read from standard input',
   },
+  reference: [
+    'A key that the command replaces is kept in `cluster.key.previous`. On Linux and macOS, it suggests `--roaming` if the host has a battery. Further nodes of the same user on one host need no invitation, and each picks free ports and its own data directory.',
+  ],
   examples: [
     ['Join with an invitation', 'skein join skein1_…'],
     ['Paste the invitation at a prompt', 'skein join'],

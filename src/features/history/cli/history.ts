@@ -14,6 +14,7 @@ import { gitLine } from '../../../cli/output/git-line.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
 import { table, type Column } from '../../../cli/output/table.ts';
 import { gitColumns, gitOptions } from '../../../cli/commands/runs/git.ts';
+import { historyReference } from './history-reference.ts';
 
 /** The default and the maximum of `--limit`. */
 const RUNS_LISTED = 20;
@@ -28,6 +29,7 @@ export const history = defineCommand({
   details: [
     'Only a summary is left of an expired run. The exit code is 1 if a part of the history is on no reachable node.',
   ],
+  reference: historyReference,
   examples: [
     ['List the failures of a trigger', 'skein runs history --trigger nightly --phase failed'],
     ['Find the runs of a commit', 'skein runs history --commit 3f2a9c1'],

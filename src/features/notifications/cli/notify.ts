@@ -11,6 +11,7 @@ import { readSecretValue } from '../../../cli/commands/automation/read-secret.ts
 import { defineCommand } from '../../../cli/command.ts';
 import { readOptions, writeOptions } from '../../../cli/options.ts';
 import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+import { addReference, notifyReference } from './notify-reference.ts';
 
 const NAME = 'The name of a receiver, as shown by `skein notify list`';
 
@@ -25,6 +26,7 @@ const add = defineCommand({
     address:
       'Where to send. Omit it to read standard input, which keeps it out of the shell history',
   },
+  reference: addReference,
   examples: [
     ['Notify a phone', 'skein notify add phone ntfy+https://ntfy.example.com/alerts'],
     ['Read a secret address from standard input', 'skein notify add chat --format slack'],
@@ -115,6 +117,7 @@ const sendTest = defineCommand({
   summary: 'Check a receiver by sending it a test notification',
   details: ['It exits with 1 if the receiver did not accept the notification.'],
   arguments: { name: NAME },
+  reference: ['The node that you are connected to makes one attempt.'],
   examples: [['Test a receiver', 'skein notify test phone']],
   options: readOptions,
   async run({ client, print }, name) {
@@ -158,6 +161,7 @@ export const notifyCommand = defineCommand({
   details: [
     'A receiver is notified about every pipeline, and about the cluster itself. A pipeline can list receivers of its own under `notify`.',
   ],
+  reference: notifyReference,
   subcommands: [add, list, sendTest, remove],
 });
 

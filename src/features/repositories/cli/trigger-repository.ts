@@ -32,6 +32,7 @@ import {
   outcomeText,
   triggerBefore,
 } from '../../triggers/cli/trigger-changes.ts';
+import { allowSecretReference, forgeReference, repoReference } from './repository-reference.ts';
 
 /** The timeout of a write for which the node may first have to fetch a whole repository. */
 const FETCHING_WRITE_MS = 15 * 60_000;
@@ -39,11 +40,15 @@ const FETCHING_WRITE_MS = 15 * 60_000;
 type Grants = NonNullable<FollowRequest['grants']>;
 
 export const repositoryOptions = {
-  '--repo <url>': 'Follow this git repository, and run the pipeline file of each commit',
+  '--repo <url>': {
+    help: 'Follow this git repository, and run the pipeline file of each commit',
+    reference: repoReference,
+  },
   '--file <path>': 'Set the pipeline file in the repository; the default is skein.yaml',
   '--forge <kind>': {
     help: 'Set the kind of server, unless it is github.com, gitlab.com or codeberg.org',
     choices: forgeKinds,
+    reference: forgeReference,
   },
   '--forge-api <url>': "Set the root of the forge's API, if it does not follow from --repo",
   '--token-secret <name>': 'Use the token in this secret for fetches and statuses',
@@ -64,6 +69,7 @@ export const repositoryOptions = {
   '--allow-secret <name=refs>': {
     help: 'Allow these branches and tags to use a secret, such as KEY=main,tag:v* (repeatable)',
     parse: (text: string, before: Grants = []): Grants => [...before, parseGrant(text)],
+    reference: allowSecretReference,
   },
   '--approver <name>': repeatable("Allow only this user to approve a fork's commits (repeatable)"),
 } as const;

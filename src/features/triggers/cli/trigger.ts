@@ -33,6 +33,7 @@ import { followOptions, paramOptions, readOptions, writeOptions } from '../../..
 import { olderNodeWarnings } from '../../../cli/client/older-nodes.ts';
 import { uploading } from '../../../cli/client/remote-blobs.ts';
 import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+import { addReference, triggerReference } from './trigger-reference.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
@@ -44,6 +45,7 @@ const add = defineCommand({
     'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
+  reference: addReference,
   examples: [
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
@@ -153,6 +155,9 @@ const view = defineCommand({
   usage: 'view <trigger>',
   summary: "Show a trigger's next times, its recent runs and why times were skipped",
   arguments: TRIGGER_ARGUMENT,
+  reference: [
+    'It shows the next five times, the last 25 runs with their file, branch or tag, and the last 25 skipped times.',
+  ],
   examples: [['Show a trigger', 'skein trigger view backup']],
   options: { '--pipeline': 'Print the registered pipeline file', ...readOptions },
   async run({ io, client, flags, print }, trigger) {
@@ -275,6 +280,7 @@ export const triggerCommand = defineCommand({
   details: [
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
   ],
+  reference: triggerReference,
   subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],
 });
 

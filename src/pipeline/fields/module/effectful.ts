@@ -18,10 +18,10 @@ export const effectfulField = defineField({
         [
           '| Variable | Use |',
           '|---|---|',
-          '| `SKEIN_IDEMPOTENCY_KEY` | Pass it to a service that deduplicates requests. It is the same for every execution of this module for this request, even after a takeover or in a [duplicate run](docs/operations/failure-guarantees.md#duplicate-requests). |',
+          '| `SKEIN_IDEMPOTENCY_KEY` | Pass it to a service that deduplicates requests. It is the same for every execution of this module for this request, even after a takeover or in a [duplicate run](docs/reference/cli/README.md#retries-and-partitions). |',
           '| `SKEIN_FENCE` | A fencing token that increases with each execution. Use it with a store that rejects writes with a lower token. |',
         ].join('\n'),
-        'A [rerun or resume](docs/guides/debug.md#rerun) is a new request, so its modules get new values of `SKEIN_IDEMPOTENCY_KEY`.',
+        'A [rerun or resume](docs/reference/cli/runs.md#skein-runs-rerun) is a new request, so its modules get new values of `SKEIN_IDEMPOTENCY_KEY`.',
         'Set `fail-fast: false` on an effectful `foreach` or matrix: by default one failed item cancels the running ones, whose effects may already have happened, and a rerun or resume runs them again. Only the command line warns of that.',
       ],
       default: '`false`',

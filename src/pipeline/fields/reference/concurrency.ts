@@ -17,7 +17,7 @@ export const concurrencyReference: readonly string[] = [
     '- A run that is cancelled while waiting runs no cleanup modules. A paused run keeps its place.',
     '- An unreachable node may still be running a command of a run that has ended. Use [`effectful`](docs/reference/pipeline/failures.md#effectful) to rule that out.',
     '- A [reusable pipeline](docs/reference/pipeline/commands.md#reusable-pipelines) has no group of its own. Set `concurrency` in the pipeline that includes it.',
-    '- Each side of a partition orders its own runs. See [After a partition](docs/operations/failure-guarantees.md#after-a-partition) for how they are combined.',
+    '- Each side of a partition orders its own runs. See [After a partition](docs/behaviour/partitions.md#after-a-partition) for how they are combined.',
   ].join('\n'),
   '### One group for each repository and ref',
   'Unlike in GitHub Actions, a group does not belong to a repository. To cancel only the outdated runs of one branch, tag or pull request, put `git.ref-key` into its name:',
@@ -29,11 +29,11 @@ export const concurrencyReference: readonly string[] = [
     '  test: { run: make test }',
     '```',
   ].join('\n'),
-  'The key identifies a [followed repository](docs/automation/repositories.md) or a remote `source` by its URL, and a checkout by `git.repository`. A run from a checkout therefore never cancels CI, nor waits for it. If the repository or the ref is unknown, the run shares no group.',
+  'The key identifies a [followed repository](docs/guides/ci.md) or a remote `source` by its URL, and a checkout by `git.repository`. A run from a checkout therefore never cancels CI, nor waits for it. If the repository or the ref is unknown, the run shares no group.',
   'In a followed repository:',
   [
     '- A manual run, a schedule or a rerun waits for a push of the same trigger and ref, instead of cancelling it.',
-    '- If any other work cancels a build, the receivers of `failure` are [notified](docs/automation/notifications.md#runs-that-did-not-happen).',
+    '- If any other work cancels a build, the receivers of `failure` are [notified](docs/reference/cli/notify.md#runs-that-did-not-happen).',
     '- `trigger add` warns if the default branches of two triggers would cancel each other. For a deployment that they share on purpose, use `queue: max`.',
   ].join('\n'),
 ];

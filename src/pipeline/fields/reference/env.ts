@@ -38,6 +38,6 @@ export const envReference: readonly string[] = [
     '| `SKEIN_CHECKPOINT_DIR` | The [checkpoint](docs/reference/pipeline/files.md#checkpoint) directory |',
     '| `SKEIN_TRIGGER`, `SKEIN_SCHEDULED_TIME` | The name and the nominal time of the [trigger](docs/guides/schedules.md) that started the run, if any. A cached module gets them only if its definition names them |',
     '| `SKEIN_IDEMPOTENCY_KEY`, `SKEIN_FENCE` | Tokens that make [side effects](docs/reference/pipeline/failures.md#effectful) safe to repeat |',
-    "| `TRACEPARENT` | The execution's span, if [traces](docs/cluster/monitor.md#opentelemetry-traces) are on |",
+    "| `TRACEPARENT` | The execution's span, if [traces](docs/reference/options.md#opentelemetry-traces) are on |",
   ].join('\n'),
 ];

@@ -57,7 +57,7 @@ export const foreachReference: readonly string[] = [
     '    outputs: { video: "out/${{ item.dir }}/${{ item.stem }}.mp4" }',
     '```',
   ].join('\n'),
-  '`skein run tree.yaml -p videos=in --out out` turns `in/a/x.mov` and `in/b/x.mov` into `out/a/x.mp4` and `out/b/x.mp4`. If some items fail, fix the cause and [resume the run](docs/guides/debug.md#resume-a-failed-run).',
+  '`skein run tree.yaml -p videos=in --out out` turns `in/a/x.mov` and `in/b/x.mov` into `out/a/x.mp4` and `out/b/x.mp4`. If some items fail, fix the cause and [resume the run](docs/reference/cli/run.md#resuming-a-run).',
   [
     '| Property | For `in/a/x.mov` | Meaning |',
     '|---|---|---|',

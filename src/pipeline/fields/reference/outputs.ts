@@ -15,7 +15,7 @@ export const outputsReference: readonly string[] = [
   'Permissions, timestamps, sparse files, symlinks within an output and empty subdirectories are preserved. A name that exists literally, such as `pages/[id].js`, is not treated as a pattern.',
   'An expression in a path can use `params`, `matrix`, `item` and `git`. Its value is literal text, so a file named `a[1]*.mov` never acts as a pattern. A value that leads outside the working directory fails the module before it starts. If an expression chooses a directory, as `item.dir` and `item.relpath` do, consumers receive a directory with the file under its original path.',
   'The module fails with `MODULE_OUTPUT` if a required output matches nothing or only an empty directory. It also fails if an output contains a symlink that points outside the working directory, a named pipe, a setuid program, or a file that is still being written. Use `wait` to let background processes finish.',
-  'Final artifacts, which no other module consumes, and the artifacts of `effectful` modules are copied to a second node before the module counts as finished. Its slots and limits are released during the copy. Other artifacts are [replicated](docs/cluster/disk-space.md#replication) in the background.',
+  'Final artifacts, which no other module consumes, and the artifacts of `effectful` modules are copied to a second node before the module counts as finished. Its slots and limits are released during the copy. Other artifacts are [replicated](docs/reference/cli/blob.md#replication) in the background.',
   '### Downloading artifacts',
   [
     '| Command | Downloads | Layout |',

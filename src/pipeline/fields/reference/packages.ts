@@ -61,7 +61,7 @@ export const packagesReference: readonly string[] = [
     '| `PACKAGES_CONFLICT` | The two sides of a partition have results from different builds of one list. Rerun the run |',
   ].join('\n'),
   '### Packages with a module user',
-  'With [`--module-user`](docs/operations/isolation.md), micromamba and the scripts of packages run as that user. The finished environment belongs to the node, and modules can only read it. Install micromamba where that user can run it.',
+  'With [`--module-user`](docs/cluster/isolation.md), micromamba and the scripts of packages run as that user. The finished environment belongs to the node, and modules can only read it. Install micromamba where that user can run it.',
   "That user gets the channel, mirror, proxy, `ssl_verify` and `offline` settings from the node's `~/.condarc`, `~/.mambarc`, `~/.conda/.condarc` and `~/.config/conda/.condarc`. Modules can read them, so a URL with a password, a query or a `/t/` token is an error. To share credentials anyway, start the node with `CONDARC` or `MAMBARC` set to a `.condarc` that the module user can read, which then replaces those files.",
   '### When a module installs more',
   'Modules share an environment, so each execution has a private directory that is searched first and deleted afterwards. Its steps and services share that directory.',

@@ -25,7 +25,7 @@ export const paramsReference: readonly string[] = [
     "| `-p 'lists=notes/**/*.txt'` | The matching files. Paths are relative to the last directory without a wildcard. |",
     '| `-p lists=notes -p lists=more` | Both directories together. In `--params-file`, write a list: `lists: [notes, more/*.md]`. |',
     '| `-p text=share:lab/monday.txt` | A file that [stays on a share](docs/guides/nas.md), and is not uploaded |',
-    '| `-p text=blob:CID`, `blob:CID/NAME` | A blob that is [already uploaded](docs/cluster/disk-space.md#upload-and-download-blobs). For `files`, use the CID of a file list from an earlier run. |',
+    '| `-p text=blob:CID`, `blob:CID/NAME` | A blob that is [already uploaded](docs/reference/cli/blob.md). For `files`, use the CID of a file list from an earlier run. |',
     '| `{"text": {"cid": CID, "name": NAME}}` | The same over HTTP, which does not accept local paths |',
   ].join('\n'),
   [

@@ -45,7 +45,7 @@ export const requiresReference: readonly string[] = [
   [
     '| Column | Example | Meaning |',
     '|---|---|---|',
-    "| `MEMORY` | `3.1 GiB of 16 GiB` | The exact peak, from the module's [cgroup](docs/operations/resource-limits.md) |",
+    "| `MEMORY` | `3.1 GiB of 16 GiB` | The exact peak, from the module's [cgroup](docs/reference/options.md#--enforce-limits) |",
     '| | `~3.1 GiB of 16 GiB` | A sampled peak, which can be far too low. Windows has none |',
     '| `CPU` | `3.2 of 4` | The average number of busy cores. It needs a cgroup |',
   ].join('\n'),
@@ -70,7 +70,7 @@ export const requiresReference: readonly string[] = [
     '- Modules with `effectful`, `mutex`, `limit`, `hedge`, `affinity` or GPUs are never queued on a node, and neither are retries.',
   ].join('\n'),
   '### Failing nodes',
-  'A misconfigured node fails modules quickly, so it is always idle and would attract most of the work. The leader therefore avoids a node on which several modules in a row fail within 10 s each, unless they also fail elsewhere. If there are other nodes, it gets the [condition](docs/cluster/monitor.md#node-conditions) `failing`.',
+  'A misconfigured node fails modules quickly, so it is always idle and would attract most of the work. The leader therefore avoids a node on which several modules in a row fail within 10 s each, unless they also fail elsewhere. If there are other nodes, it gets the [condition](docs/reference/cli/status.md#node-conditions) `failing`.',
   [
     '- The node is avoided for the pipelines that fail on it, or for all work if several pipelines do. A pipeline that also fails on other nodes does not count.',
     '- After 5 s, the node is probed with one module. Each further failure doubles the delay, up to 5 min.',

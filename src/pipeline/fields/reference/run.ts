@@ -1,9 +1,9 @@
 /** Describes the module key `run` in the generated reference. */
 export const runReference: readonly string[] = [
   [
-    "- It runs as the node's user or its [module user](docs/operations/isolation.md), with that user's home directory and resource limits. To run it in an image, give the module a [`container`](docs/reference/pipeline/environment.md#container).",
+    "- It runs as the node's user or its [module user](docs/cluster/isolation.md), with that user's home directory and resource limits. To run it in an image, give the module a [`container`](docs/reference/pipeline/environment.md#container).",
     "- It finds programs on the node's `PATH`. Use [`requires.tools`](docs/reference/pipeline/scheduling.md#requires) to select a node that has them.",
-    "- Standard input is empty, and there is no terminal. Standard output and standard error go to the [module's log](docs/operations/logs.md).",
+    "- Standard input is empty, and there is no terminal. Standard output and standard error go to the [module's log](docs/reference/cli/logs.md).",
     '- Exit code 0 means success. Background processes are stopped when the command exits.',
   ].join('\n'),
   'Quote an expression [as you would a variable](docs/reference/expressions.md#quoting-and-shell-injection).',

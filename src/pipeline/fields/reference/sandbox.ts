@@ -27,7 +27,7 @@ export const sandboxReference: readonly string[] = [
     '- `sudo` and `apt-get install` fail. Use a [container](docs/reference/pipeline/environment.md#container) for a job that installs system packages.',
     '- A tool that keeps its installation in the home directory needs its location, such as `RUSTUP_HOME`, in `env`.',
     '- `sandbox` works with `run` and `steps`, but not with functions or `container`.',
-    "- **A sandbox prevents accidents, not attacks.** Unless the node has a [module user](docs/operations/isolation.md), the module can still read everything that the node's user can, and connect to the node's socket.",
+    "- **A sandbox prevents accidents, not attacks.** Unless the node has a [module user](docs/cluster/isolation.md), the module can still read everything that the node's user can, and connect to the node's socket.",
   ].join('\n'),
   'On Ubuntu 24.04, AppArmor makes bubblewrap fail with `setting up uid map: Permission denied`. Save this profile as `/etc/apparmor.d/bwrap`, and run `sudo apparmor_parser -r /etc/apparmor.d/bwrap`. These steps have not been tested on Ubuntu.',
   [

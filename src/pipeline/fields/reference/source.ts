@@ -42,7 +42,7 @@ export const sourceReference: readonly string[] = [
   ].join('\n'),
   '`git` is an HTTP, SSH or `file` URL without a password, or an absolute path. A node with `--module-user` refuses the last two. With `secret`, redirects are refused. `paths` is relative to the top of the repository.',
   [
-    '- `skein run` fetches on your machine with your own git credentials. For a webhook or `skein trigger run`, the node that receives the request fetches with `secret`, or with the credentials of its user. For a [schedule](docs/guides/schedules.md#shares-and-remote-sources), the leader does, so every node that can lead needs git.',
+    '- `skein run` fetches on your machine with your own git credentials. For a webhook or `skein trigger run`, the node that receives the request fetches with `secret`, or with the credentials of its user. For a [schedule](docs/reference/cli/trigger.md#shares-and-remote-sources), the leader does, so every node that can lead needs git.',
     '- `skein run --resume` of a run that a push started fetches the latest commit of the pushed branch, or the pushed tag.',
     '- `git.commit`, `git.branch` and `git.tag` describe what was fetched. `git.tag` is set only if a tag was fetched.',
     "- The pipeline and the files that `uses` names still come from the pipeline's directory.",

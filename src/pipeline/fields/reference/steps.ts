@@ -69,7 +69,7 @@ export const stepsReference: readonly string[] = [
     "- `skein runs summary RUN [MODULE]` prints the text. In the API, pass a module's `log.summary.cid` to `GET /api/v1/blobs/{cid}/content`.",
     '- Tables and the rest of GitHub Flavored Markdown are rendered, except reference links. HTML stays text, an image becomes its description, and only `http` and `https` links work.',
     "- A file that exceeds the [limit](docs/reference/limits.md#module-logs-and-outputs) is dropped, with a warning in the summary, the log and the module's note. That does not fail the module.",
-    '- Secrets are masked, and a summary is copied, cached and retained with its [log](docs/operations/logs.md).',
+    '- Secrets are masked, and a summary is copied, cached and retained with its [log](docs/reference/cli/logs.md).',
     '- If `env` sets `GITHUB_STEP_SUMMARY`, that value applies, and the file is not shown.',
   ].join('\n'),
 ];

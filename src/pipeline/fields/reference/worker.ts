@@ -64,7 +64,7 @@ export const workerReference: readonly string[] = [
     '|---|---|',
     '| The polled node or the leader fails | The worker keeps its claim, and reports through another node |',
     '| All nodes restart | The worker keeps its claim. Repeat the request until a node responds |',
-    '| The polled node is [partitioned](docs/operations/high-availability.md#network-partitions) from the others | It responds with 503 while it has no quorum, and for claims that only the majority knows. If it takes over the run, the worker continues there, and its results are merged later. The other side may give the same module to another worker |',
+    '| The polled node is [partitioned](docs/behaviour/partitions.md) from the others | It responds with 503 while it has no quorum, and for claims that only the majority knows. If it takes over the run, the worker continues there, and its results are merged later. The other side may give the same module to another worker |',
     '| The worker is silent for `silenceMs` | Its claims are requeued without using up an attempt. Once a module has been claimed again, the late result gets 409. The worker stays registered |',
     '| The run is cancelled, or the module times out | The next `:progress` returns `cancelled`. Skein cannot stop the worker itself |',
     "| A poll's connection closes | The poll is withdrawn |",

@@ -24,7 +24,7 @@ test('`key accept` reports that the current key is already in use, and cancels a
 });
 
 test('the command shown in the manual generates a valid cluster key', () => {
-  const page = readFileSync(new URL('../../../../docs/operations/cluster-key.md', import.meta.url));
+  const page = readFileSync(new URL('../../../../docs/reference/cli/key.md', import.meta.url));
   const [, code] = /## Replace the key[^#]*node -p "(.+)"/.exec(page.toString())!;
   assert.equal(parseKey(runInNewContext(code!, { crypto }) as string, 'the output').length, 32);
 });

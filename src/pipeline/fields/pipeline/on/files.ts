@@ -20,6 +20,7 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkLabels } from '../../module/requirements.ts';
 import * as types from '../../value-types.ts';
 import { defineTriggerKind } from './kind.ts';
+import { watchedFilesReference } from '../../reference/on/watched-files.ts';
 
 const SETTLED_MS = 10_000;
 const POLL_MS = 5000;
@@ -74,6 +75,7 @@ export const filesKind = defineTriggerKind({
     files: {
       type: filesType,
       description: 'Starts a run for each new, complete file in a watched directory.',
+      reference: watchedFilesReference,
     },
   },
   read(on, problems, { params }): OnFiles {

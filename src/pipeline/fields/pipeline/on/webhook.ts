@@ -18,6 +18,7 @@ import * as types from '../../value-types.ts';
 import { readSecretName } from '../remote-source.ts';
 import { defineTriggerKind, type TriggerReading } from './kind.ts';
 import { knownEvents } from './webhook-events.ts';
+import { webhookReference } from '../../reference/on/webhook.ts';
 
 export interface WebhookTrigger {
   readonly webhook?: WebhookSettings;
@@ -90,6 +91,7 @@ export const webhookKind = defineTriggerKind<WebhookTrigger>({
     webhook: {
       type: webhookType,
       description: 'Starts a run for each signed request to `/hooks/NAME` on any node.',
+      reference: webhookReference,
     },
   },
   read(on, problems, pipeline): WebhookTrigger {

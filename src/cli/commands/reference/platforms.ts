@@ -1,0 +1,41 @@
+/** The details that the generated reference gives on `skein up` on Windows and macOS. */
+
+export const upReference: readonly string[] = [
+  "[Node options](docs/reference/options.md) has the details of each option. Modules run as the node's user and inherit its environment, unless they are isolated. Closing the terminal stops the node, so use `nohup` or a service to keep it running.",
+  '## Windows',
+  'Commands run in bash, so install [Git for Windows](https://gitforwindows.org) or MSYS2. A node looks for `bash.exe` on `PATH`, beside `git.exe`, and in the default directories of Git for Windows. It skips the `bash.exe` that starts WSL. To use WSL, run the node inside it.',
+  '`requires.tools` finds `.exe`, `.com`, `.bat` and `.cmd` files, in the order of `PATHEXT`. Bash does not use `PATHEXT`, so write `tool.cmd` in a command unless the tool also has a shell script, as `npm` does.',
+  [
+    '| Situation | On Windows |',
+    '|---|---|',
+    "| Cancel or timeout | The command and its descendants are killed without SIGTERM or a grace period. They are listed with `wmic` or PowerShell, and with bash's `ps`, which adds a delay. |",
+    '| A command exits and leaves a background process | The process keeps running. |',
+    '| A native program outlives its native parent before the cancel | The program is not found, and keeps running. |',
+    '| The node is killed | Its modules are killed. If the supervisor process is killed too, the programs that they started keep running. |',
+    '| Memory | Peak memory is not measured. |',
+    '| `skein service`, `--enforce-limits`, `--module-user` | They are not available. |',
+  ].join('\n'),
+  '## macOS',
+  "Install a current bash with `brew install bash`, and put it before `/bin` on the node's `PATH`. Skein works with the bash 3.2 that comes with macOS, but that version lets some failures pass: a failed `[[ … ]]` does not stop a command, and an unset variable under `set -u` gives exit code 0 if there is an `EXIT` trap.",
+  [
+    '| Situation | On macOS |',
+    '|---|---|',
+    "| Web UI and HTTP API | Even the node's own user needs a [token](docs/reference/api/README.md#authentication). `skein open` logs the browser in, and the CLI uses the node's socket. |",
+    '| `--enforce-limits`, `--module-user` | They need Linux. |',
+    '| Peers on the LAN fail with `EHOSTUNREACH` | From macOS 15, Local Network Privacy can deny a program the LAN, also when it runs as a service. Allow `node`, `skein` or your terminal in System Settings > Privacy & Security > Local Network. |',
+    '| A process leaves its process group and loses its parent | A cancel finds it only if `ps` shows `SKEIN_EXECUTION` in its environment. |',
+  ].join('\n'),
+  '### Portable commands',
+  "A Mac has BSD tools. Give a module that needs GNU's `requires: { os: linux }`, or write:",
+  [
+    '| Instead of | Write |',
+    '|---|---|',
+    '| Long options, such as `split --lines` | `split -l` |',
+    "| `$(wc -l < FILE)`, which BSD pads with spaces | `$(wc -l < FILE \\| tr -d ' ')` |",
+    '| `seq 1000000`, which ends with `1e+06` | `seq -f %.0f 1000000` |',
+    '| `sed -i` | `sed -i.bak` |',
+    '| `sha256sum` | `shasum -a 256` |',
+    '| `nproc` | `getconf _NPROCESSORS_ONLN` |',
+    "| `timeout` | The module's `timeout` key |",
+  ].join('\n'),
+];
