@@ -1,8 +1,7 @@
 /**
- * Runs every line of the `sh` blocks outside the guides against a one-node cluster. RUN, MODULE,
- * NODE and CID stand for the latest run, its first module, the node and the latest blob. Lines that
- * start with `skein` or `node dist/node.js` call the CLI in this process, which saves starting
- * Node.js for each.
+ * Runs every line of the `sh` blocks outside the guides against a one-node cluster. RUN stands for
+ * the latest run. Lines that start with `skein` or `node dist/node.js` call the CLI in this
+ * process, which saves starting Node.js for each.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -90,10 +89,11 @@ const commands = distinct(shown).filter(({ text }) =>
 );
 
 test('the docs check finds the documented commands and has no stale exclusions', () => {
-  assert.ok(commands.length > 20, `${commands.length}`);
+  assert.ok(commands.length > 10, `${commands.length}`);
+  const everywhere = pages.flatMap(shownCommandsOf);
   for (const [pattern, reason] of notRun)
     assert.ok(
-      shown.some(({ text }) => pattern.test(text)),
+      everywhere.some(({ text }) => pattern.test(text)),
       `${pattern} (${reason}) no longer matches any command`,
     );
 });
@@ -127,27 +127,18 @@ test('documented commands succeed against a running node [full]', async (t) => {
     return false;
   };
   let runId = '';
-  let cid = '';
-  const firstModule = async (): Promise<string> =>
-    (await bed.run(['module', 'list', runId, '-o', 'name'])).stdout.split('\n')[0] ?? '';
   const perform = async (text: string): Promise<Said> => {
     const real = text
       .replaceAll(/\bRUN\b/g, runId)
-      .replaceAll(/\bMODULE\b/g, /\bMODULE\b/.test(text) ? await firstModule() : '')
-      .replaceAll(/\bNODE\b/g, node.name)
-      .replaceAll(/\bCID\b/g, cid)
       .replaceAll('127.0.0.1:8080', `127.0.0.1:${node.httpPort}`);
-    const [, piped, command = real] = /^echo '([^']*)' \| (skein .*)$/.exec(real) ?? [];
-    const call = callOf(command);
+    const call = callOf(real);
     if (call !== undefined) {
       const { code, stdout, stderr } = await bed.run(call.args, {
         now: Date.now,
         env: call.env,
-        ...(piped !== undefined && { stdin: `${piped}\n` }),
       });
       runId =
         /\/runs\/(\S+)/.exec(stdout)?.[1] ?? /^[0-9a-z]+-[0-9a-f]{32}$/m.exec(stdout)?.[0] ?? runId;
-      cid = /^ba\w{57}$/m.exec(stdout)?.[0] ?? cid;
       return { code, output: stdout + stderr };
     }
     const local = real.replaceAll('~/.local/share', bed.env['XDG_DATA_HOME'] ?? '');

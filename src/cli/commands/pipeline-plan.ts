@@ -49,6 +49,16 @@ export const plan = defineCommand({
       '- Modules with the longest remaining path start first. If a run has the cluster to itself, and its modules have known durations and equal sizes, Skein tries other orders too and keeps the shortest. The leader schedules real runs in the same way.',
     ].join('\n'),
     'To see what a crash or a partition would add, use the [simulator](docs/behaviour/simulate.md).',
+    '### JSON output',
+    'With `--json`, `skein pipeline plan` prints these fields:',
+    [
+      '| When | Fields |',
+      '|---|---|',
+      '| Always | `waves`, `criticalPath`, `criticalPathMs`, `workMs` |',
+      '| `--workers` | `schedule`, with `lowerBoundMs`, `makespanMs` (null if a module fits on no worker), `unplaced` and `starts` |',
+      '| `--cluster` | `cluster`, with `nodes`, `earlierRun` (the source of durations and sizes, or null), `makespanMs`, `unplaced`, `assumedTools` (programs that no node has checked for yet) and `modules` |',
+    ].join('\n'),
+    'Each entry of `cluster.modules` has `node`, `startMs`, `inputBytes`, `unknownInputs`, `bytesToMove`, `moveMs`, `predictedMs` and `predicted` (`declared`, `earlier` or `average`). `skipped` marks a module that does not run unless another one fails.',
   ],
   examples: [
     [

@@ -57,4 +57,21 @@ export const statusReference: readonly string[] = [
   '`skein trigger dismiss NAME` accepts what lies in the past. A paused trigger has no problems, and resuming it dismisses them.',
   'A problem is notified once while it lasts, and also to a receiver that is added meanwhile. If it ends and returns, the next notification is delayed until an hour after the last, and is sent even if the problem has ended again. For `bad-signatures` the delay is 12 hours, because anyone who can reach the webhook can cause it. Only the first three bad signatures are stored.',
   'The leader checks every 5 s. The smaller side of a partition keeps the problems that it had, and adds only `elsewhere`. The status lists the ten oldest problems, and `skein trigger list` marks every trigger that has one.',
+  '### Merges',
+  'While two clusters merge, `skein status` has a `Merge` line on the nodes of both, and `GET /api/v1/status` has `merges`.',
+  [
+    '```text',
+    'Merge:     cell 3f2a9c1e into 7b0d44aa, for 12s, in progress: 3 runs left, sending 41 MiB',
+    '```',
+  ].join('\n'),
+  'A merge that makes no progress is shown as `blocked`, with one of these codes and an explanation. The leader logs each cause once, as `merge-blocked`. It retries automatically, at intervals that grow from 5 seconds to 10 minutes.',
+  [
+    '| Code | Cause | What to do |',
+    '|---|---|---|',
+    '| `unreachable` | The leader of the merge target does not respond. | Check the connection between the two leaders. |',
+    '| `waiting` | Nothing has advanced for 10 seconds, usually while the merge target replicates a large run. | If it persists, check `skein status` on that side. |',
+    "| `upgrade-needed` | A run is too large for a node's version. Below level 5, a node cannot forward more than 16 MiB or import more than 30 MiB. | Upgrade the nodes that the message names. |",
+    '| `too-large` | A run with its results and execution history exceeds the [limit](docs/reference/limits.md). | Cancel the run if it is in progress, and remove it with `skein runs rm`. |',
+    '| `refused` | The merge target returned another error, which is quoted. | See the [error codes](docs/reference/errors.md). |',
+  ].join('\n'),
 ];
