@@ -22,6 +22,7 @@ const skip =
 const repository = join(import.meta.dirname, '../../..');
 const cases = join(import.meta.dirname, 'python-executor/cases.py');
 const integrations = join(import.meta.dirname, 'python-executor/integrations.py');
+const groups = join(import.meta.dirname, 'python-executor/groups.py');
 const daskCases = join(import.meta.dirname, 'python-executor/dask_cases.py');
 const oldDask = process.env['TEST_PYTHON_OLD_DASK'] ?? '';
 const skipOldDask =
@@ -76,6 +77,10 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
 
   await step('it behaves like the executors of the standard library', async () => {
     await runScript(cluster, [cases, 'Calls']);
+  });
+
+  await step('quick calls share modules but stay independent', async () => {
+    await runScript(cluster, [groups, 'Groups']);
   });
 
   await step('programs give the same results as on a local pool', async () => {
@@ -164,6 +169,14 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     });
     assert.deepEqual(requests, ['kill']);
     await launch(cluster, leader.name);
+    await cluster.ready();
+  });
+
+  await step('the neighbours of a slow call do not run again if its node is killed', async () => {
+    const [killed = ''] = await runScript(cluster, [groups, 'LostNode'], {
+      onRequest: ([name = '']) => cluster.kill(cluster.node(name)),
+    });
+    await launch(cluster, killed);
     await cluster.ready();
   });
 

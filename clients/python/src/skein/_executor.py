@@ -25,6 +25,7 @@ from ._executor_batch import (
     run_template,
 )
 from ._executor_dispatcher import Dispatcher
+from ._executor_groups import GroupPolicy, without_notice
 from ._executor_nodes import ExecutorNodes
 from ._executor_payloads import Reference
 from ._executor_pickling import CallError, CallPickler
@@ -41,7 +42,7 @@ _interpreter_exits = threading.Event()
 
 
 class SkeinFuture(TaskFuture[CallResult]):
-    """The future of one call, which is one module of a run."""
+    """The future of one call, which runs in one module of a run."""
 
     def __init__(self, client: Client, dispatcher: Dispatcher) -> None:
         super().__init__()
@@ -77,11 +78,12 @@ class SkeinFuture(TaskFuture[CallResult]):
 
     def logs(self) -> str:
         """Returns what the call has printed so far."""
-        if self.run_id is None:
+        if self.run_id is None or not self._owns_log:
             return ""
         path = api_path("runs", self.run_id, "modules", self.module, "log")
         request = Request("GET", path, headers={"Accept": "text/plain"})
-        return self._client.transport.exchange(request, Response.read).decode(errors="replace")
+        log = self._client.transport.exchange(request, Response.read)
+        return without_notice(log.decode(errors="replace"))
 
 
 class SkeinExecutor(concurrent.futures.Executor):
@@ -156,7 +158,9 @@ class SkeinExecutor(concurrent.futures.Executor):
         )
         self._nodes = ExecutorNodes(self.client.transport, template, self._workers_max)
         runs = BatchRuns(self.client.transport, name, template)
-        self._dispatcher = Dispatcher(runs, self._nodes, self._workers_max)
+        # Both options count modules, so each call needs its own.
+        policy = GroupPolicy(is_enabled=max_workers is None and not self._limits_tasks)
+        self._dispatcher = Dispatcher(runs, self._nodes, policy, self._workers_max)
         self._numbers = itertools.count()
         self._shutdown_lock = threading.Lock()
         self._is_shut_down = False

@@ -1,4 +1,4 @@
-"""Turns the tasks of a SkeinExecutor into runs. Each task is one item of a `foreach`.
+"""Turns the tasks of a SkeinExecutor into runs. Each task or group is one item of a `foreach`.
 
 A task that is alone in its run is a plain module instead. The cluster can then start it in the
 commit of the submission, which saves one commit in three.
@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import base64
 import concurrent.futures
+import itertools
 import numbers
 import re
 import sys
 import uuid
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Collection, Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
 
@@ -25,9 +26,11 @@ BATCH_TASKS_MAX = 128
 #: Each file is one of a run's 256 parameters. A batch ends here, as one more task can add 64.
 BATCH_FILES_MAX = 180
 #: In base64, this is below the 16 KiB of output values that older clusters allow per module.
-_INLINE_OUTCOME_BYTES_MAX = 12_000
+INLINE_OUTCOME_BYTES_MAX = 12_000
 #: In base64, this is below the 256 KiB of output values that older clusters keep per run.
 _INLINE_OUTCOMES_BYTES_MAX = 190_000
+#: Each of this many groups gets the full size of output values.
+BATCH_GROUPS_MAX = _INLINE_OUTCOMES_BYTES_MAX // INLINE_OUTCOME_BYTES_MAX
 #: A process ends after this many tasks.
 TASKS_MAX_VARIABLE = "SKEIN_EXECUTOR_TASKS_MAX"
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
@@ -45,6 +48,8 @@ class TaskFuture(concurrent.futures.Future[CallResult]):
         self.module = ""
         #: The ID of the run, or None until the cluster has accepted it.
         self.run_id: str | None = None
+        #: Whether the module's log is this call's. In a group, only the last call can have printed.
+        self._owns_log = True
         #: The number of calls in its task.
         self._calls = 1
         #: Whether a thread waits for it without a timeout, and when one last asked about it.
@@ -69,7 +74,11 @@ class Task:
     group: object | None
     #: The batch that it was sent in, or None while it is queued.
     batch: Batch | None = None
+    #: Its key in that batch: the name of its module, with its position if it is in a group.
+    key: str = ""
     has_started: bool = False
+    #: The attempts that it has used up in a group, by a crash or a timeout.
+    failures: int = 0
     #: How many times the cluster has lost its run, its arguments or its result.
     losses: int = 0
     #: Whether it is dropped instead of being queued again.
@@ -78,7 +87,7 @@ class Task:
     chunk: Envelope | None = None
     #: The results of the calls of that chunk that have finished in earlier modules.
     results: list[Any] = field(default_factory=list)
-    #: Whether each further call of that chunk gets a module, to find the one that fails.
+    #: Whether each further call gets a module, because its chunk failed or a group did not help.
     runs_singly: bool = False
 
     def payloads(self) -> dict[str, Payload]:
@@ -102,16 +111,30 @@ class Task:
 
 
 @dataclass(eq=False)
+class CallGroup:
+    """Calls of `submit` that share a module, which starts them in order and may end after any."""
+
+    module: str
+    #: The keys of its tasks.
+    keys: list[str]
+    has_run: bool = False
+    #: When to ask whether one of its calls holds up the others, by `time.monotonic()`.
+    check_at: float = 0.0
+
+
+@dataclass(eq=False)
 class Batch:
     """The tasks of one run."""
 
-    #: The unfinished tasks, by module name.
+    #: The unfinished tasks, by their keys.
     tasks: dict[str, Task]
-    #: The items of each `foreach`, until the run has been submitted.
+    #: The tasks of each `foreach`, until the run has been submitted.
     modules: dict[str, list[Task]]
+    #: The groups, by module name. If there are any, each task is in one.
+    groups: dict[str, CallGroup] = field(default_factory=dict)
     #: Empty until the cluster has accepted the run.
     run_id: str = ""
-    #: The tasks that have ended according to the events, and whose outcomes have not been read.
+    #: The modules that have ended according to the events, and whose outcomes have not been read.
     ended: set[str] = field(default_factory=set)
     #: When its state was last read, by `time.monotonic()`.
     read_at: float = 0.0
@@ -120,6 +143,16 @@ class Batch:
     is_paused: bool = False
     #: The CIDs of its files.
     files: dict[str, Payload] = field(default_factory=dict)
+
+    def add(self, task: Task, module: str, key: str) -> None:
+        task.batch, task.key = self, key
+        task.future.run_id, task.future.module = None, module
+        self.tasks[key] = task
+
+    def tasks_of(self, module: str) -> list[Task]:
+        """Returns the unfinished tasks of a module, in order."""
+        keys = self.groups[module].keys if module in self.groups else [module]
+        return list(filter(None, map(self.tasks.get, keys)))
 
 
 class Template(NamedTuple):
@@ -223,15 +256,28 @@ def name_modules(tasks: Sequence[Task]) -> Batch:
     groups: dict[tuple[object, ...], list[Task]] = {}
     for task in tasks:
         files = (task.bundle.digest, *(each.digest for each in task.files().values()))
-        groups.setdefault((task.function_name, *files), []).append(task)
+        groups.setdefault((task.function_name, task.failures, *files), []).append(task)
     batch = Batch({}, {})
     for number, items in enumerate(groups.values()):
         module = items[0].function_name + (f"-{number + 1}" if len(groups) > 1 else "")
         batch.modules[module] = items
         for index, task in enumerate(items):
-            task.batch, task.future.run_id = batch, None
-            task.future.module = module if len(tasks) == 1 else f"{module}[{index}]"
-            batch.tasks[task.future.module] = task
+            name = module if len(tasks) == 1 else f"{module}[{index}]"
+            batch.add(task, name, name)
+            task.future._owns_log = True
+    return batch
+
+
+def name_groups(groups: Sequence[Sequence[Task]]) -> Batch:
+    """Makes a batch with one `foreach`, whose items are groups of calls of one function."""
+    name = groups[0][0].function_name
+    batch = Batch({}, {name: [task for tasks in groups for task in tasks]})
+    for index, tasks in enumerate(groups):
+        module = f"{name}[{index}]"
+        for position, task in enumerate(tasks):
+            batch.add(task, module, f"{module}/{position}")
+            task.future._owns_log = len(tasks) == 1
+        batch.groups[module] = CallGroup(module, [task.key for task in tasks])
     return batch
 
 
@@ -239,6 +285,7 @@ def batch_spec(
     name: str,
     template: Template,
     modules: Mapping[str, Sequence[Task]],
+    groups: Collection[CallGroup],
     cids: Mapping[bytes, str],
 ) -> dict[str, Any]:
     """Returns the compiled run. `cids` has the CID of each uploaded payload, by its digest.
@@ -251,9 +298,9 @@ def batch_spec(
         cid, size = cids[payload.digest], len(payload.data)
         return {"kind": "file", "cid": cid, "name": file, "size": size, "count": 1}
 
-    count = sum(map(len, modules.values()))
+    count = len(groups) or sum(map(len, modules.values()))
     share = _INLINE_OUTCOMES_BYTES_MAX // count
-    params = {**template.params, "inline": min(_INLINE_OUTCOME_BYTES_MAX, share)}
+    params = {**template.params, "inline": min(INLINE_OUTCOME_BYTES_MAX, share)}
     outputs = [{"name": "outcome", "pattern": "outcome.pickle", "optional": True}]
     params["call"] = _common_part([task for tasks in modules.values() for task in tasks])
     bundles, specs = {}, []
@@ -266,18 +313,35 @@ def batch_spec(
         bundle = cids[tasks[0].bundle.digest]
         bundles[bundle] = reference(tasks[0].bundle, WORKER_FILE)
         action = {"type": "python", "bundle": bundle, "export": "run_calls"}
+        retry = template.module["retry"]
+        # The cluster would repeat a whole group, so the client repeats the call that has failed.
+        attempts = 1 if groups else retry["attempts"] - tasks[0].failures
         spec = {
             **template.module,
+            "retry": {**retry, "attempts": attempts},
             "name": module,
             "action": {**action, "sourceName": WORKER_FILE},
             "files": {"inputs": inputs, "outputs": outputs},
         }
         if count > 1:
-            source = {"type": "list", "values": [_item_of(task, params["call"]) for task in tasks]}
+            items = _group_items(tasks, groups) or [
+                (task.title, _item_of(task, params["call"])) for task in tasks
+            ]
+            source = {"type": "list", "values": [value for _, value in items]}
             spec["foreach"] = {"source": source, "failFast": False, "parallelMax": 0}
-            spec["itemNames"] = [task.title for task in tasks]
+            spec["itemNames"] = [title for title, _ in items]
         specs.append(spec)
     return {"name": name, "params": params, "env": {}, "modules": specs, "bundles": bundles}
+
+
+def _group_items(tasks: Sequence[Task], groups: Collection[CallGroup]) -> list[tuple[str, Any]]:
+    """Returns the name and value of each group's item. `tasks` are in the order of the groups."""
+    items, remaining = [], iter(tasks)
+    for group in groups:
+        members = list(itertools.islice(remaining, len(group.keys)))
+        arguments = [base64.b64encode(task.arguments.data).decode() for task in members]
+        items.append((f"{members[0].title} to {members[-1].title}", {"group": arguments}))
+    return items
 
 
 def _common_part(tasks: Sequence[Task]) -> dict[str, str]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import itertools
 import logging
 import math
 import threading
@@ -18,11 +19,21 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._errors import ApiError, NotFoundError, SkeinError
-from ._executor_batch import BATCH_FILES_MAX, BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
+from ._executor_batch import (
+    BATCH_FILES_MAX,
+    BATCH_TASKS_MAX,
+    Batch,
+    CallGroup,
+    Task,
+    TaskFuture,
+    name_groups,
+    name_modules,
+)
+from ._executor_groups import GroupPolicy, earlier_outcomes
 from ._executor_nested import NestedCalls
 from ._executor_nodes import ExecutorNodes
 from ._executor_observer import Observations
-from ._executor_outcomes import CallCounts, error_of_module
+from ._executor_outcomes import CRASH_CODES, CallCounts, error_of_module
 from ._executor_pickling import CallError, CrashError, InitializerError, load_outcome
 from ._executor_runs import BatchRuns, inline_outcome
 from ._executor_warnings import CallWarnings
@@ -38,17 +49,27 @@ _IDLE_SECONDS = 30.0
 _IDLE_EVENTS_MAX = 20
 #: Sending pauses for this long after a cancel, because cancels come in bursts.
 _CANCEL_PAUSE_SECONDS = 0.05
+#: A group that is still running after this long may have a slow call.
+_GROUP_CHECK_SECONDS = 0.25
+#: `cancel` waits this long to learn whether a running group has started a call.
+_GROUP_CANCEL_SECONDS_MAX = 5.0
 _TASK_LOSSES_MAX = 3
+_UNSTARTED_PHASES = ("waiting", "ready")
 _STARTED_PHASES = ("claimed", "running")
 _ENDED_PHASES = ("succeeded", "cached", "failed", "skipped", "cancelled")
+#: The worker repeats a call that raises, but it cannot repeat one that ends like this.
+_RETRIED_CODES = (*CRASH_CODES, "MODULE_TIMEOUT")
 
 _executor_log = logging.getLogger("skein")
 
 
 class Dispatcher:
-    def __init__(self, runs: BatchRuns, nodes: ExecutorNodes, max_workers: int | None) -> None:
+    def __init__(
+        self, runs: BatchRuns, nodes: ExecutorNodes, policy: GroupPolicy, max_workers: int | None
+    ) -> None:
         self._runs = runs
         self._nodes = nodes
+        self._policy = policy
         self._nested = NestedCalls(runs.transport)
         #: Unlike a `limit` in the cluster, this bound keeps the order and never waits for a lost node.
         self._max_workers = max_workers or math.inf
@@ -70,6 +91,8 @@ class Dispatcher:
         #: The batches with ended tasks, and those whose events may have been missed.
         self._due: dict[Batch, None] = {}
         self._unsure: dict[Batch, None] = {}
+        #: The groups that have started, while one of their calls could hold up another.
+        self._watched: dict[CallGroup, Batch] = {}
         #: The batch that is being submitted, and the events that may turn out to be about it.
         self._sending: Batch | None = None
         self._early: list[Any] = []
@@ -90,10 +113,12 @@ class Dispatcher:
             if not self._unfinished:
                 # An executor in a warm process can outlive the module that created it.
                 self._nested = NestedCalls(self._runs.transport)
+            if not self._queue:
+                # With queued tasks, the sender is busy or waits for something else.
+                self._may_send.notify()
             for task in tasks:
                 self._unfinished[task.future] = task
                 self._queue.append(task)
-            self._may_send.notify()
             if self._queue and self._stop.is_set():
                 self._stop = threading.Event()
                 for loop in (self._watch, self._send, self._collect):
@@ -141,6 +166,7 @@ class Dispatcher:
                 batch.is_recalled = True
                 with contextlib.suppress(SkeinError):
                     self._read(batch, None)
+                    self._wait_for_group(task, batch)
             with self._lock:
                 if task.batch is not None or task.has_started or not self._remove(task):
                     return False
@@ -151,6 +177,15 @@ class Dispatcher:
                 self._cancels -= 1
                 self._paused_until = time.monotonic() + _CANCEL_PAUSE_SECONDS
                 self._may_send.notify()
+
+    def _wait_for_group(self, task: Task, batch: Batch) -> None:
+        """Waits until a task of a paused run has either started or left its group."""
+        deadline = time.monotonic() + _GROUP_CANCEL_SECONDS_MAX
+        while batch.groups and task.batch is batch and not task.has_started:
+            if time.monotonic() > deadline:
+                return
+            time.sleep(_CANCEL_PAUSE_SECONDS)
+            self._read(batch, None)
 
     def drop(self, futures: Iterable[TaskFuture[Any]]) -> None:
         """Forgets tasks unless they have started. Nobody may wait for their futures."""
@@ -232,23 +267,34 @@ class Dispatcher:
                 if pause > 0 or self._cancels or not has_room or not self._queue:
                     self._may_send.wait(pause if pause > 0 else None)
                     continue
-                tasks: list[Task] = []
-                files: set[bytes] = set()
-                group = self._queue[0].group
-                while (
-                    self._queue and self._queue[0].group is group and len(files) < BATCH_FILES_MAX
-                ):
-                    task = self._queue.popleft()
-                    if task.future in self._unfinished:
-                        tasks.append(task)
-                        files.update(each.digest for each in task.files().values())
-                    if len(tasks) in (BATCH_TASKS_MAX, self._max_workers - self._sent_count):
-                        break
-                if tasks:
-                    self._sent_count += len(tasks)
-                    self._sending = name_modules(tasks)
-                    return self._sending
+                pause = self._policy.seconds_to_wait(self._queue[0], self._sent_count)
+                if pause > 0:
+                    self._may_send.wait(pause)
+                elif batch := self._take_groups() or self._take_tasks():
+                    self._sent_count += len(batch.tasks)
+                    self._sending = batch
+                    return batch
             return None
+
+    def _take_groups(self) -> Batch | None:
+        wanted = itertools.takewhile(lambda task: task.future in self._unfinished, self._queue)
+        groups = self._policy.leading_groups(self._queue[0], wanted)
+        for _ in range(sum(map(len, groups))):
+            self._queue.popleft()
+        return name_groups(groups) if groups else None
+
+    def _take_tasks(self) -> Batch | None:
+        tasks: list[Task] = []
+        files: set[bytes] = set()
+        group = self._queue[0].group
+        while self._queue and self._queue[0].group is group and len(files) < BATCH_FILES_MAX:
+            task = self._queue.popleft()
+            if task.future in self._unfinished:
+                tasks.append(task)
+                files.update(each.digest for each in task.files().values())
+            if len(tasks) in (BATCH_TASKS_MAX, self._max_workers - self._sent_count):
+                break
+        return name_modules(tasks) if tasks else None
 
     def _submit(self, batch: Batch) -> None:
         with self._lock:
@@ -301,17 +347,33 @@ class Dispatcher:
         if batch is None:
             if self._sending is not None and event["runName"] == self._runs.name:
                 self._early.append(event)
-        elif event["module"] not in batch.tasks:
+        elif not batch.tasks_of(event["module"]):
             pass
-        elif event["phase"] in _STARTED_PHASES:
-            self._mark_started(batch.tasks[event["module"]])
+        elif event["phase"] not in _ENDED_PHASES:
+            self._note_phase(batch, event["module"], event["phase"])
         elif outcome := inline_outcome(event):
             self._arrived.append((batch, event, outcome))
             self._may_collect.notify()
-        elif event["phase"] in _ENDED_PHASES:
+        else:
             batch.ended.add(event["module"])
             self._due[batch] = None
             self._may_collect.notify()
+
+    def _note_phase(self, batch: Batch, module: str, phase: str, was_lost: bool = False) -> None:
+        """Marks the tasks that a module may have started. It must have an unfinished one."""
+        tasks, group = batch.tasks_of(module), batch.groups.get(module)
+        if was_lost or (group and group.has_run and phase in _UNSTARTED_PHASES):
+            for task in tasks:
+                self._mark_started(task)
+        if phase not in _STARTED_PHASES:
+            return
+        self._mark_started(tasks[0])
+        if group is not None:
+            group.has_run |= phase == "running"
+            if len(tasks) > 1 and group not in self._watched:
+                group.check_at = time.monotonic() + _GROUP_CHECK_SECONDS
+                self._watched[group] = batch
+                self._may_collect.notify()
 
     # The collector
 
@@ -321,7 +383,7 @@ class Dispatcher:
             with self._lock:
                 has_work = self._arrived or self._due or self._abandoned
                 if not (has_work or any(each.run_id for each in self._unsure)):
-                    self._may_collect.wait(_POLL_SECONDS)
+                    self._may_collect.wait(_GROUP_CHECK_SECONDS if self._watched else _POLL_SECONDS)
                 if self._is_busy():
                     busy_at = time.monotonic()
                 elif time.monotonic() - busy_at > _IDLE_SECONDS and not stop.is_set():
@@ -330,6 +392,7 @@ class Dispatcher:
             self._cancel_abandoned()
             self._read_unsure()
             self._read_due()
+            self._check_groups()
             if time.monotonic() - polled_at >= _POLL_SECONDS:
                 self._poll()
                 self._end_deadlock()
@@ -339,10 +402,10 @@ class Dispatcher:
         with self._lock:
             arrived, self._arrived = self._arrived, []
         for batch, event, outcome in arrived:
-            task = batch.tasks.get(event["module"])
-            if task is not None:
-                self._load(task, batch, event["module"], event["node"], outcome)
-                self._cancel_if_emptied(batch)
+            module = {**event, "name": event["module"]}
+            if task := self._last_task(batch, module):
+                self._load(task, batch, module, outcome)
+            self._cancel_if_emptied(batch)
 
     def _read_unsure(self) -> None:
         with self._lock:
@@ -357,12 +420,12 @@ class Dispatcher:
             due, self._due = self._due, {}
         for batch in due:
             with self._lock:
-                names = [name for name in batch.ended if name in batch.tasks]
+                names = [name for name in batch.ended if batch.tasks_of(name)]
                 batch.ended.clear()
             with contextlib.suppress(NotFoundError):
                 self._read(batch, names)
             # The node that answered may be behind the one that sent the events.
-            if any(name in batch.tasks for name in names):
+            if any(map(batch.tasks_of, names)):
                 self._read(batch, None)
 
     def _poll(self) -> None:
@@ -396,7 +459,7 @@ class Dispatcher:
     def _read(self, batch: Batch, names: list[str] | None) -> None:
         """Completes the tasks that have ended. Without `names`, it asks the leader about all."""
         if batch.is_recalled and not batch.is_paused:
-            self._runs.control(batch.run_id, "pause", "a future was cancelled")
+            self._runs.control(batch.run_id, "pause", "its waiting calls move to another run")
             batch.is_paused = True
         # Only the leader's answer to a request made after the pause proves that nothing can start.
         may_move = batch.is_paused and names is None
@@ -411,21 +474,28 @@ class Dispatcher:
         if names is None:
             batch.read_at = time.monotonic()
         with self._lock:
-            found = [(batch.tasks[m["name"]], m) for m in modules if m["name"] in batch.tasks]
-            for task, module in reversed(found):
-                if module["phase"] in _STARTED_PHASES or module["earlierExecutions"] > 0:
-                    self._mark_started(task)
-                if may_move and module["phase"] in ("waiting", "ready"):
-                    self._requeue(task)
-        for task, module in found:
-            if module["phase"] in _ENDED_PHASES:
-                self._receive(task, batch, module)
+            found = [module for module in modules if batch.tasks_of(module["name"])]
+            for module in reversed(found):
+                name, phase = module["name"], module["phase"]
+                self._note_phase(batch, name, phase, was_lost=module["earlierExecutions"] > 0)
+                if may_move and phase in _UNSTARTED_PHASES:
+                    for task in reversed(batch.tasks_of(name)):
+                        self._requeue(task)
+        for module in found:
+            if module["phase"] in ("cancelled", "skipped"):
+                for task in batch.tasks_of(module["name"]):
+                    self._receive(task, batch, module)
+            elif module["phase"] in _ENDED_PHASES:
+                if last := self._last_task(batch, module):
+                    self._receive(last, batch, module)
+            elif may_move and (outcomes := self._released_outcomes(batch, module)) is not None:
+                self._split_group(batch, module, outcomes)
         if found:
             self._cancel_if_emptied(batch)
 
     def _cancel_if_emptied(self, batch: Batch) -> None:
         if batch.is_paused and not batch.tasks:
-            self._runs.control(batch.run_id, "cancel", "a future was cancelled; the others moved")
+            self._runs.control(batch.run_id, "cancel", "its waiting calls moved to another run")
 
     def _receive(self, task: Task, batch: Batch, module: Any) -> None:
         where = f"module {module['name']} of run {batch.run_id}"
@@ -437,31 +507,105 @@ class Dispatcher:
         except ApiError as refusal:
             return self._complete(task, batch, [], refusal)
         if outcome is not None:
-            self._load(task, batch, module["name"], module["node"], outcome)
+            self._load(task, batch, module, outcome)
         elif code in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
             self._repeat(task, batch, f"the arguments or the result of {where} were lost")
         elif module["phase"] == "failed" and task.chunk is not None and not task.runs_singly:
             task.runs_singly = True
             self._complete(task, batch, [], None)
+        elif batch.groups and self._runs.has_retries and code in _RETRIED_CODES:
+            self._retry(task, batch)
         else:
             self._complete(task, batch, [], error_of_module(module, where))
 
-    def _load(self, task: Task, batch: Batch, module: str, node: str, outcome: bytes) -> None:
+    def _load(self, task: Task, batch: Batch, module: Any, outcome: bytes) -> None:
         def report(seen: Observations) -> None:
             task.future._discarded_files = seen.files
             self._call_warnings.issue(task.function_name, seen)
 
-        where = f"module {module} of run {batch.run_id}"
+        with self._lock:
+            self._policy.note_outcome(task, len(outcome), "quick" in module["values"])
+        where = f"module {module['name']} of run {batch.run_id}"
         try:
-            results, raised = load_outcome(outcome, f"{where}, on {node}", report)
+            results, raised = load_outcome(outcome, f"{where}, on {module['node']}", report)
         except (Exception, SystemExit) as reason:
             results, raised = [], CrashError(f"The result of {where} cannot be unpickled")
             raised.__cause__ = reason
         if isinstance(raised, InitializerError):
             self._broken = raised
             return self._fail_all(raised)
-        self._nodes.pin(batch.run_id, module)
+        self._nodes.pin(batch.run_id, module["name"])
         self._complete(task, batch, results, raised)
+
+    # Groups
+
+    def _check_groups(self) -> None:
+        """Frees the neighbours of slow calls."""
+        now = time.monotonic()
+        with self._lock:
+            watched = list(self._watched.items())
+        for group, batch in watched:
+            if len(batch.tasks_of(group.module)) <= 1:
+                with self._lock:
+                    self._watched.pop(group, None)
+            elif group.check_at <= now:
+                # A group that lost its node would start over, so its run must be paused first.
+                if batch.is_recalled or self._has_slow_call(batch, group):
+                    batch.is_recalled = True
+                    self._read(batch, None)
+                group.check_at = time.monotonic() + _GROUP_CHECK_SECONDS
+
+    def _has_slow_call(self, batch: Batch, group: CallGroup) -> bool:
+        try:
+            [module] = self._runs.modules(batch.run_id, [group.module])
+        except NotFoundError:
+            return False
+        return self._released_outcomes(batch, module) is not None
+
+    def _released_outcomes(self, batch: Batch, module: Any) -> list[bytes] | None:
+        if module["phase"] != "running" or len(batch.tasks_of(module["name"])) <= 1:
+            return None
+        return self._runs.released_outcomes(batch.run_id, module)
+
+    def _last_task(self, batch: Batch, module: Any) -> Task | None:
+        """Returns the task whose outcome is that of an ended module, and settles the others."""
+        name, started = module["name"], module["values"].get("started")
+        if name not in batch.groups:
+            return batch.tasks.get(name)
+        if started:
+            return self._split_group(batch, module, earlier_outcomes(module["values"]))
+        if started == 0:
+            # The node cannot run groups.
+            self._policy.is_enabled = False
+            self._requeue_unstarted(batch, batch.groups[name].keys, was_in_vain=True)
+        for task in reversed(batch.tasks_of(name)):
+            self._repeat(task, batch, f"module {name} of run {batch.run_id} left no results")
+        return None
+
+    def _split_group(self, batch: Batch, module: Any, outcomes: list[bytes]) -> Task | None:
+        """Completes the tasks with `outcomes`, returns the next one, and requeues the rest."""
+        keys = batch.groups[module["name"]].keys
+        last_key, *unstarted = keys[len(outcomes) :]
+        with self._lock:
+            self._requeue_unstarted(batch, unstarted, was_in_vain=not outcomes)
+            if last := batch.tasks.get(last_key):
+                last.future._owns_log = True
+                self._mark_started(last)
+        # The group has continued after each of these calls, so they count as quick.
+        quick_module = {**module, "values": {"quick": True}}
+        for key, outcome in zip(keys, outcomes):
+            if task := batch.tasks.get(key):
+                self._load(task, batch, quick_module, outcome)
+        return last
+
+    def _requeue_unstarted(self, batch: Batch, keys: list[str], *, was_in_vain: bool) -> None:
+        """The tasks may join another group, unless this one has run at most one call."""
+        with self._lock:
+            for task in filter(None, map(batch.tasks.get, reversed(keys))):
+                if was_in_vain:
+                    task.runs_singly = True
+                    self._policy.note_unstarted(task)
+                self._requeue(task)
 
     # Transitions of a task
 
@@ -480,6 +624,12 @@ class Dispatcher:
         text = f"Gave up after {_TASK_LOSSES_MAX + 1} submissions: {reason}"
         self._complete(task, batch, [], CallError(text))
 
+    def _retry(self, task: Task, batch: Batch) -> None:
+        with self._lock:
+            if task.batch is batch:
+                task.failures += 1
+                self._requeue(task)
+
     def _requeue(self, task: Task) -> None:
         if task.is_unwanted:
             self._remove(task)
@@ -493,7 +643,7 @@ class Dispatcher:
         batch, task.batch = task.batch, None
         if batch is None:
             return
-        del batch.tasks[task.future.module]
+        del batch.tasks[task.key]
         self._sent_count -= 1
         if not batch.tasks:
             self._batches.pop(batch.run_id, None)

@@ -6,9 +6,10 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
+from ._executor_groups import without_notice
 from ._executor_pickling import CallError, CrashError
 
-_CRASH_CODES = ("MODULE_EXIT", "MODULE_SIGNAL", "MODULE_MEMORY")
+CRASH_CODES = ("MODULE_EXIT", "MODULE_SIGNAL", "MODULE_MEMORY")
 
 
 @dataclass
@@ -29,5 +30,6 @@ def error_of_module(module: Any, where: str) -> CallError:
         # A node names an item by its value, which here consists of compressed pickles in base64.
         message = re.sub(r"^[^:]*\beA[A-Z][\w+/][^:]*: ", "", message)
     ending = "failed" if module["phase"] == "failed" else "was cancelled"
-    kind = CrashError if error["code"] in _CRASH_CODES else CallError
-    return kind(f"The call in {where} {ending}: {message}\n{module['tail']}".rstrip())
+    kind = CrashError if error["code"] in CRASH_CODES else CallError
+    tail = without_notice(module["tail"])
+    return kind(f"The call in {where} {ending}: {message}\n{tail}".rstrip())

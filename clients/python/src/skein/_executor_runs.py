@@ -13,6 +13,7 @@ from ._blobs import wait_for_blob
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._events import _parse_events, _stream_lines
 from ._executor_batch import Batch, Template, batch_spec
+from ._executor_groups import NOTICE_SEARCH_BYTES, outcomes_in_notice
 from ._executor_payloads import Payload
 from ._transport import (
     RETRY_SECONDS,
@@ -37,13 +38,15 @@ def inline_outcome(module: Any) -> bytes:
     values = module.get("values", {})
     if "outcome0" not in values:
         return b""
-    return base64.b64decode("".join(values[f"outcome{at}"] for at in range(len(values))))
+    count = sum(name.startswith("outcome") for name in values)
+    return base64.b64decode("".join(values[f"outcome{at}"] for at in range(count)))
 
 
 class BatchRuns:
     def __init__(self, transport: Transport, name: str, template: Template) -> None:
         self.transport = transport
         self.name = name
+        self.has_retries: bool = template.params["retries"] > 0
         self._template = template
         #: The CIDs of recent uploads, by digest.
         self._cids: dict[bytes, str] = {}
@@ -66,7 +69,8 @@ class BatchRuns:
                 if digest not in self._cids:
                     self._cids[digest] = self._upload(payload)
             batch.files = {self._cids[digest]: payload for digest, payload in files.items()}
-            body = {"spec": batch_spec(self.name, self._template, modules, self._cids)}
+            spec = batch_spec(self.name, self._template, modules, batch.groups.values(), self._cids)
+            body = {"spec": spec}
             try:
                 accepted = self.transport.request("POST", api_path("runs"), body, request_key=key)
                 return str(accepted["runId"])
@@ -128,6 +132,17 @@ class BatchRuns:
         if file["size"] > _DIRECT_DOWNLOAD_BYTES_MAX:
             wait_for_blob(self.transport, file["cid"])
         return self.transport.exchange(Request("GET", f"{blob}/content", timeout=35), Response.read)
+
+    def released_outcomes(self, run_id: str, module: Any) -> list[bytes] | None:
+        """Returns the finished calls of a running group, once it is known to start no more."""
+        start, end = f"{module['fence']}.0", f"{module['fence']}.{NOTICE_SEARCH_BYTES}"
+        path = api_path("runs", run_id, "modules", module["name"], "log", after=start, before=end)
+        request = Request("GET", path, headers={"Accept": "text/plain"})
+        try:
+            log = self.transport.exchange(request, Response.read)
+        except ApiError:
+            return None
+        return outcomes_in_notice(log.decode(errors="replace"))
 
     def control(self, run_id: str, verb: str, reason: str) -> None:
         """Pauses or cancels a run, unless it has finished."""

@@ -47,6 +47,14 @@ _CHUNK_TIMEOUT_SHARE = 0.05
 _COPYING_SECONDS_MAX = 5.0
 #: The function and arguments of a call count towards that if they take this long to load.
 _SLOW_COPY_SECONDS_MIN = 0.005
+#: A call that takes longer gains little from sharing a module.
+_QUICK_CALL_SECONDS_MAX = 0.002
+#: A group ends once its calls have taken this long together.
+_GROUP_SECONDS_MAX = 0.1
+#: In base64, this is one output value. A call with a larger outcome is the last of its group.
+GROUPED_OUTCOME_BYTES_MAX = 3000
+#: This allows for the name of that value.
+GROUPED_OUTCOME_OVERHEAD_BYTES = 16
 #: The runner's own cancellation is none of these.
 _CALL_ERRORS = (Exception, SystemExit, KeyboardInterrupt)
 
@@ -70,12 +78,12 @@ def payload_variable(digest: bytes) -> str:
     return f"SKEIN_CALL_{digest.hex()[:32].upper()}"
 
 
-def run_calls(ctx: Any) -> dict[str, str]:
-    """Runs the calls of a task.
+def run_calls(ctx: Any) -> dict[str, Any]:
+    """Runs the calls of a task, or the tasks of a group for as long as the node allows.
 
     The outcome is a pickle of the results before the first failure, that failure, warnings and
     observations. A small, successful outcome is returned as output values, and any other is written
-    to a file.
+    to a file. For a group, this is the outcome of the last task, and the node adds the others.
     """
     wanted, found = ctx.params["python"], sys.implementation.cache_tag
     if wanted != found:
@@ -92,28 +100,42 @@ def run_calls(ctx: Any) -> dict[str, str]:
                 f"The executor's only process was replaced before run {ctx.run_id}, so the state"
                 " that earlier calls left in it is lost"
             )
-    task = _TaskRun(ctx)
-    try:
-        task.run()
-    except _CALL_ERRORS as raised:
-        task.fail(raised)
-    error = task.error
-    notices, observations = this_process.take_warnings(), call_observer.take()
-    outcome = pickle.dumps((task.results, task.failure, notices, observations))
-    if error is None and len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
-        is_tiny = len(outcome) <= _PLAIN_OUTCOME_BYTES_MAX
-        inline = outcome if is_tiny else pickle.dumps(zlib.compress(outcome, 1))
-        if len(inline) <= ctx.params["inline"]:
-            text = base64.b64encode(inline).decode()
-            # Older clusters limit one output value to 4 KiB.
-            starts = range(0, len(text), 4000)
-            return {f"outcome{at // 4000}": text[at : at + 4000] for at in starts}
+    call = {**(ctx.item or {}), **ctx.params["call"]}
+    begin_group = getattr(ctx, "_begin_group", None)
+    if "group" not in call:
+        task, room = _TaskRun(ctx, call), ctx.params["inline"]
+        outcome = task.finish()
+    elif begin_group is None:
+        return {"started": 0}
+    else:
+        task, outcome, room = _run_group(ctx, call, begin_group())
+    if task.error is None and len(outcome) <= room:
+        text = base64.b64encode(outcome).decode()
+        # Older clusters limit one output value to 4 KiB.
+        values = {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
+        is_quick = task.seconds <= _QUICK_CALL_SECONDS_MAX
+        return {**values, "quick": True} if is_quick and begin_group else values
     with open(path, "wb") as file:
         file.write(outcome)
-    if error is not None:
+    if task.error is not None:
         # The module fails, so that the run and its log show the exception too.
-        raise error if isinstance(error, Exception) else RuntimeError(repr(error))
+        raise task.error if isinstance(task.error, Exception) else RuntimeError(repr(task.error))
     return {}
+
+
+def _run_group(ctx: Any, call: dict[str, Any], group: Any) -> tuple[_TaskRun, bytes, int]:
+    """Returns the last task that ran, its outcome, and the bytes of output values left for it."""
+    room, seconds_left = ctx.params["inline"], _GROUP_SECONDS_MAX
+    for number, arguments in enumerate(call["group"], 1):
+        task = _TaskRun(ctx, {**call, "arguments": arguments})
+        outcome = task.finish()
+        seconds_left -= task.seconds
+        fits = len(outcome) <= min(room, GROUPED_OUTCOME_BYTES_MAX)
+        is_last = number == len(call["group"]) or task.error is not None or not fits
+        if is_last or seconds_left <= 0 or not group.advance(base64.b64encode(outcome).decode()):
+            break
+        room -= len(outcome) + GROUPED_OUTCOME_OVERHEAD_BYTES
+    return task, outcome, room
 
 
 def _prepare_process(pickler: str) -> None:
@@ -136,11 +158,13 @@ def _prepare_process(pickler: str) -> None:
 class _TaskRun:
     """A task consists of units, which share no objects: single calls, or the user's own chunk."""
 
-    def __init__(self, ctx: Any) -> None:
+    def __init__(self, ctx: Any, call: dict[str, Any]) -> None:
+        self.seconds = 0.0
         self.results: list[bytes] = []
         self.error: BaseException | None = None
         self.failure: tuple[bytes, str, str, bool] | None = None
         self._ctx = ctx
+        self._call = call
         self._places: dict[bytes, tuple[bytes, int]] = {}
         self._function: Any = None
         self._function_pickle = b""
@@ -148,7 +172,21 @@ class _TaskRun:
         self._setup = CallSetup(*self._open_envelope("function"))
         self._units = self._open_envelope("arguments")
 
-    def run(self) -> None:
+    def finish(self) -> bytes:
+        """Runs the task and returns its outcome."""
+        start = time.monotonic()
+        try:
+            self._run()
+        except _CALL_ERRORS as raised:
+            self.fail(raised)
+        self.seconds = time.monotonic() - start
+        notices, observations = this_process.take_warnings(), call_observer.take()
+        outcome = pickle.dumps((self.results, self.failure, notices, observations))
+        if _PLAIN_OUTCOME_BYTES_MAX < len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
+            return pickle.dumps(zlib.compress(outcome, 1))
+        return outcome
+
+    def _run(self) -> None:
         setup, timeout = self._setup, self._ctx.params["timeout"]
         last_start = time.monotonic() + timeout * _CHUNK_TIMEOUT_SHARE
         for number in this_process.values.keys() - set(setup.live_references):
@@ -244,7 +282,7 @@ class _TaskRun:
 
     def _open_envelope(self, name: str) -> Any:
         ctx = self._ctx
-        text = ctx.params["call"].get(name) or (ctx.item or {}).get(name)
+        text = self._call.get(name)
         if text is None:
             with open(ctx.inputs[f"SKEIN_CALL_{name.upper()}"], "rb") as file:
                 content, places, payloads = pickle.loads(zlib.decompress(file.read()))

@@ -27,6 +27,7 @@ import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
+import { CallGroup } from './call-group.ts';
 import type { CallUse } from './call-meter.ts';
 import type { CallHead, WrittenHead } from './messages.ts';
 import { adoptWrittenFiles } from './written-files.ts';
@@ -103,6 +104,8 @@ export class CallJob implements Job {
    */
   #made = 0;
   #use: CallUse | undefined;
+  #group: CallGroup | undefined;
+  #printedBytes = 0;
   /** Whether the function has succeeded, and has left neither a file nor a process behind. */
   #isUntouched = false;
   #state: State = { name: 'waiting' };
@@ -191,6 +194,21 @@ export class CallJob implements Job {
       this.#after(this.head.timeoutMs, () => this.cancel('grace', 'MODULE_TIMEOUT'));
   }
 
+  /** Handles the function's announcement that it runs several calls. */
+  beginGroup(): void {
+    if (this.#state.name !== 'running' || this.#group !== undefined) return;
+    this.#group = new CallGroup((text) => this.#append(Buffer.from(text), 'channel'));
+    // The first call's output can overtake the announcement.
+    this.#group.beforeOutput(this.#printedBytes);
+  }
+
+  /** Returns whether the group's next call may start, and gives that call a timeout of its own. */
+  advanceGroup(result: string): boolean {
+    if (this.#state.name !== 'running' || this.#group?.advance(result) !== true) return false;
+    this.#timer?.refresh();
+    return true;
+  }
+
   cancel(mode: CancelMode, code: ErrorCode): void {
     const state = this.#state;
     switch (state.name) {
@@ -258,11 +276,18 @@ export class CallJob implements Job {
 
   /** Adds the function's output to the log. Returns false if the caller should stop reading. */
   print(bytes: Uint8Array, source: OutputSource): boolean {
+    this.#printedBytes += bytes.byteLength;
+    this.#group?.beforeOutput(this.#printedBytes);
+    return this.#append(bytes, source);
+  }
+
+  #append(bytes: Uint8Array, source: OutputSource): boolean {
     return this.log.append(this.#masked?.[source].write(bytes) ?? bytes);
   }
 
   /** Returns the end of the log, once the function has stopped printing. */
   #finalTail(): string {
+    this.#group?.close();
     for (const stream of Object.values(this.#masked ?? {})) this.log.append(stream.end());
     return this.log.tail.text();
   }
@@ -387,7 +412,8 @@ export class CallJob implements Job {
     };
     const told = Object.keys(more).length === 0 ? head : withChange(head, more);
     this.#queue.forget(this);
-    endWithLog(this.id, this.log, told, values, this.#tools.onEnd, taken);
+    const allValues = this.#group?.addRecordTo(values) ?? values;
+    endWithLog(this.id, this.log, told, allValues, this.#tools.onEnd, taken);
     this.#files?.end(this.#isUntouched);
   }
 

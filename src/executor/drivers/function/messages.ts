@@ -2,12 +2,13 @@
  * The messages of the function driver. The supervisor and a pooled process (host) exchange lines in
  * the format of ../../shared/lines.ts:
  *
- *     supervisor → host   call, abort
- *     host → supervisor   end, fatal, output, progress, written, spent, touched
+ *     supervisor → host   call, abort, proceed, halt
+ *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
- * process may be in it.
+ * process may be in it. `group` begins a `CallGroup`. Each `next` then carries a result, and is
+ * answered with `proceed` or `halt`.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

@@ -279,6 +279,10 @@ export class PooledHost implements JobHost {
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
       this.#afterOutput(job, () => this.#onEnd(job, line));
+    } else if (line.kind === 'group') {
+      job.beginGroup();
+    } else if (line.kind === 'next') {
+      this.#afterOutput(job, () => this.#onNext(job, line));
     } else if (line.kind === 'written') {
       this.#written = line.head;
       this.#isTouched = true;
@@ -335,6 +339,11 @@ export class PooledHost implements JobHost {
       this.#pipe?.resume();
       this.#channel?.resume();
     });
+  }
+
+  #onNext(job: CallJob, line: Line): void {
+    if (this.#job !== job || !this.usable) return;
+    this.#writer?.send(job.advanceGroup(line.body) ? 'proceed' : 'halt', job.id);
   }
 
   #onEnd(job: CallJob, line: Line): void {

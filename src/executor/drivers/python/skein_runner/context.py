@@ -44,6 +44,8 @@ class Context:
         self.item_file = SimpleNamespace(**data["itemFile"]) if "itemFile" in data else None
         # If this is set, `WatchedContext` calls it to fill in `needs` on first use.
         self._copy_needs: Callable[[], Any] | None = None
+        # The calls of a SkeinExecutor use this, if it is set, to begin a `CallGroup`.
+        self._begin_group: Callable[[], object] | None = None
         self._call_id = call_id
         self._channel = channel
         self._cancellation = cancellation

@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import Any, NoReturn
 
 from . import dependencies, signals
+from .call_group import CallGroup
 from .cancellation import Cancellation
 from .channel import Channel
 from .context import Context
@@ -59,7 +60,7 @@ class Host:
         signals.install(self._on_abort, self._channel.close)
         while True:
             kind, call_id, head, body = self._channel.receive()
-            # An `abort` that arrives here is for a call that has already ended.
+            # Any other message that arrives here is for a call that has already ended.
             if kind == b"call":
                 data = json.loads(body)
                 if "sharedNeeds" in data:
@@ -91,6 +92,11 @@ class Host:
             context._copy_needs = self._copy_needs
         shadowed = {name: os.environ.get(name) for name in (*place["inputs"], "TRACEPARENT")}
         streams = sys.stdout, sys.stderr
+        # Other systems cannot tell whether a call has started a process.
+        if head.get("reusesDirectory") and sys.platform == "linux":
+            context._begin_group = lambda: CallGroup(
+                call_id, place, self._channel, cancellation, lambda: self._is_clean(place, streams)
+            )
         outputs, failure = "{}", None
         try:
             try:
@@ -127,6 +133,15 @@ class Host:
             self._channel.send("touched", call_id)
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
+
+    def _is_clean(self, place: dict[str, Any], streams: tuple[Any, Any]) -> bool:
+        """Returns whether a call has left nothing that the end of its module would deal with."""
+        return (
+            _flush(streams)
+            and not (self._own_files and self._own_files.has_changes())
+            and not self._leftovers.has_had_children()
+            and not self._leftovers.depend_on(os.path.dirname(place["workDir"]))
+        )
 
     def _report_written(self, call_id: int, place: dict[str, Any]) -> bool:
         """Reports the changes in this process's directory. Returns whether the call made any."""

@@ -19,22 +19,21 @@ class Leftovers:
 
     def are_in(self, directory: str) -> bool:
         """Returns whether the directory has files, or a child process may be in it."""
+        has_had_children = self.has_had_children()
+        self._child_faults = _child_faults()
         try:
-            return self._has_had_children() or bool(os.listdir(directory))
+            return has_had_children or bool(os.listdir(directory))
         except OSError:
             return True
 
-    def _has_had_children(self) -> bool:
-        """A child that has ended counts too, because it may have started a daemon."""
+    def has_had_children(self) -> bool:
+        """A child that has ended since `are_in` counts too, as it may have started a daemon."""
         if sys.platform != "linux":
             return True
-        # Every process has page faults, which are added to this number when it is waited for.
-        faults = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
-        before, self._child_faults = self._child_faults, faults
         try:
             os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
         except ChildProcessError:
-            return faults != before
+            return _child_faults() != self._child_faults
         return True
 
     def depend_on(self, directory: str) -> bool:
@@ -43,7 +42,6 @@ class Leftovers:
     def _has_imported_from(self, directory: str) -> bool:
         """The next call may have different files under the same names."""
         names = set(sys.modules) - self._known_modules
-        self._known_modules |= names
         for name in names:
             try:
                 # Ordinary attribute access would load a lazy module.
@@ -52,7 +50,15 @@ class Leftovers:
                 continue
             if isinstance(file, str) and os.path.abspath(file).startswith(directory + os.sep):
                 return True
+        self._known_modules |= names
         return False
+
+
+def _child_faults() -> int:
+    """Every process has page faults, which are added to this number when it is waited for."""
+    if sys.platform != "linux":
+        return 0
+    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
 
 
 def _has_workers() -> bool:

@@ -22,6 +22,9 @@ class OwnFiles:
         self._stamps: dict[str, tuple[int, ...]] = {}
         self._record(home, set())
 
+    def has_changes(self) -> bool:
+        return any(_stamp_of(path) != stamp for path, stamp in self._stamps.items())
+
     def changes(self) -> list[str]:
         """Returns the relative paths that changed since the last call, with `/` as separator."""
         changed: set[str] = set()

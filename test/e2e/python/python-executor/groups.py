@@ -1,0 +1,200 @@
+"""Tests of calls of `submit` that share a module. python-executor.e2e.ts runs them."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import ctypes
+import fcntl
+import multiprocessing
+import os
+import sys
+import tempfile
+import time
+import unittest
+import warnings
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+from skein import CallError, SkeinExecutor
+
+#: A burst makes four groups of eight calls, and this call is in the middle of the second.
+CALLS, ODD = 32, 11
+OTHERS = [number for number in range(CALLS) if number != ODD]
+
+
+def until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.02)
+
+
+def act(directory: str, number: int, action: str) -> object:
+    with open(f"{directory}/{number}", "a") as file:
+        file.write("x")
+    assert os.listdir() == [] and not sys.stdout.closed
+    if action == "block":
+        os.write(1, b"blocked")
+        with open(f"{directory}/lock") as file:
+            # PyDLL keeps the GIL, so no other thread of this process can help.
+            ctypes.PyDLL(None).flock(file.fileno(), fcntl.LOCK_SH)
+    actions: dict[str, Callable[[], object]] = {
+        "raise": lambda: 1 // 0,
+        "crash": lambda: os._exit(3),
+        "sleep": lambda: time.sleep(600),
+        "print": lambda: os.write(2, b"native\n"),
+        "large": lambda: os.urandom(50_000),
+        "litter": lambda: open("litter", "w").close(),
+        "chdir": lambda: os.chdir("/"),
+        "close": sys.stdout.close,
+    }
+    return actions.get(action, lambda: number)()
+
+
+class Counter:
+    def __init__(self) -> None:
+        self.calls = 0
+
+    def __call__(self, shared: list[int], *, number: int) -> object:
+        self.calls += 1
+        shared.append(number)
+        if number % 13 == 5:
+            raise KeyError(number)
+        return self.calls, shared
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = Path(directory.name)
+
+    def start(self, **options: Any) -> None:
+        self.executor = SkeinExecutor(**options)
+        self.addCleanup(self.executor.shutdown)
+        self.lock = open(self.directory / "lock", "w")
+        self.addCleanup(self.lock.close)
+        fcntl.flock(self.lock, fcntl.LOCK_EX)
+        # The first call in a process is slow, and would end its group.
+        list(self.executor.map(act, [str(self.directory)] * 16, [-1] * 16, [""] * 16))
+
+    def grouped(self, submit: Callable[[int], Any]) -> list[Any]:
+        """Submits a burst that is sent in groups, however slow this host is."""
+        dispatcher = self.executor._dispatcher
+        with mock.patch.object(dispatcher._policy, "_is_quick", return_value=True):
+            with dispatcher._lock:
+                dispatcher._policy._functions.clear()
+                futures = [submit(number) for number in range(CALLS)]
+            until(lambda: futures[-1].module)
+        return futures
+
+    def burst(self, action: str, others: str = "") -> list[Any]:
+        for path in self.directory.glob("[0-9]*"):
+            path.unlink()
+        place = str(self.directory)
+        return self.grouped(
+            lambda n: self.executor.submit(act, place, n, action if n == ODD else others)
+        )
+
+    def starts(self, number: int) -> int:
+        path = self.directory / str(number)
+        return len(path.read_text()) if path.exists() else 0
+
+    def assert_others_ran_once(self, futures: list[Any]) -> None:
+        self.assertEqual([futures[number].result(60) for number in OTHERS], OTHERS)
+        self.assertEqual({self.starts(number) for number in OTHERS}, {1})
+
+
+class Groups(Case):
+    def test_quick_calls_come_to_share_modules(self) -> None:
+        def shares_modules() -> bool:
+            futures = [self.executor.submit(abs, -number) for number in range(64)]
+            self.assertEqual([future.result() for future in futures], list(range(64)))
+            return len({(future.run_id, future.module) for future in futures}) < len(futures)
+
+        self.start()
+        until(shares_modules)
+
+    def test_state_and_exceptions_are_those_of_a_local_pool(self) -> None:
+        def outcomes(futures: list[Any]) -> list[str]:
+            return [repr(future.exception() or future.result()) for future in futures]
+
+        counter, shared = Counter(), [-1]
+        with concurrent.futures.ProcessPoolExecutor(
+            1, multiprocessing.get_context("spawn")
+        ) as pool:
+            expected = outcomes([pool.submit(counter, shared, number=n) for n in range(CALLS)])
+        self.start()
+        futures = self.grouped(lambda n: self.executor.submit(counter, shared, number=n))
+        self.assertEqual(outcomes(futures), expected)
+
+    def test_a_call_leaves_nothing_to_its_neighbours(self) -> None:
+        self.start()
+        for action in ("print", "large", "litter", "chdir", "close"):
+            with self.subTest(action), warnings.catch_warnings():
+                warnings.simplefilter("ignore")
+                futures = self.burst(action)
+                self.assert_others_ran_once(futures)
+                self.assertIsNone(futures[ODD].exception())
+                self.assertEqual(self.starts(ODD), 1)
+                self.assertEqual(futures[ODD - 1].logs() + futures[ODD + 1].logs(), "")
+                if action == "print":
+                    self.assertEqual(futures[ODD].logs(), "native\n")
+
+    def test_a_blocked_call_holds_up_no_other(self) -> None:
+        self.start()
+        futures = self.burst("block")
+        self.assert_others_ran_once(futures)
+        until(lambda: futures[ODD].logs() == "blocked")
+        self.assertFalse(futures[ODD].cancel())
+        self.lock.close()
+        self.assertEqual((futures[ODD].result(), self.starts(ODD)), (ODD, 1))
+
+    def test_only_the_call_that_fails_is_retried(self) -> None:
+        for retries in (0, 2):
+            self.start(retries=retries)
+            self.lock.close()
+            for action, text in (("raise", "by zero"), ("crash", "failed: the .* exit code 3$")):
+                with self.subTest(action, retries=retries):
+                    futures = self.burst(action)
+                    self.assertRegex(str(futures[ODD].exception()), text)
+                    self.assertEqual(self.starts(ODD), retries + 1)
+                    self.assert_others_ran_once(futures)
+
+    def test_only_the_slow_call_times_out(self) -> None:
+        self.start(timeout=8)
+        futures = self.burst("sleep")
+        self.assertRaisesRegex(CallError, "time", futures[ODD].result)
+        self.assertNotIn("skein]", str(futures[ODD].exception()))
+        self.assert_others_ran_once(futures)
+
+    def test_the_calls_behind_a_blocked_one_can_be_cancelled(self) -> None:
+        self.start()
+        futures = self.burst("block", others="block")
+        until(lambda: self.starts(0))
+        self.executor.shutdown(wait=False, cancel_futures=True)
+        self.lock.close()
+        self.executor.shutdown()
+        expected = [0 if future.cancelled() else 1 for future in futures]
+        self.assertEqual([self.starts(number) for number in range(CALLS)], expected)
+        self.assertLess(sum(expected), CALLS)
+
+
+class LostNode(Case):
+    def test_only_the_blocked_call_runs_again(self) -> None:
+        self.start()
+        futures = self.burst("block")
+        self.assert_others_ran_once(futures)
+        until(lambda: futures[ODD].logs() == "blocked")
+        path = f"/api/v1/runs/{futures[ODD].run_id}/modules/{futures[ODD].module}"
+        print(self.executor.client.request("GET", path)["node"], flush=True)
+        self.assertEqual(sys.stdin.readline(), "done\n")
+        self.lock.close()
+        self.assertEqual((futures[ODD].result(120), self.starts(ODD)), (ODD, 2))
+        self.assert_others_ran_once(futures)
+
+
+if __name__ == "__main__":
+    unittest.main()
