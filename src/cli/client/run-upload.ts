@@ -55,10 +55,16 @@ export class RunUpload {
   async submit<T>(post: () => Promise<T>): Promise<T> {
     try {
       return await post().catch(async (error: unknown) => {
+        const { place } = this;
+        const canSend = place instanceof DeferredUploads && place.hasFiles;
+        if (!canSend || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
         // Only the node that took the first report accepts the run without its files.
-        if (this.#sender === undefined || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
         const failure = await this.#sending;
         if (failure !== undefined) throw failure;
+        await place.resendLost().catch((problem: unknown) => {
+          // A file has changed. The original refusal lets `skein run` compile the run again.
+          throw isSkeinError(problem, 'OPTION_INVALID') ? error : problem;
+        });
         return post();
       });
     } catch (error) {

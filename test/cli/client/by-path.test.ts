@@ -11,6 +11,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { isOnLocalDisk } from '../../../src/cli/client/by-path.ts';
 import { Client } from '../../../src/cli/client/client.ts';
 import { remoteBlobStore } from '../../../src/cli/client/remote-blobs.ts';
+import { RunUpload } from '../../../src/cli/client/run-upload.ts';
 import { saveBlob } from '../../../src/cli/download/save-blob.ts';
 import { FileSaver } from '../../../src/cli/download/save-file.ts';
 import { processIo } from '../../../src/cli/io.ts';
@@ -24,6 +25,7 @@ import { HashedFiles } from '../../../src/io/blobs/hashed-files.ts';
 import { hashBytes } from '../../../src/io/blobs/import-file.ts';
 import { NEW, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';
+import { SMALL_BYTES_MAX } from '../../../src/io/blobs/small-io.ts';
 import { Uploads } from '../../../src/io/blobs/uploads.ts';
 import type { LocalFile } from '../../../src/pipeline/files/find-source.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
@@ -189,6 +191,22 @@ describe('inputs', linuxOnly, () => {
     assert.deepEqual([bed.uploads(), bed.node.list().length, bed.leftovers()], [1, 1, []]);
   });
 
+  test('files that the node loses before the submission are uploaded', async (t) => {
+    const bed = await setUp(t);
+    const upload = new RunUpload({ ...processIo(), now: () => 0 }, bed.client, true);
+    const file = bed.write();
+    const [blob] = await upload.place.putFiles([file]);
+    const post = async (): Promise<string> => {
+      if (!bed.store.has(blob!.cid)) throw new SkeinError('BLOB_NOT_FOUND', 'a file is missing');
+      return 'accepted';
+    };
+    await bed.node.remove(blob!.cid);
+    assert.equal(await upload.submit(post), 'accepted');
+    await bed.node.remove(blob!.cid);
+    overwriteStart(file);
+    await assert.rejects(upload.submit(post), { code: 'BLOB_NOT_FOUND' });
+  });
+
   test('a file over the quota fails as its upload does', async (t) => {
     const bed = await setUp(t, { quota: { bytes: SIZE - 1 } });
     await assert.rejects(bed.place.putFiles([bed.write()]), { code: 'BLOB_DISK_FULL' });
@@ -291,6 +309,27 @@ describe('results', { skip: process.platform === 'win32' && 'Windows has no user
       if (age === 'old') fs.utimesSync(bed.storedFile(cid), SEAL, SEAL);
       await bed.save(cid, age);
       assert.ok(bytes.equals(fs.readFileSync(bed.target)), age);
+    }
+  });
+
+  test('an eviction fails a copy that has begun only if the file is damaged', async (t) => {
+    const bed = await setUp(t);
+    const bytes = randomBytes(SMALL_BYTES_MAX + 1);
+    const copyEvicted = async (cid: Cid, sinceMs: number): Promise<void> => {
+      const stored = (await StoredFile.open(bed.store.path, cid, sinceMs))!;
+      const target = await fsPromises.open(bed.target, 'w');
+      t.after(() => Promise.all([stored.close(), target.close()]));
+      await bed.node.remove(cid);
+      await stored.copyTo(target, t.signal);
+    };
+    for (const sinceMs of [0, Infinity]) {
+      const { cid } = await bed.node.putBytes(bytes);
+      await copyEvicted(cid, sinceMs);
+      assert.ok(bytes.equals(fs.readFileSync(bed.target)));
+      await bed.node.putBytes(bytes);
+      overwriteStart(bed.storedFile(cid));
+      fs.utimesSync(bed.storedFile(cid), SEAL, SEAL);
+      await assert.rejects(copyEvicted(cid, sinceMs), { code: 'BLOB_INVALID' });
     }
   });
 

@@ -130,6 +130,26 @@ test('only the files that nothing but items need are left for later [full]', asy
   );
 });
 
+test('an upload during a run can resend a file that was passed by path [full]', async (t) => {
+  const bed = new Bed(t);
+  const files = [32, 32, OVERLAPPED_BYTES_MIN].map((size) => bed.write(size));
+  const copied = new Map([[files[0]!, await hashBytes(readFileSync(files[0]!))]]);
+  const node = Object.assign(bed, { putByPath: () => Promise.resolve(copied) });
+  const place = new DeferredUploads(node, bed.directory, () => undefined);
+  const named = await place.putFiles(files);
+  const { cid } = await place.putTree(
+    named.map((blob, at) => ({ ...blob, path: `${at}`, executable: false })),
+  );
+  const [list] = place.itemLists({
+    params: { items: { kind: 'tree', cid, name: '', size: 1, count: files.length } },
+    modules: [{ foreach: { source: { type: 'param', param: 'items' } } }],
+  } as unknown as RunSpec);
+  assert.deepEqual(
+    list!.blobs.map(({ file }) => file),
+    files,
+  );
+});
+
 test('a changed or deleted file is reported by its position, and the others are sent', async (t) => {
   const bed = new Bed(t);
   const lists = [await bed.list(3), await bed.list(3)];

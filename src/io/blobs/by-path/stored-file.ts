@@ -53,11 +53,15 @@ export class StoredFile {
    * passed through.
    */
   async copyTo(target: FileHandle, signal: AbortSignal): Promise<void> {
-    const chunks = written(this.#chunks(), target, signal);
+    let chunks = written(this.#chunks(), target, signal);
     // The store may have recreated a small file from older data, such as its journal.
     if (this.isFresh && this.size > SMALL_BYTES_MAX) {
       for await (const _ of chunks);
-      return;
+      const isDeleted = (await this.#handle.stat()).nlink === 0;
+      if (!isDeleted) return;
+      // The node has either evicted the file or found it corrupt, and only its hash shows which.
+      await target.truncate();
+      chunks = written(this.#chunks(), target, signal);
     }
     const { cid } = await nameChunks(withDigests(chunks));
     if (cid !== this.#cid) throw this.#damaged();
@@ -71,8 +75,7 @@ export class StoredFile {
     } catch (cause) {
       throw this.#damaged(cause);
     }
-    // The node deletes a file that it finds to be corrupt.
-    if (!isIntact(after) || after.size !== this.size || after.nlink === 0) throw this.#damaged();
+    if (!isIntact(after) || after.size !== this.size) throw this.#damaged();
   }
 
   #damaged(cause?: unknown): SkeinError {

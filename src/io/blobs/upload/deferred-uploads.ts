@@ -30,7 +30,7 @@ import {
 /** The number of groups that are hashed at once. Large files are hashed on the thread pool. */
 const HASHING_LANES = 4;
 
-/** A blob of a list, with the local file that had its content, unless the node already has it. */
+/** A blob of a list, with the local file that had its content, if that is known. */
 export interface ListedBlob extends NamedBlob {
   readonly file: string | undefined;
 }
@@ -43,13 +43,22 @@ export interface UnsentList {
 export class DeferredUploads extends Uploads {
   readonly #node: BlobClient;
   readonly #onHashed: (bytes: number, total: number) => void;
-  readonly #unsent = new Map<Cid, ListedBlob>();
+  readonly #unsent = new Set<Cid>();
+  /** All files, including those that the node has taken, because it may fail before the run has them. */
+  readonly #local = new Map<Cid, ListedBlob>();
   readonly #lists = new Map<Cid, readonly BlobFile[]>();
 
   constructor(node: BlobClient, cache: string, onHashed: (bytes: number, total: number) => void) {
     super(node, cache);
     this.#node = node;
     this.#onHashed = onHashed;
+  }
+
+  override async putFiles(paths: readonly string[]): Promise<readonly NamedBlob[]> {
+    const named = await super.putFiles(paths);
+    for (const [at, { cid, size }] of named.entries())
+      if (!this.#local.has(cid)) this.#local.set(cid, { cid, size, file: paths[at] });
+    return named;
   }
 
   protected override async putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
@@ -69,8 +78,7 @@ export class DeferredUploads extends Uploads {
       await setImmediate();
     };
     await inParallel(groupsOf(files), hashGroup, HASHING_LANES);
-    for (const [at, { cid, size }] of named.entries())
-      if (!this.#unsent.has(cid)) this.#unsent.set(cid, { cid, size, file: files[at]!.file });
+    for (const { cid } of named) this.#unsent.add(cid);
     return named;
   }
 
@@ -78,6 +86,11 @@ export class DeferredUploads extends Uploads {
     const named = await super.putTree(files);
     if (files.some(({ cid }) => this.#unsent.has(cid))) this.#lists.set(named.cid, files);
     return named;
+  }
+
+  /** Whether any local file was stored or hashed. */
+  get hasFiles(): boolean {
+    return this.#local.size > 0;
   }
 
   /** Returns the lists with unsent files over which the run has a `foreach`, in the items' order. */
@@ -95,7 +108,7 @@ export class DeferredUploads extends Uploads {
         blobs: this.#lists
           .get(cid)!
           .toSorted(byPath)
-          .map((one) => this.#unsent.get(one.cid) ?? { ...one, file: undefined }),
+          .map((one) => this.#local.get(one.cid) ?? { ...one, file: undefined }),
       }));
   }
 
@@ -108,7 +121,19 @@ export class DeferredUploads extends Uploads {
     for (const [list, files] of this.#lists)
       if (!lists.some(({ cid }) => cid === list)) for (const { cid } of files) later.delete(cid);
     for (const name of Object.keys(params)) later.delete(filesOfParam(params, name)?.cid as Cid);
-    const blobs = [...this.#unsent.values()].filter(({ cid }) => !later.has(cid));
+    await this.#sendWhere((cid) => this.#unsent.has(cid) && !later.has(cid));
+  }
+
+  /**
+   * Uploads the files that a node has taken, for example by path, and that the present node lacks.
+   * @throws SkeinError OPTION_INVALID if such a file has changed since.
+   */
+  resendLost(): Promise<void> {
+    return this.#sendWhere((cid) => !this.#unsent.has(cid));
+  }
+
+  async #sendWhere(isWanted: (cid: Cid) => boolean): Promise<void> {
+    const blobs = [...this.#local.values()].filter(({ cid }) => isWanted(cid));
     const send = async ({ first, end }: Group): Promise<void> => {
       const [failure] = (await sendMissing(this.#node, blobs.slice(first, end))).values();
       if (failure !== undefined) throw failure;
