@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { backoffMs } from '../../../core/lib/backoff.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { HostPort } from '../addresses.ts';
 import type { OutChannel } from '../channels/out-channel.ts';
@@ -66,7 +67,7 @@ export class BlobChannel {
   #duplicates = 0;
   #recent = { bytes: 0, since: -Infinity };
   #retryAt = -Infinity;
-  #retryMs = RETRY_MS;
+  #failuresInARow = 0;
   #isClosed = false;
 
   constructor(init: BlobChannelInit) {
@@ -168,10 +169,10 @@ export class BlobChannel {
     const { key, sender } = outgoing;
     this.#closeOutgoing();
     const hasWorked = failure === undefined || sender.acknowledgedBytes > PROVEN_BYTES;
-    if (hasWorked) this.#retryMs = RETRY_MS;
+    if (hasWorked) this.#failuresInARow = 0;
     if (failure !== undefined) {
-      this.#retryAt = clock.now() + this.#retryMs;
-      this.#retryMs = Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
+      this.#retryAt = clock.now() + backoffMs(RETRY_MS, RETRY_MS_MAX, this.#failuresInARow);
+      this.#failuresInARow++;
       this.#init.failed(failure);
     }
     const acknowledged = sender.acknowledgedMessages;
