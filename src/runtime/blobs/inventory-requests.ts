@@ -37,6 +37,15 @@ export function keyOf({ cid, tree, stripe }: CountedRef): string {
   return tree ? `${cid}/${stripe ?? ''}` : cid;
 }
 
+/** Returns a blob's entry in a request. */
+export function inventoryBlob(
+  { cid, tree, stripe }: CountedRef,
+  size: number,
+  ageMs: number,
+): InventoryBlob {
+  return { cid, tree, size, ageMs, ...(stripe !== undefined && { stripe }) };
+}
+
 export class InventoryRequests extends PendingRequests<InventoryReply> {
   constructor(context: NodeContext) {
     super(context, {

@@ -3,7 +3,7 @@ import type { Command } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
 import type { NodeContext } from '../context.ts';
-import type { SpreadCopies } from './spread-copies.ts';
+import type { SpreadCopies } from './repair/spread-copies.ts';
 
 export interface CopiesInit {
   readonly context: NodeContext;

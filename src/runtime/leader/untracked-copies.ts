@@ -42,7 +42,7 @@ import {
 } from '../blobs/limits.ts';
 import { rankedNodes, temporaryLast } from '../blobs/ranked-nodes.ts';
 import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
-import type { SpreadCopies } from './spread-copies.ts';
+import type { SpreadCopies } from './repair/spread-copies.ts';
 
 export interface UntrackedCopiesInit {
   readonly context: NodeContext;

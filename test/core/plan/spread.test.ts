@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
-import type { ForeachSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
+import type { RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { OVERTAKING_ITEMS_MAX } from '../../../src/core/plan/spread/local-items.ts';
 import { dealStripes } from '../../../src/core/plan/spread/spreads.ts';
 import { partOfStripe } from '../../../src/core/plan/spread/stripes.ts';
+import type { ForeachSpec } from '../../../src/records/module.ts';
 import { listOf } from '../../../sim/workload/files.ts';
 import { module, spec, succeeded } from '../cell/support/cells.ts';
 import { over } from '../cell/support/foreach-cells.ts';

@@ -9,6 +9,7 @@ import type { HolderItem, Outcome } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import {
+  inventoryBlob,
   keyOf,
   type InventoryBlob,
   type InventoryRequests,
@@ -182,8 +183,7 @@ export class Audit {
     if ((this.#silentUntil.get(node) ?? 0) > context.now()) return this.#unanswered(node);
     const blobs = new Map<string, InventoryBlob>();
     for (const item of items)
-      for (const { cid, tree, stripe } of item.blobs)
-        blobs.set(keyOf({ cid, tree, stripe }), { cid, tree, stripe, size: 0, ageMs: 0 });
+      for (const blob of item.blobs) blobs.set(keyOf(blob), inventoryBlob(blob, 0, 0));
     const stock = yield* inventory.ask(node, [...blobs.values()]);
     if (stock !== undefined) for (const { answers } of items) answers.set(node, stock);
     else {

@@ -5,7 +5,12 @@
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Spreads } from '../../../core/plan/spread/spreads.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
-import { keyOf, type InventoryBlob, type NodeInventory } from '../../blobs/inventory-requests.ts';
+import {
+  inventoryBlob,
+  keyOf,
+  type InventoryBlob,
+  type NodeInventory,
+} from '../../blobs/inventory-requests.ts';
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
 import { isWithinRetention } from '../../blobs/quota.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
@@ -70,7 +75,7 @@ export class CopyRound {
    */
   #add(blob: ShortBlob): Batch | undefined {
     const { state, targets } = this.#init;
-    const { cid, tree, stripe, size, holder: source } = blob;
+    const { size, holder: source } = blob;
     const ageMs = blob.isLasting ? 0 : ageOfOwner(this.#init, blob.run);
     if (ageMs === undefined || !state().sessionOfNode.has(source)) return undefined;
     const others = [...this.#stocks].filter(([node]) => node !== source && targets().has(node));
@@ -93,7 +98,7 @@ export class CopyRound {
       bytes: 0,
     };
     this.#batches.set(`${target} ${source}`, batch);
-    batch.blobs.push({ cid, tree, stripe, size, ageMs });
+    batch.blobs.push(inventoryBlob(blob, size, ageMs));
     batch.bytes += size;
     return batch;
   }

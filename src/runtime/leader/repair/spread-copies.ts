@@ -2,20 +2,20 @@
  * Spreads the second copies of a `foreach` list's files over the nodes that will run its items. See
  * src/core/plan/spread/DESIGN.md.
  */
-import { isTemporary } from '../../core/cell/rules/joined-nodes.ts';
-import { filesOfParam } from '../../core/cell/spec/files.ts';
-import type { Requirement } from '../../core/cell/spec/matching.ts';
-import { sessionFits } from '../../core/cell/state/node-capacity.ts';
-import { unfinishedLists } from '../../core/cell/state/requests/uploads.ts';
-import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import { Hasher } from '../../core/lib/hash.ts';
-import type { Cid, NodeId, RunNumber } from '../../core/lib/ids.ts';
-import { dealStripes, type Spread, type Spreads } from '../../core/plan/spread/spreads.ts';
-import { stripedLists } from '../../core/plan/spread/stripes.ts';
-import type { InventoryRequests } from '../blobs/inventory-requests.ts';
-import { INVENTORY_JOBS_MAX } from '../blobs/limits.ts';
-import { isRoaming } from '../cluster/roaming.ts';
-import { all, run as runFlow, type Flow } from '../flow.ts';
+import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
+import { filesOfParam } from '../../../core/cell/spec/files.ts';
+import type { Requirement } from '../../../core/cell/spec/matching.ts';
+import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
+import { unfinishedLists } from '../../../core/cell/state/requests/uploads.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import type { Cid, NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import { dealStripes, type Spread, type Spreads } from '../../../core/plan/spread/spreads.ts';
+import { stripedLists } from '../../../core/plan/spread/stripes.ts';
+import type { InventoryRequests } from '../../blobs/inventory-requests.ts';
+import { INVENTORY_JOBS_MAX } from '../../blobs/limits.ts';
+import { isRoaming } from '../../cluster/roaming.ts';
+import { all, run as runFlow, type Flow } from '../../flow.ts';
 
 /** How many lists are copied at once. The rest of a node's inventory jobs stay free for audits. */
 const COPYING_MAX = INVENTORY_JOBS_MAX / 2;
