@@ -199,8 +199,10 @@ function onlyCommand(name) {
   return {
     name: 'only-command',
     setup(build) {
-      const included = [`./commands/${name}.ts`, ...(name === 'up' ? ['./launch-node.ts'] : [])];
-      const commandFile = /^\.\/commands\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/launch-node\.ts$/;
+      const nodeFiles = ['./launch-node.ts', './local/private-node.ts'];
+      const included = [`./commands/${name}.ts`, ...(name === 'up' ? nodeFiles : [])];
+      const commandFile =
+        /^\.\/commands\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/(?:launch|local\/private)-node\.ts$/;
       build.onResolve({ filter: commandFile }, (args) =>
         args.kind === 'dynamic-import' && !included.includes(args.path)
           ? { external: true }

@@ -11,6 +11,7 @@ const sources = {
   host: './executor/drivers/function/host.ts',
   'local-node': './cli/local/node-process.ts',
   'module-helper': './executor/workdir/isolation/helper-main.ts',
+  node: './node.ts',
   publisher: './features/shares/io/publisher/main.ts',
   scanner: './features/triggers/io/watch/scanner-main.ts',
   'share-reader': './features/shares/io/reader/main.ts',

@@ -28,6 +28,16 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
   return (await import('./process.ts')).runProcess(argv, saveAtExit);
 }
 
+/** Runs the node of `--local` from the file of `up`, which loads sooner even without saved code. */
+export async function launchPrivateNode(): Promise<void> {
+  if (typeof SKEIN_BUILT === 'undefined') return (await import('./process.ts')).runPrivateNode();
+  const url = new URL('./command-up.js', import.meta.url);
+  const script = new CachedScript(fileURLToPath(url));
+  // The code is not final, because `up` calls more functions.
+  const save = script.hasCode ? undefined : (): void => script.save(false);
+  return exportsOf(script.run(), url).runPrivateNode(save);
+}
+
 /** Returns the command whose own file can run these arguments, if there is one. */
 function bundledCommand([name, next = '']: readonly string[]): string | undefined {
   if (typeof SKEIN_BUILT === 'undefined') return undefined;

@@ -31,6 +31,11 @@ export async function runProcess(argv: readonly string[], onAssembled?: () => vo
   process.stdout.once('drain', () => process.exit());
 }
 
+/** Runs the node of `--local` until its command ends. It is here to share the built file of `up`. */
+export async function runPrivateNode(onAssembled?: () => void): Promise<void> {
+  await (await import('./local/private-node.ts')).servePrivately(onAssembled);
+}
+
 /**
  * Returns whether reexecute.ts started this process as its child. If so, this process is set to
  * exit when the parent does, because the parent forwards its signals.

@@ -9,7 +9,7 @@ import type { EndpointFlags } from '../client/endpoints.ts';
 import { newRequestKey } from '../client/request-key.ts';
 import { clientFor } from '../client/connect.ts';
 import type { CliIo } from '../io.ts';
-import type { StartReport } from './node-process.ts';
+import type { StartReport } from './private-node.ts';
 import type { FlagsOf, OptionRow } from '../flags.ts';
 
 export type LocalFlags = EndpointFlags & FlagsOf<ReturnType<typeof localOption>>;

@@ -1,6 +1,6 @@
 /** `--local` starts a private node, which meets no other node and leaves nothing behind. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MARK, markedProcesses } from '../support/processes.ts';
 import { scenario } from '../support/scenario.ts';
@@ -34,6 +34,21 @@ scenario('--local', { size: 1 }, async (cluster, step) => {
     assert.equal(user.read(user.find('skein-*/result')[0]!), 'made\n');
     assert.deepEqual(leftovers(), []);
   });
+
+  await step(
+    'the node saves its compiled code once, and modules do not see the cache',
+    async () => {
+      const cache = join(cluster.root, 'own-cache');
+      const savedInode = async (): Promise<number> => {
+        const { code, stderr } = await user.run(
+          `env -u NODE_COMPILE_CACHE XDG_CACHE_HOME=${cache} skein exec --local --shell 'test -z "$NODE_COMPILE_CACHE"'`,
+        );
+        assert.equal(code, 0, stderr);
+        return statSync(globSync(`${cache}/**/command-up.js.code`)[0]!).ino;
+      };
+      assert.equal(await savedInode(), await savedInode());
+    },
+  );
 
   await step('Ctrl-C cancels the run and waits for its cleanup', async () => {
     const { child, done } = user.start(

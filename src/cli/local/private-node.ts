@@ -1,0 +1,102 @@
+/**
+ * The private node of `--local`. It stops and deletes its data directory when the
+ * channel to the command line closes, which also happens if the command line is killed.
+ */
+import { randomBytes } from 'node:crypto';
+import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import { markDataAsDisposable } from '../../io/disk/durability.ts';
+import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
+import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
+import { startNode } from '../../start/start.ts';
+import { resolveOptions, type NodeOptions } from '../../options.ts';
+import { definitions } from '../../options/definitions.ts';
+
+/** The only message that this process sends. */
+export type StartReport =
+  | { readonly dataDir: string }
+  | { readonly code: ErrorCode; readonly message: string };
+
+/** The process exits after this long even if the node has not stopped. */
+const STOP_MS_MAX = 20_000;
+
+/** @param onAssembled Called when the node has run most of its start-up code. */
+export async function servePrivately(onAssembled?: () => void): Promise<void> {
+  try {
+    await serve(onAssembled);
+  } catch (error) {
+    const code = isSkeinError(error) ? error.code : 'DISK_FAILED';
+    await report({ code, message: (error as Error).message });
+  }
+}
+
+async function serve(onAssembled?: () => void): Promise<void> {
+  const released = new Promise<void>((resolve) => {
+    if (process.connected) process.once('disconnect', resolve);
+    else resolve();
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, resolve);
+  });
+  const dataDir = mkdtempSync(join(tmpdir(), 'skein-local-'));
+  process.once('exit', () => remove(dataDir));
+  markDataAsDisposable();
+  const node = await startNode(privateOptions(dataDir), {
+    observer: { notify: () => undefined },
+    isPrivate: true,
+    beforeJoin: () => {
+      onAssembled?.();
+      // This changes V8 flags. Code that is saved afterwards would be rejected at the next start.
+      tuneGcForBuffers();
+    },
+  });
+  await report({ dataDir });
+  await Promise.race([released, node.exited]);
+  await Promise.race([node.stop('now'), pause(STOP_MS_MAX)]);
+}
+
+function report(message: StartReport): Promise<unknown> {
+  return new Promise((resolve) => process.send?.(message, resolve));
+}
+
+/**
+ * Returns options with which the node cannot meet another one. Of the user's settings, only the
+ * environment variables that describe the host's resources apply.
+ */
+function privateOptions(dataDir: string): NodeOptions {
+  const resources = definitions
+    .filter(({ group }) => group === 'Node')
+    .map(({ env }) => [env, process.env[env]] as const);
+  const options = resolveOptions({}, Object.fromEntries(resources));
+  return {
+    ...options,
+    name: 'local',
+    dataDir,
+    key: formatKey(randomBytes(CLUSTER_KEY_BYTES)),
+    httpToken: randomBytes(CLUSTER_KEY_BYTES).toString('hex'),
+    mdns: false,
+    p2pHost: ['127.0.0.1'],
+    p2pPort: { port: 0, fixed: true },
+    httpPort: { port: 0, fixed: true },
+    // There is no cluster to look for, and the node learns from keepalives which tools to detect.
+    timing: { ...options.timing, seekMs: 1, seekStepMs: 1, keepaliveMs: 200 },
+  };
+}
+
+function remove(directory: string): void {
+  const options = { recursive: true, force: true, maxRetries: 5 };
+  try {
+    rmSync(directory, options);
+  } catch {
+    // A module has left read-only directories.
+    makeWritable(directory);
+    rmSync(directory, options);
+  }
+}
+
+function makeWritable(directory: string): void {
+  chmodSync(directory, 0o700);
+  for (const entry of readdirSync(directory, { withFileTypes: true }))
+    if (entry.isDirectory()) makeWritable(join(directory, entry.name));
+}
