@@ -35,3 +35,8 @@ export const WINDOW_BYTES_MIN = 64 * 1024;
 export const WINDOW_BYTES_MAX = STREAM_WINDOW_BYTES;
 /** The window shrinks while data waits this long in the network, because heartbeats wait with it. */
 export const QUEUE_DELAY_MS_MAX = 50;
+/**
+ * A round trip up to this long never shrinks the window, because it is far below an election
+ * timeout. Jitter, a new route or a busy peer would otherwise keep the window at its minimum.
+ */
+export const HARMLESS_ROUND_TRIP_MS = 150;

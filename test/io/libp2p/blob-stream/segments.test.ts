@@ -69,6 +69,13 @@ test('the window grows under a backlog or on a fast link, and shrinks when the l
   assert.equal(settledAt(1, false, 50_000), WINDOW_BYTES_MAX);
 });
 
+test('the window stays open when the latency of a link rises from 20 to 100 ms', () => {
+  const window = new SendWindow();
+  for (const roundTripMs of [20, 100, 100, 100])
+    window.adjust({ bytes: window.bytes, roundTripMs, burstBytes: 0, isBacklogged: true });
+  assert.equal(window.bytes, WINDOW_BYTES_MAX);
+});
+
 for (const [what, answers, afterMs, expected] of [
   ['is idle', 2, IDLE_MS, undefined],
   ['is not acknowledged', 1, STALL_MS, 'the peer did not respond'],
