@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket, type AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';
+import { createServer as createTlsServer } from 'node:tls';
 import { BlobChannel } from '../../../../src/io/libp2p/blob-stream/channel.ts';
 import { encodeSignal, type StreamKey } from '../../../../src/io/libp2p/blob-stream/signals.ts';
 import { StreamSockets } from '../../../../src/io/libp2p/blob-stream/sockets.ts';
@@ -52,6 +53,23 @@ test('a wrong, unknown, withdrawn or used key opens no stream [full]', async (t)
   await until(() => admitted === 1, 'the stream was admitted');
   assert.equal(await opens(port, key), false);
 });
+
+test(
+  'a server with a certificate instead of the secret gets no stream [full]',
+  { skip: !hasOpenSsl && 'OpenSSL 3 is not installed' },
+  async (t) => {
+    const command = `req -x509 -newkey ed25519 -nodes -subj /CN=${host} -keyout -`;
+    const pem = spawnSync('openssl', command.split(' ')).stdout;
+    const server = createTlsServer({ key: pem, cert: pem }).listen(0, host);
+    t.after(() => void server.close());
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const outcome = Promise.withResolvers<string>();
+    const events = { opened: () => outcome.resolve('opened'), closed: outcome.resolve };
+    t.after(new StreamSockets().dial({ host, port }, newKey(), events));
+    assert.equal(await outcome.promise, 'DEPTH_ZERO_SELF_SIGNED_CERT');
+  },
+);
 
 test('other connections keep their first bytes while a stream is expected [full]', async (t) => {
   const { port } = await listen(t);
