@@ -183,7 +183,10 @@ export class ChunkRequests {
 
   tick(): void {
     const now = this.#context.now();
-    for (const [id, { ask, movedAt }] of this.#underWay) {
+    for (const [id, { ask, movedAt, bytes, received }] of this.#underWay) {
+      // The sender is not to blame if this node's threads are busy.
+      const isBeingHashed = received > 0 && received === bytes.byteLength;
+      if (isBeingHashed) continue;
       const heardAt = this.#heardAt.get(ask.node) ?? -Infinity;
       if (
         now - Math.max(movedAt, heardAt) < RESPONSE_STALL_MS &&

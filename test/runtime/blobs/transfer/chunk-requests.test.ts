@@ -131,3 +131,12 @@ test('large responses are hashed two at a time, and each request ends only once'
   for (const complete of one.hashes) complete();
   assert.deepEqual(one.ends, ['first came', 'second down', 'third down']);
 });
+
+test('a complete response does not time out while its hash waits for a thread', () => {
+  const one = new Fixture();
+  one.ask('large', BLOB_CHUNK_BYTES);
+  one.piece(0, 0, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES);
+  one.pass(RESPONSE_WAIT_MS_MAX);
+  one.hashes.shift()!();
+  assert.deepEqual(one.ends, ['large came']);
+});
