@@ -35,9 +35,10 @@ class User {
 
   start(argv: readonly string[], env: Record<string, string> = {}, input = ''): Started {
     const [command = '', ...prefix] = this.host.prefix;
+    const DOCKER_HOST = `unix://${join(this.home, 'no-engine.sock')}`;
     const child = spawn(command, [...prefix, process.execPath, program, ...argv], {
       cwd: this.home,
-      env: { PATH: process.env['PATH'], HOME: this.home, ...env },
+      env: { PATH: process.env['PATH'], HOME: this.home, DOCKER_HOST, ...env },
     });
     let stdout = '';
     let stderr = '';

@@ -175,7 +175,7 @@ export class Cluster {
       program: options.program ?? this.#options.program,
       prefix,
       args: [...own, ...args, ...(options.args ?? [])],
-      env: { ...this.env, ...this.#programs, ...this.#options.env, ...options.env },
+      env: { ...this.env, ...this.#toolsOf(name), ...this.#options.env, ...options.env },
     });
     this.#nodes.set(name, node);
     return node;
@@ -183,10 +183,11 @@ export class Cluster {
 
   /**
    * Nodes on the loopback interface skip tool detection. Nodes on their own hosts see this
-   * machine's tools.
+   * machine's tools, but not its container engine.
    */
-  get #programs(): Record<string, string> {
-    return this.#options.place === undefined ? { PATH: programsWithoutTools() } : {};
+  #toolsOf(name: string): Record<string, string> {
+    if (this.#options.place === undefined) return { PATH: programsWithoutTools() };
+    return { DOCKER_HOST: `unix://${join(this.root, `${name}-no-engine.sock`)}` };
   }
 
   async #beside(name: string, addresses: readonly string[] | undefined): Promise<Place> {
