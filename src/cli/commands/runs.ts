@@ -115,7 +115,7 @@ const remove = defineCommand({
   reference: [
     [
       '- The run disappears from the history at once, and a merge deletes any copy that the other side of a partition still has. A run that was [kept](docs/guides/earlier-results.md#keep-a-result) there stays outside the history until it is released.',
-      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [sweep](docs/cluster/disk-space.md), or on `skein blob gc`.',
+      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [collection](docs/cluster/disk-space.md#delete-a-run-now), or on `skein blob gc`.',
       '- Earlier backups still contain the summary.',
     ].join('\n'),
   ],

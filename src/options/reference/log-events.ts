@@ -13,6 +13,7 @@ export const logFormatReference: readonly string[] = [
     '| `merge-blocked` | A merge [cannot proceed](docs/troubleshooting.md#a-node-is-cut-off-or-a-merge-is-blocked). |',
     '| `key-mismatch` | A peer probably has a different cluster key. It is not logged for a peer that was connected within the last minute, or that responds slowly. |',
     '| `key-rotated` | The node has switched to a new cluster key. |',
+    '| `probe-failed` | A tool, container engine or GPU is installed but does not work. `skein node view` shows its error. |',
     '| `cut-off` | The node is on the smaller side of a [partition](docs/behaviour/partitions.md), and waits for the others. |',
     '| `log-damaged` | The Raft log is [damaged](docs/cluster/backup.md#recover-a-damaged-raft-log). |',
     '| `blob-damaged`, `blobs-missing` | Stored files are corrupt or were deleted. |',

@@ -22,6 +22,7 @@ const mapType = types.map({
     description:
       'A file, directory or pattern on a share. An expression may use `params` and `git`.',
     required: true,
+    expressions: true,
   },
   checksum: {
     type: types.boolean,

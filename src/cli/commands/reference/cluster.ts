@@ -59,4 +59,13 @@ export const clusterReference: readonly string[] = [
     '- A run or trigger that uses a newer feature, such as `failed-values`, is refused until the level has been raised.',
     '- An upgraded cluster does not merge into an older one until that one has been upgraded too.',
   ].join('\n'),
+  'Some things work differently without being refused. The [design note](src/protocol/DESIGN.md) lists everything that levels 6 and 7 add.',
+  [
+    '| Below level | What differs |',
+    '|---|---|',
+    "| 7 | A table that a module writes tests `TRUE` and `FALSE` as text. The table warnings of a triggered run appear only on the node's standard error |",
+    '| 6 | The earlier cache keys, merge rules and limits apply, so a `foreach` has at most 10,000 items, or 4,096 cached files. Python functions get `1.0` as `1`. Trigger problems and the history are not recorded |',
+    '| 5 | `affinity`, `--on-backlog`, `--on-idle`, `--wake-on-lan` and the request keys of writes other than submissions have no effect. Lost copies of files are not repaired, and logs are stored without timestamps |',
+  ].join('\n'),
+  'A node of level 5 answers a limited token with 401, and `skein worker remove` ignores its request key on such a node or under such a leader. A node of level 4 or lower accepts only its own token, records no audit entries, and shares no container images.',
 ];

@@ -57,7 +57,7 @@ export const execReference: readonly string[] = [
     '- The limit is 100,000 items of 4 KiB each, and 12 MiB in total. File names must be UTF-8 and cannot contain a backslash.',
   ].join('\n'),
   '### Items on a share',
-  'The items and `--in` can be on a share. An item that is a pattern gives one item for each file.',
+  'The items and `--in` can be on a [share](docs/guides/nas.md). An item that is a pattern gives one item for each file.',
   [
     '```text',
     "echo 'share:media/in/*.wav' | skein exec -- flac {} -o {/.}.flac",

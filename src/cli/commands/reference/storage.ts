@@ -18,7 +18,7 @@ export const blobReference: readonly string[] = [
 ];
 
 export const listReference: readonly string[] = [
-  'Each node collects its own blobs every ten minutes, and whenever it needs space. The state says when a blob may go:',
+  'Each node collects its own blobs whenever it needs space, and within ten minutes of one passing its retention. The state says when a blob may go:',
   [
     '| State | Meaning | Deleted |',
     '|---|---|---|',
@@ -28,7 +28,7 @@ export const listReference: readonly string[] = [
     '| `live` | It holds the values or short logs of a large run | Not before that run is removed |',
     '| `kept` | It is a log that [lasts as long as its run](docs/reference/cli/retention.md#logs-and-artifacts) | When that run is removed or no longer protects it, or if evicting all other blobs does not free enough space |',
     '| `kept` | Any other blob | `--blob-retention` after its last use and the end of the last run that refers to it, or earlier if space is short |',
-    '| `expired` | Past its retention, or its run was removed at least ten minutes ago | By the next collection, or `skein blob gc` |',
+    '| `expired` | Past its retention, or its run was removed and it has not been used for ten minutes | By the next collection, or `skein blob gc`. Removing a run does not start a collection |',
   ].join('\n'),
   'While the cluster has no leader, blobs are deleted only by `skein blob rm`.',
   'After a takeover, the unreachable nodes may still need the files of earlier runs. Those files therefore do not expire until the nodes have merged again or are confirmed to be off.',

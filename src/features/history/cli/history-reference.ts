@@ -12,7 +12,7 @@ export const historyReference: readonly string[] = [
     '| Parameters; files by name | 32 parameters of 200 characters |',
     "| Each module's result and duration. A `foreach` module counts its items | 100 modules, failed ones first |",
   ].join('\n'),
-  'A summary has no commands, environment variables, secrets, logs, output values or artifacts. To keep those, [retain the run](docs/cluster/disk-space.md) for longer.',
+  'A summary has no commands, environment variables, secrets, logs, output values or artifacts. To keep those, [retain the run](docs/cluster/disk-space.md#choose-how-long-runs-stay) for longer.',
   '### Gaps in the history',
   'Summaries are stored in blobs on every voter, and on at least two nodes if the cluster has two. They are repaired after the loss of a node, are never evicted, and are part of [backups](docs/cluster/backup.md). A summary takes about 1 KB for a run of five modules.',
   [

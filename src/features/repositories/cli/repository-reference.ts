@@ -3,7 +3,7 @@
 export const repoReference: readonly string[] = [
   "The URL uses HTTP or SSH, and SSH uses the keys of the node's user. The command reads the repository at once, so a wrong URL or token fails here. The repository may be empty, be a mirror, or have pull requests turned off.",
   'The registration holds everything that a commit must not decide. For several pipeline files, add one trigger for each, with its own `--name`. Correcting a `--file` that does not exist to one that does needs no name.',
-  'To replace the token, run `skein secret set` again. To stop following, run `skein trigger rm app`, and delete the webhook and the required check in the forge.',
+  'To replace the token, run `skein secret set` again. To stop following, run `skein trigger rm NAME`, and delete the webhook and the required check in the forge.',
   'Programs send the same settings to `POST /api/v1/triggers:follow`, or pass them to `follow` of an embedded node.',
   '#### What runs',
   [
@@ -30,7 +30,7 @@ export const repoReference: readonly string[] = [
   "A file's own `notify` covers only its runs. An expired token, a failed fetch and an invalid file go to the receivers of the cluster. Such failures have the name of the trigger. A receiver with `--pipeline` gets them if it names the trigger, or the pipeline of the trigger's latest run.",
   '#### Pull requests from forks',
   'Nothing of a fork is fetched before its commit is approved. A newer commit cancels the question and asks again.',
-  'The approved commit then runs with these limits. Skip a module for forks with `if: git.fork == false`.',
+  'To skip a module for forks, write `if: git.fork == false`. An approved commit runs with these limits:',
   [
     '- It gets no secrets, and cannot publish to a share, or call a worker or a registered function.',
     '- It reads the dependency caches of branches without secrets, and saves nothing for other runs.',
@@ -41,7 +41,7 @@ export const repoReference: readonly string[] = [
   [
     '- A commit that is polled and delivered, or delivered twice, runs once.',
     '- A delivery is acknowledged after the cluster has stored it. If a node dies, the next leader continues.',
-    "- A fetch that keeps failing gives a failed run. The head of a branch or pull request then runs by itself once it can be fetched, but a tag or a fork's commit does not. Repeat those with `skein trigger run app --ref push:TAG` or `--ref pull/NUMBER`.",
+    "- A fetch that keeps failing gives a failed run. The head of a branch or pull request then runs by itself once it can be fetched, but a tag or a fork's commit does not. Repeat those with `skein trigger run NAME --ref push:TAG` or `--ref pull/NUMBER`.",
     '- After the only voter restarts, polls and builds may wait for up to `quorum-timeout` (15 s by default), in case another node has taken over.',
     "- While the forge is unreachable, a fork's commit waits, and `skein trigger view` says why.",
     '- A paused trigger keeps collecting commits. When you resume it, the latest one of each branch, tag and pull request runs.',
@@ -65,7 +65,7 @@ export const repoReference: readonly string[] = [
 export const forgeReference: readonly string[] = [
   'Pull requests, commit statuses and the webhook need to know the forge.',
   '#### Commit statuses',
-  'Statuses also need a token in `--token-secret`.',
+  'Skein reports the result of each commit to the forge, if it has a token in `--token-secret`.',
   [
     '| `--forge` | The token needs | Default `--forge-api` |',
     '|---|---|---|',
@@ -102,8 +102,8 @@ export const forgeReference: readonly string[] = [
   [
     '- For each branch, tag or pull request, the newest run of a commit and an event decides, even if an older one ends later.',
     '- A rerun is such a run. A rerun of some modules also repeats those that had not succeeded, so it succeeds only if the whole pipeline has.',
-    '- If several of them have run the commit, it is red while one has failed, and otherwise pending until all have ended. A cancelled run counts only if there is no other. On GitLab, each branch has its own status.',
-    '- `skein trigger run app --ref push:main` repeats a push, for example after a failed fetch. With `-p`, that command sets no status.',
+    '- If several branches, tags or pull requests have run the commit, it is red while one has failed, and otherwise pending until all have ended. A cancelled run counts only if there is no other. On GitLab, each branch has its own status.',
+    '- `skein trigger run NAME --ref push:main` repeats a push, for example after a failed fetch. With `-p`, that command sets no status.',
     '- A request for approval never replaces the status of a commit that has run, unless its pull request has another base now.',
     '- A pass without a run counts only if no other pull request has a status for that commit.',
     '- If both sides of a partition ran a commit, the better result counts.',
@@ -111,7 +111,7 @@ export const forgeReference: readonly string[] = [
   '#### GitHub',
   'These cases are untested with the real GitHub.',
   [
-    '- **Merge queue.** Each branch `gh-readonly-queue/BASE/pr-NUMBER-…` runs as a pull request into `BASE`, and gets `skein/app/pull-request`. It is a branch of your repository, even if its code came from a fork, so it needs no approval. Like any branch, it also runs as a push unless `on` excludes it.',
+    '- **Merge queue.** Each branch `gh-readonly-queue/BASE/pr-NUMBER-…` runs as a pull request into `BASE`, and gets `skein/TRIGGER/pull-request`. It is a branch of your repository, even if its code came from a fork, so it needs no approval. Like any branch, it also runs as a push unless `on` excludes it.',
     '- **Schedules.** GitHub accepts 1,000 statuses for one commit and name. After its first run on a commit, a schedule therefore writes only a change of the result, and links to the run that changed it.',
     '- **No token.** GitHub allows 60 anonymous requests an hour, and polls use half of them. One trigger lists its pull requests every 2 minutes, and five triggers every 10. Branches, tags and webhooks are not delayed.',
   ].join('\n'),

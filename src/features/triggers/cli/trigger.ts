@@ -156,7 +156,7 @@ const view = defineCommand({
   summary: "Show a trigger's next times, its recent runs and why times were skipped",
   arguments: TRIGGER_ARGUMENT,
   reference: [
-    'It shows the next five times, the last 25 runs with their file, branch or tag, and the last 25 skipped times.',
+    'The command shows the next five times, the last 25 runs with their file, branch or tag, and the last 25 skipped times.',
   ],
   examples: [['Show a trigger', 'skein trigger view backup']],
   options: { '--pipeline': 'Print the registered pipeline file', ...readOptions },

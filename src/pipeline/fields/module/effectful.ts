@@ -18,7 +18,7 @@ export const effectfulField = defineField({
         [
           '| Variable | Use |',
           '|---|---|',
-          '| `SKEIN_IDEMPOTENCY_KEY` | Pass it to a service that deduplicates requests. It is the same for every execution of this module for this request, even after a takeover or in a [duplicate run](docs/reference/cli/README.md#retries-and-partitions). |',
+          '| `SKEIN_IDEMPOTENCY_KEY` | Pass it to a service that deduplicates requests. It is the same for every execution of this module for this request, even after a takeover or in a [duplicate run](docs/behaviour/partitions.md#what-cannot-be-guaranteed). |',
           '| `SKEIN_FENCE` | A fencing token that increases with each execution. Use it with a store that rejects writes with a lower token. |',
         ].join('\n'),
         'A [rerun or resume](docs/reference/cli/runs.md#skein-runs-rerun) is a new request, so its modules get new values of `SKEIN_IDEMPOTENCY_KEY`.',

@@ -80,6 +80,7 @@ const outputType = types.map({
     type: pathType,
     description: 'A path or pattern inside the working directory.',
     required: true,
+    expressions: true,
   },
   optional: {
     type: types.boolean,

@@ -1,6 +1,6 @@
 /** Describes the module key `cache` in the generated reference. */
 export const cacheReference: readonly string[] = [
-  '[Skip finished work](docs/guides/caching.md) has examples of `true` and `strict`, and [another page](docs/reference/caching.md) lists what they compare. A module has either a cached result or dependency caches. To use both, build in one module and test in another.',
+  '[Skip finished work](docs/guides/caching.md) has examples of `true` and `strict`, and the [caching reference](docs/reference/caching.md) lists what they compare. A module has either a cached result or dependency caches. To use both, build in one module and test in another.',
   '### Dependency caches',
   [
     '```yaml',

@@ -12,7 +12,7 @@ export const concurrencyReference: readonly string[] = [
   ].join('\n'),
   "With `cancel-in-progress`, the new run starts when the old one's commands have stopped and its cleanup modules have finished.",
   [
-    '- Group names are case-insensitive and can contain expressions over `params`, `git` and `run`. A name that includes `run.id` is unique, so that run never waits.',
+    '- Group names are case-insensitive. A name that includes `run.id` is unique, so that run never waits.',
     '- `skein runs list` and `runs view` show which run a waiting run is queued behind.',
     '- A run that is cancelled while waiting runs no cleanup modules. A paused run keeps its place.',
     '- An unreachable node may still be running a command of a run that has ended. Use [`effectful`](docs/reference/pipeline/failures.md#effectful) to rule that out.',

@@ -27,7 +27,7 @@ export const containerReference: readonly string[] = [
     '- **Steps** share one container. What one step installs, or starts in the background, is there for the next.',
     "- **The shell** is the image's `bash`, or else its `sh`. A failure within a pipe fails the module, unless that `sh` has no `pipefail`, like older versions of dash. An image without `sh` cannot be used. The entrypoint is not run.",
     "- **Environment variables** are the image's, the module's `env`, and those that Skein sets. None come from the node. Values do not appear in `docker inspect`, and the engine keeps no copy of the output.",
-    "- **The user** is the node's, or its [module user](docs/reference/options.md#--allow-container-option), whatever the image says. If the image has no home directory for that user, `HOME` is a temporary one.",
+    "- **The user** is the node's, or its [module user](docs/reference/options.md#--module-user), whatever the image says. If the image has no home directory for that user, `HOME` is a temporary one.",
     '- **The groups** of that user apply too, so a mounted directory that is shared through a group is readable. Rootless podman needs the `crun` runtime for that, and no `--group-add` in `options`. Rootless Docker, Docker with `userns-remap`, and engines in a virtual machine cannot pass groups on.',
     "- **Root**, which `apt-get` needs, is `options: --user root`. When the module ends, its files are given to the node's user or its module user with the image's `chown`. Until then, a checkpoint must be readable by all users. Other users are refused.",
     "- **The network** is the node's, unless `options` has `--network`.",

@@ -9,7 +9,7 @@ export const homeReference: readonly string[] = [
     '```',
   ].join('\n'),
   "The module's steps and services share the temporary directory, and the node's `XDG_…_HOME` and `XDG_RUNTIME_DIR` are unset.",
-  "This needs no other program, but does not protect the owner's files as the [sandbox](docs/reference/pipeline/environment.md#sandbox) does. Tools that are installed in the owner's home directory may need a variable such as `RUSTUP_HOME`. A container keeps its own home directory.",
+  "`home: temporary` needs no other program, but does not protect the owner's files as the [sandbox](docs/reference/pipeline/environment.md#sandbox) does. Tools that are installed in the owner's home directory may need a variable such as `RUSTUP_HOME`. A container keeps its own home directory.",
   "What such a module installs is its own too. It comes first on `PATH`, and the node's packages stay available behind it:",
   [
     '| Installer | Target |',

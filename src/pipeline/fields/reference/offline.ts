@@ -1,6 +1,6 @@
 /** Describes the module key `offline` in the generated reference. */
 export const offlineReference: readonly string[] = [
-  'It also applies to a node that is lost while its item runs.',
+  '`offline` also applies to a node that is lost while its item runs.',
   [
     '| `offline` | The item | The run |',
     '|---|---|---|',

@@ -106,8 +106,8 @@ export const paramsReference: readonly string[] = [
   ].join('\n'),
   'All of `git` is unknown without a checkout, and in a pipeline that is submitted as text. The branch is unknown at a detached HEAD without a tag, the default branch without `origin/HEAD`, and the repository without a remote named `origin`.',
   [
-    '- A rerun keeps the values. `--resume` evaluates a default again, and so does each run of a trigger with a [remote source](docs/reference/pipeline/top-level.md#remote-repositories).',
-    '- If `with` omits such a parameter of a [reusable pipeline](docs/reference/pipeline/commands.md#reusable-pipelines), it becomes a parameter of the run. Parameters with the same name, type and default share one value.',
+    '- A rerun keeps the values that came from `git`. `--resume` evaluates a default again, and so does each run of a trigger with a [remote source](docs/reference/pipeline/top-level.md#remote-repositories).',
+    '- If `with` omits a parameter of a [reusable pipeline](docs/reference/pipeline/commands.md#reusable-pipelines) whose default reads `git`, it becomes a parameter of the run. Parameters with the same name, type and default share one value.',
   ].join('\n'),
   '### Numbers and strings',
   'Numbers reach commands exactly as you wrote them. `3.10`, `01067` and 19-digit IDs stay unchanged, whether they come from a list, a parameter, a file, an output value or the HTTP API.',

@@ -14,7 +14,7 @@ export const publishReference: readonly string[] = [
     '    publish: share:lab/results/${{ params.batch }}',
     '```',
   ].join('\n'),
-  'This writes `results/first/liver.txt` and `results/first/lung.txt`. To publish only some outputs, or to several directories, write a map: `publish: { counts: "share:lab/counts" }`. A destination may use `params` and `git`. A run is refused if one of them leaves a directory\'s name empty, or if no node has the share. For a directory per scheduled run, write the files to `out/${{ trigger.time }}/`, declare `out` as the output, and set `leftovers: keep`.',
+  'This writes `results/first/liver.txt` and `results/first/lung.txt`. To publish only some outputs, or to several directories, write a map: `publish: { counts: "share:lab/counts" }`. A run is refused if an expression leaves a directory\'s name empty, or if no node has the share. For a directory per scheduled run, write the files to `out/${{ trigger.time }}/`, declare `out` as the output, and set `leftovers: keep`.',
   '### When files are published',
   'The run gets another module for each destination, here `publish count`. It starts when `count` and all its items have ended, on any node that has the share. It has no timeout, and the run fails if it fails. Its note shows the destination and the number of files written.',
   [

@@ -18,7 +18,7 @@ export const requiresReference: readonly string[] = [
   ].join('\n'),
   "A label without `=` matches any value, and the label `gpu` also matches a node with a detected GPU. A tool's version range is checked against the output of `--version`. `SKEIN_CPUS` is `cpu`, rounded down to at least 1.",
   'If no node meets the requirements, the module waits, and [`skein module explain`](docs/troubleshooting.md#a-module-does-not-start) shows what is missing. Nodes look for a tool within about two seconds of a run requiring it, and keep checking during the run, so you can install it without a restart.',
-  'To skip such modules instead, use [`skein run --skip-unplaceable`](docs/reference/cli/run.md).',
+  'To skip such modules instead, use [`skein run --skip-unplaceable`](docs/reference/cli/run.md#--skip-unplaceable).',
   '### GPUs',
   'A module gets the smallest free devices that are large enough, all on one node. Write `memory: 24GB` for a card that is sold as 24 GB, since such cards report less than `24GiB`. In a matrix, a count of 0 runs an item without a GPU. [`--gpu`](docs/reference/options.md#--gpu) decides which devices a node has. No real GPU or Jetson has been tested.',
   [
@@ -59,7 +59,7 @@ export const requiresReference: readonly string[] = [
   ].join('\n'),
   'A `foreach` is judged by its largest item. A lower value is suggested only if the module, or every item, has run, succeeded and been measured.',
   '### Placement',
-  'Among the nodes that fit, a module goes to the one with the lowest slot usage, unless the cluster has another placement policy. If the slowest node would need more than 40 ms to fetch its inputs, it goes where it would finish first. That estimate adds the wait for free slots, the time to fetch the missing inputs, and the predicted [`duration`](docs/reference/pipeline/scheduling.md#duration). Nodes assume 100 MiB/s until they have measured their bandwidth.',
+  'Among the nodes that fit, a module goes to the one with the lowest slot usage, unless the cluster has another [placement policy](docs/reference/cli/queue.md#skein-queue-placement). If the slowest node would need more than 40 ms to fetch its inputs, it goes where it would finish first. That estimate adds the wait for free slots, the time to fetch the missing inputs, and the predicted [`duration`](docs/reference/pipeline/scheduling.md#duration). Nodes assume 100 MiB/s until they have measured their bandwidth.',
   'If the best node is full, the module waits up to ten minutes for it while other modules use the free slots. It goes elsewhere as soon as moving the inputs becomes faster.',
   '`skein module explain RUN MODULE` shows the estimate for each node, and `skein pipeline plan FILE --cluster` does so before you submit.',
   '### Short modules are queued on the nodes',

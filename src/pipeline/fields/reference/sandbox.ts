@@ -21,7 +21,7 @@ export const sandboxReference: readonly string[] = [
     "| Everything else, including shares, `packages` and the home directory of the node's user | Read-only |",
     '| The network, devices and processes | Those of the node |',
   ].join('\n'),
-  'The [steps](docs/reference/pipeline/commands.md#steps) and [services](docs/reference/pipeline/environment.md#services) of a module share its home and temporary directories, which are deleted when it ends. A sandbox adds about 10 ms to each command. For a single command, use [`skein exec --sandbox`](docs/guides/exec.md).',
+  'The [steps](docs/reference/pipeline/commands.md#steps) and [services](docs/reference/pipeline/environment.md#services) of a module share its home and temporary directories, which are deleted when it ends. A sandbox adds about 10 ms to each command. For a single command, use [`skein exec --sandbox`](docs/reference/cli/exec.md).',
   [
     '- The module runs only on a Linux node where [bubblewrap](https://github.com/containers/bubblewrap) works (`apt install bubblewrap`). It needs user namespaces, which most containers do not allow. Without such a node the module waits, and `skein module explain` says why.',
     '- `sudo` and `apt-get install` fail. Use a [container](docs/reference/pipeline/environment.md#container) for a job that installs system packages.',

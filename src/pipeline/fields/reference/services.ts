@@ -12,7 +12,7 @@ export const servicesReference: readonly string[] = [
     '    run: curl -s "http://127.0.0.1:$WEB_PORT/"',
     '```',
   ].join('\n'),
-  "A service's `run` either keeps running, or starts a daemon and exits with 0. Without `ready`, it is ready when its port accepts connections on `127.0.0.1` or `::1`. No other service on the node gets that port while the module runs.",
+  "A service's `run` either keeps running, or starts a daemon and exits with 0. `ready` is a check such as `pg_isready -p $DB_PORT`. Without it, the service is ready when its port accepts connections on `127.0.0.1` or `::1`. No other service on the node gets that port while the module runs.",
   [
     "1. Services start one after another, each when the previous one is ready. They get the module's working directory and environment variables, and the ports of the services before them.",
     "2. The command starts when all are ready. The wait counts towards the module's `timeout`. A bare `wait` does not wait for services, unless the command has [killed them](docs/reference/pipeline/environment.md#stopping-a-service-from-the-command).",
@@ -33,7 +33,7 @@ export const servicesReference: readonly string[] = [
   ].join('\n'),
   "In each failure, the service's last lines are copied to the module's log. In `retry.only` and `retry.never`, `MODULE_SERVICE` is matched by `MODULE_EXIT` and by exit code 1.",
   '### Services in containers',
-  'A [service](docs/reference/pipeline/environment.md#services) can have a `container`, whether or not its module has one.',
+  'A service can have a `container`, whether or not its module has one.',
   [
     '```yaml',
     '# with-postgres.yaml',

@@ -50,7 +50,7 @@ export const stepsReference: readonly string[] = [
   '### Cancelling steps',
   'When a module is cancelled or times out, the running step gets SIGTERM, unless its `if` is still true, as with `always()`. The remaining steps then run if their `if` is true.',
   "All of this must fit into the module's `grace` period, after which every process is killed. Raise `grace` for a slow clean-up. If a later step may run, the interrupted step is killed after half of the period.",
-  'No further step runs when an [effectful](docs/guides/retries.md) module is killed because its node has lost contact with the cluster, or when the node dies. Put a clean-up that must happen into a module of its own with `if: always()`.',
+  'No further step runs when an [effectful](docs/reference/pipeline/failures.md#effectful) module is killed because its node has lost contact with the cluster, or when the node dies. Put a clean-up that must happen into a module of its own with `if: always()`.',
   'A step that exceeds its own `timeout-minutes` gets SIGTERM, and SIGKILL after the grace period. It counts as failed.',
   '### Summaries',
   "A command or step can write Markdown to `$SKEIN_SUMMARY`, also named `$GITHUB_STEP_SUMMARY`. The run's page shows it below the graph once the module has ended, even if it failed.",

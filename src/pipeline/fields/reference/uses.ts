@@ -104,5 +104,5 @@ export const usesReference: readonly string[] = [
     '- An empty list produces a single module, `pack`, which succeeds as soon as it is ready.',
     '- The list must be known at submission, so it can use parameters but not outputs. For a list that is computed during the run, put `foreach` on the modules of the included pipeline.',
   ].join('\n'),
-  'A module that includes a [reusable pipeline](docs/reference/pipeline/commands.md#reusable-pipelines) cannot iterate over a table. Pass the table in `with`, and declare it with the same `columns` in both files.',
+  'The including module cannot iterate over a table. Pass the table in `with`, and declare it with the same `columns` in both files.',
 ];

@@ -37,7 +37,7 @@ export const workerReference: readonly string[] = [
     '| `POST workers/ID/heartbeat` | | The worker |',
     '| `DELETE workers/ID` | | Its claims are requeued |',
   ].join('\n'),
-  'Send each poll with a new `Idempotency-Key` header, and with the same key if you repeat it. Otherwise a claim whose response was lost holds a slot for `silenceMs` or longer. The [API reference](docs/reference/api/README.md) lists all fields.',
+  'Send each poll with a new `Idempotency-Key` header, and with the same key if you repeat it. Otherwise a claim whose response was lost holds a slot for `silenceMs` or longer. The [API reference](docs/reference/api/workers.md) lists all fields.',
   [
     '| Status | What to do |',
     '|---|---|',

@@ -101,7 +101,7 @@ export const stepsKeys: Keys<'steps' | 'output-values'> = {
       'The output values of a module with `steps`, such as `version: ${{ steps.build.outputs.version }}`. With `false`, it has none.',
     reference: [
       "It corresponds to a job's `outputs` in GitHub Actions, and [`steps`](docs/reference/pipeline/commands.md#steps) has an example. Without it, the last step that sets a name wins. A module's values have lower [size limits](docs/reference/limits.md#module-logs-and-outputs) than those of its steps, so use it to leave out large ones.",
-      'Output values are also computed if a step fails, so that a [clean-up module](docs/reference/pipeline/control-flow.md#if) can read them.',
+      'Output values are also computed if a step fails, so that a [clean-up module](docs/reference/pipeline/control-flow.md#cleanup-modules) can read them.',
     ],
     default: 'the outputs of all steps',
     expressions: true,

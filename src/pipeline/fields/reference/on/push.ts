@@ -1,8 +1,16 @@
 /** The details that the generated reference gives on `on.push`. */
 
 export const pushReference: readonly string[] = [
+  '`on.push` and `on.pull-request` choose which commits of a [followed repository](docs/guides/ci.md) run:',
+  [
+    '```yaml',
+    'on:',
+    '  push: { branches: [main, "release/**"], tags: ["v*"] }',
+    '  pull-request: { paths: ["src/**", "!src/**/*.md"] }',
+    '```',
+  ].join('\n'),
   '`on: push` and `on: [push, pull-request]` select events without filters. If `on` names no event, all pushes, tags and pull requests run. Schedules and manual runs are never filtered.',
-  '`*` matches any text without a slash, `**` any text, and `{a,b}` either word. The last pattern that matches decides, and one that starts with `!` excludes.',
+  'In a pattern, `*` matches any text without a slash, `**` any text, and `{a,b}` either word. The last pattern that matches decides, and one that starts with `!` excludes.',
   '#### Path filters',
   '`paths` names files from the top of the repository. For a directory, write `lib/**`.',
   'For `paths`, a push is compared with the last commit of its branch that has a *verdict*: its run succeeded, failed, or was cancelled by a person. An invalid file, a failed fetch or a replaced run is no verdict, so those changes count again at the next push. A run in progress covers its commit unless it is replaced.',

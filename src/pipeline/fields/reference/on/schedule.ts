@@ -1,6 +1,15 @@
 /** The details that the generated reference gives on `on.schedule`. */
 
 export const scheduleReference: readonly string[] = [
+  [
+    '```yaml',
+    'on:',
+    '  schedule:',
+    '    - { cron: "30 6 * * MON-FRI", timezone: Europe/Berlin }',
+    '    - { cron: "0 9 * * SAT" }',
+    '```',
+  ].join('\n'),
+  '[Run on a schedule](docs/guides/schedules.md) has a complete example.',
   'A time that several entries of a list share fires once. Months and days may be names, such as `JAN` or `Sunday`.',
   [
     '| Expression | Fires |',
@@ -27,7 +36,7 @@ export const scheduleReference: readonly string[] = [
     "| Environment | A short `PATH`, and the crontab's variables | The node's, and `CI=true` | Move the variables to [`env`](docs/reference/pipeline/environment.md#env), and passwords to [secrets](docs/guides/secrets-and-approvals.md) |",
     "| Output | Is mailed | Goes to the run's [log](docs/reference/cli/logs.md). Only the exit code makes a run fail | Add a [receiver](docs/guides/notifications.md), which gets failures by mail or chat |",
     '| The last run is unfinished | Starts another | Skips the time | Set [`overlap: allow`](docs/reference/pipeline/triggers.md#onoverlap) |',
-    '| The host is off | Loses the time | Waits for the node. After an outage of the cluster, it [makes up](docs/guides/schedules.md) the last time within an hour | |',
+    '| The host is off | Loses the time | Waits for the node. After an outage of the cluster, it [makes up](docs/guides/schedules.md#handle-late-and-missed-runs) the last time within an hour | |',
     '| The host is lost during a run | The job ends | The module starts again, perhaps while it is still running | Set [`effectful: true`](docs/reference/pipeline/failures.md#effectful), so that two never run at once |',
     '| `%` in a command | Starts a new line | Is an ordinary character | Write `%` instead of `\\%` |',
     '| `@reboot` | Runs when the host starts | Is refused | Call `skein trigger run` from a start-up script |',

@@ -1,6 +1,15 @@
 /** The details that the generated reference gives on `on.files`. */
 
 export const watchedFilesReference: readonly string[] = [
+  [
+    '```yaml',
+    'params:',
+    '  scan: { type: file }',
+    'on:',
+    '  files: { path: /srv/incoming, glob: "**/*.pdf", settled: 30s }',
+    '```',
+  ].join('\n'),
+  '[The guide](docs/guides/files-and-webhooks.md#start-a-run-for-each-new-file) has a complete example.',
   'Without `labels` or a share, the node that last received `skein trigger add` watches. For high availability, use a share, or mount the directory at the same path on several nodes and give them a label. Each file still starts one run.',
   'A node reads the directory as its own user or its module user, so a trigger can read any file that modules can. Drained nodes and those with `--slots 0` do not watch. The pause between scans is longer after a slow scan.',
   '#### Which files start a run',
@@ -19,7 +28,7 @@ export const watchedFilesReference: readonly string[] = [
   '`overlap: replace`, and a `concurrency` group without `queue: max`, cancel runs in favour of newer ones. The files of cancelled runs count as seen. If `overlap: replace` cancels a run for another path, the cancellation is [reported](docs/reference/cli/notify.md#runs-that-did-not-happen). To process one file at a time, use `overlap: queue`.',
   'The cluster [remembers up to 100,000 files](src/features/triggers/DESIGN.md#seen-files-of-a-watched-directory) for each trigger. At that limit, new files wait.',
   '#### Problems of a watch',
-  '`skein trigger view NAME` shows the watching nodes, the number of seen files, and these problems. A node with a problem also has the [condition](docs/cluster/monitor.md) `watch-failed`.',
+  '`skein trigger view NAME` shows the watching nodes, the number of seen files, and these problems. A node with a problem also has the [condition](docs/reference/cli/status.md#node-conditions) `watch-failed`.',
   [
     '| Problem | What to do |',
     '|---|---|',

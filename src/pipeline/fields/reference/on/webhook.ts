@@ -1,6 +1,18 @@
 /** The details that the generated reference gives on `on.webhook`. */
 
 export const webhookReference: readonly string[] = [
+  [
+    '```yaml',
+    'params:',
+    '  who: { default: nobody }',
+    'on:',
+    '  webhook:',
+    '    provider: github',
+    '    secret: HOOK_SECRET',
+    '    params: { who: sender.login }',
+    '```',
+  ].join('\n'),
+  '[The guide](docs/guides/files-and-webhooks.md#start-a-run-for-a-webhook) shows how to send a delivery.',
   'The secret must exist before `skein trigger add`. The body may be JSON or form-encoded. The [route](docs/reference/api/webhooks.md) describes signatures, redeliveries and responses.',
   'A pushed tag is a `push` for every provider, and an event that the forge is not known to send causes a warning. `branches` and `tags` take the same patterns as [`on.push`](#onpush).',
   'A field in `params` is a path, such as `commits.0.author.name`. A sender can set only the parameters in `params`. Their values are checked like those of `-p`, and are never evaluated as expressions or shell code. A field that is `null` leaves the parameter at its default. A field that is missing, a list or a map refuses the delivery.',
