@@ -72,5 +72,6 @@ function runsAnywhere(item: ModuleRecord): boolean {
 
 /** A user who limits how many items run at once may rely on their order. */
 function keepsOrder({ group, run }: Queue): boolean {
-  return group!.bucket.limits.length > 0 || runPolicy(run.record.spec).parallelMax > 0;
+  const { spec, slotsMax } = run.record;
+  return group!.bucket.limits.length > 0 || runPolicy(spec).parallelMax > 0 || slotsMax > 0;
 }
