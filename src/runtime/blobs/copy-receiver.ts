@@ -12,7 +12,7 @@ import type { NodeContext } from '../context.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/fetch-queue.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
-import { INCOMING_COPIES_MAX } from './limits.ts';
+import { INCOMING_COPIES_MAX, PACK_BLOBS_MIN, PACK_FILE_BYTES_MAX } from './limits.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 
@@ -31,6 +31,8 @@ interface Keeping {
   bytesDone: number;
   /** Whether the blob is a file list that has been fetched and decoded. */
   isListRead: boolean;
+  /** Whether the list's files are requested in packs from the start, without a search for each. */
+  isPacked: boolean;
 }
 
 /**
@@ -80,6 +82,7 @@ export class CopyReceiver {
       giveUp: nothing,
       bytesDone: 0,
       isListRead: false,
+      isPacked: false,
     };
     this.#keeping.set(keyOf(asked), keeping);
     this.#bring(keeping, [asked.cid], () =>
@@ -124,6 +127,8 @@ export class CopyReceiver {
     readTree(this.#context, this.#blobs, keeping.asked.cid, (error, files) => {
       if (error !== undefined) return this.#failed(keeping, error);
       keeping.isListRead = true;
+      keeping.isPacked =
+        files.length >= PACK_BLOBS_MIN && files.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
       // The list is synced together with its files.
       const cids = [keeping.asked.cid, ...files.map(({ cid }) => cid)];
       this.#bring(keeping, cids, () => this.#end(keeping, 'whole'));
@@ -149,6 +154,7 @@ export class CopyReceiver {
       {
         urgency: keeping.urgency,
         holders: keeping.holders,
+        isSmall: keeping.isPacked,
         durable: !keeping.asked.tree || keeping.isListRead,
       },
       ended,

@@ -198,6 +198,10 @@ export class Copies {
     this.#loose.acceptedBy(requestKey, node);
   }
 
+  originOf(item: ModuleRecord): NodeId | undefined {
+    return this.#loose.originOf(item);
+  }
+
   /** Copies the files of a run whose upload to `node` has finished after the run began. */
   uploaded(run: RunNumber, node: NodeId): void {
     this.#loose.came(run, node);

@@ -17,6 +17,7 @@ import {
 import { isTemporary } from '../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { logRefs } from '../../core/cell/state/blob-refs.ts';
+import { listedFile } from '../../core/cell/state/foreach.ts';
 import {
   isFinal,
   moduleAt,
@@ -124,6 +125,17 @@ export class UntrackedCopies {
     if (state.finished.has(run)) return;
     if (first !== undefined) this.#init.spread?.begin(record, first);
     this.#add(broughtWith(state, record, this.#holders));
+  }
+
+  /** Returns the node that received an item's submitted file, if it is known and online. */
+  originOf(module: ModuleRecord): NodeId | undefined {
+    const file = module.item === -1 ? undefined : listedFile(module);
+    if (file === undefined || file.producer !== undefined || file.files.share !== undefined)
+      return undefined;
+    const origin = this.#holders.get(module.run);
+    return origin !== undefined && this.#init.state().sessionOfNode.has(origin)
+      ? origin
+      : undefined;
   }
 
   /**

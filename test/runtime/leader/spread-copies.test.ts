@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { featureLevels } from '../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
+import { PACK_FILE_BYTES_MAX } from '../../../src/runtime/blobs/limits.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { demandRepair } from '../../../sim/checkers/files/repair.ts';
 import { modulesOf, type StageSetup } from '../../../sim/runner/stage.ts';
+import { send } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { listOf, simBlobOf, storeSimBlob, type SimBlob } from '../../../sim/workload/files.ts';
@@ -230,3 +233,108 @@ for (const role of ['origin', 'keeper', 'leader'] as const) {
       }
     });
 }
+
+test('temporary and drained nodes keep no stripe [full]', () => {
+  const lab = new Lab({ nodes: 5, absent: 1 });
+  const temporary = lab.cluster.nodes[4]!;
+  temporary.exitWhenIdleMs = 600_000;
+  lab.boot(temporary);
+  lab.until('its session', () => lab.leader.replica!.state.sessionOfNode.has(temporary.id));
+  send(lab, lab.leader, { type: 'drain', node: lab.keeper.id, on: true });
+  lab.pauseQueue(true);
+  lab.begin();
+  lab.demandRepaired();
+  assert.deepEqual(lab.counts(), [0, 0, 30, 30, 60]);
+});
+
+test('no stripe of a live run is evicted [full]', () => {
+  const lab = new Lab({ blobRetentionMs: 1000, storage: { blobRecentMs: 1000 } });
+  lab.pauseQueue(true);
+  lab.begin();
+  const unused = simBlobOf(new TextEncoder().encode('unused'));
+  lab.put([unused]);
+  lab.run(10_000);
+  for (const { incarnation, runtime } of lab.cluster.nodes)
+    incarnation!.process.run(() =>
+      runtime!.housekeeper.sweep({ dryRun: false, bytes: 1 }, assert.ifError),
+    );
+  lab.run(200);
+  assert.ok(!hasSynced(lab.origin, unused));
+  assert.equal(lab.keeper.runtime!.blobs.removals, 0);
+  assert.deepEqual(lab.counts(), [30, 30, 60]);
+});
+
+test('a rerun succeeds although no node has the whole list [full]', () => {
+  const lab = new Lab({ nodes: 4 });
+  lab.begin();
+  const run = lab.demandSuccess(KEY, 3000).number;
+  lab.crash(lab.origin, 'power');
+  assert.ok(lab.counts().at(-2)! < COUNT);
+  const { process, runtime } = lab.leader.incarnation!;
+  process.run(() =>
+    runtime.rerun({ run, requestKey: 'again', failedOnly: false, modules: [] }, (error, answer) => {
+      assert.ifError(error);
+      lab.cluster.checkers.requests.answered('again', answer!.runId);
+    }),
+  );
+  lab.demandSuccess('again', 60_000);
+  lab.demandRepaired();
+});
+
+test('a run survives the loss of its origin right after the submission [full]', () => {
+  const lab = new Lab();
+  lab.begin();
+  lab.until('the run', () => lab.runOf(KEY) !== undefined);
+  lab.run(50);
+  lab.crash(lab.origin, 'power');
+  lab.demandSuccess(KEY, 60_000);
+  lab.demandRepaired();
+});
+
+test('a token with one slot starts its items in order [full]', () => {
+  const lab = new Lab();
+  const cap = { tokenId: 'a'.repeat(16), slots: 1 };
+  const by = { name: 'ana', address: 'local', node: lab.origin.name, cap };
+  lab.pauseQueue(true);
+  lab.put([list, ...files]);
+  lab.submitRun(specOf(), { key: KEY, node: lab.origin, by });
+  lab.untilTwoCopies(500);
+  for (const { id } of [lab.origin, lab.leader])
+    send(lab, lab.leader, { type: 'drain', node: id, on: true });
+  lab.pauseQueue(false);
+  const items = lab.demandSuccess(KEY, 30_000).modules.slice(1);
+  const started = items.toSorted((a, b) => a.startedAt - b.startedAt).map(({ item }) => item);
+  assert.deepEqual(started, [...files.keys()]);
+});
+
+/** Runs a list that is too short to be spread, and returns where each search for a file went. */
+function searchesOfShortList(lab: Lab, fileBytes: number): string[] {
+  const count = 20;
+  const few = Array.from({ length: count }, (_, at) =>
+    simBlobOf(new Uint8Array(fileBytes).fill(at)),
+  );
+  const short = listOf(few);
+  const { network } = lab.cluster;
+  const { onSend } = network;
+  const recipients: string[] = [];
+  network.onSend = (from, to, channel, bytes) => {
+    onSend?.(from, to, channel, bytes);
+    const message = channel === 'blob' ? decodeBlob(bytes) : undefined;
+    if (message?.type === 'find' && message.cid !== short.cid) recipients.push(to);
+  };
+  lab.put([short, ...few]);
+  const films = { kind: 'tree', cid: short.cid, name: '', size: count * fileBytes, count };
+  lab.submitRun({ ...specOf(), params: { films } }, { key: KEY, node: lab.origin });
+  lab.demandSuccess(KEY, 5000);
+  return recipients;
+}
+
+test('the small files of a short list are fetched without a search [full]', () => {
+  assert.deepEqual(searchesOfShortList(new Lab(), FILE_BYTES), []);
+});
+
+test('only the origin is asked for the large files of a short list [full]', () => {
+  const lab = new Lab();
+  const recipients = searchesOfShortList(lab, PACK_FILE_BYTES_MAX + 1);
+  assert.deepEqual(new Set(recipients), new Set([lab.origin.id]));
+});
