@@ -61,7 +61,7 @@ async function setUp(t: TestContext, limits: Partial<HousekeeperInit> = {}) {
     fs.rmSync(dataDir, { recursive: true });
   });
   const client = new Client({ endpoints: () => [{ shown: 'socket', socketPath, dataDir }] });
-  const remote = remoteBlobStore(client, new UploadMeter({ ...processIo(), now: () => 0 }));
+  const remote = remoteBlobStore(client, new UploadMeter({ ...processIo(false), now: () => 0 }));
   const uploads = [t.mock.method(remote, 'upload'), t.mock.method(remote, 'uploadFile')];
   const target = path.join(dataDir, 'saved');
   let count = 0;
@@ -193,7 +193,7 @@ describe('inputs', linuxOnly, () => {
 
   test('files that the node loses before the submission are uploaded', async (t) => {
     const bed = await setUp(t);
-    const upload = new RunUpload({ ...processIo(), now: () => 0 }, bed.client, true);
+    const upload = new RunUpload({ ...processIo(false), now: () => 0 }, bed.client, true);
     const file = bed.write();
     const [blob] = await upload.place.putFiles([file]);
     const post = async (): Promise<string> => {

@@ -24,6 +24,9 @@ const ID = [
   .map(({ source }) => source)
   .join('|');
 
+/** The progress of an upload, which is printed only if that is slow. */
+const UPLOAD_PROGRESS = /^(?:sent|hashed|copied|source: scanned) \d.* of \d/;
+
 const TOKEN = new RegExp(` ?${OMISSION} ?|\\b(?:${VARYING.join('|')}|${ID})\\b|[^]`, 'g');
 
 export class ShownOutput {
@@ -50,7 +53,7 @@ export class ShownOutput {
       const [, ...realIds] = pattern.exec(text)!;
       for (const [index, id] of ids.entries()) this.#ids.set(id, realIds[index]!);
     }
-    const [extra] = unmatched.values();
+    const extra = [...unmatched.values()].find((line) => !UPLOAD_PROGRESS.test(line));
     if (extra === undefined || lines.includes(OMISSION)) return undefined;
     return `this line is not shown: ${extra}`;
   }
