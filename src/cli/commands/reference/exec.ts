@@ -52,7 +52,7 @@ export const execReference: readonly string[] = [
     '- `-0` reads items that end with a NUL byte. With `-0` or `--values` and no `{}`, the item is the last argument.',
     '- `--literal` passes all placeholders unchanged and without a warning, as `find -exec` and `jq` need.',
     '- A failed item does not stop the others. With an empty list, nothing runs and the exit code is 0. A terminal or `/dev/null` as standard input is refused.',
-    '- [Large or many files](docs/reference/limits.md#files) are uploaded while the first items run, unless you give `--request-key`. An item fails if its file changes before it is uploaded.',
+    '- [Large or many files](docs/reference/limits.md#files) are uploaded while the first items run, unless you give `--request-key`. An item fails if its file changes before it is uploaded. On Linux, your own local node instead copies large files before the run starts.',
     '- On Linux, if you run the command as the user of a node on the same host, local files over 128 KiB are not uploaded. That node copies them itself, and the run starts after the copy.',
     '- The limit is 100,000 items of 4 KiB each, and 12 MiB in total. File names must be UTF-8 and cannot contain a backslash.',
   ].join('\n'),

@@ -34,7 +34,7 @@ export const paramsReference: readonly string[] = [
     '- Permissions, timestamps, empty directories and symlinks are preserved. A symlink that points outside the directory is replaced with its target.',
     '- A directory skips the files that operating systems leave behind, such as `.DS_Store`, `._*`, `Thumbs.db`, `desktop.ini` and `__MACOSX`. A warning names them, unless you set `SKEIN_SYSTEM_FILES` to `skip` or `send` where you submit. To include only one, name it: `-p lists=notes -p lists=notes/Thumbs.db`. Other hidden files are included.',
     '- A file that changes during the upload is rejected.',
-    '- The files of a `foreach` are uploaded while its first items run, if they are [large or many](docs/reference/limits.md#files). Keep the command running until then: an item fails if its file changes first or never arrives, and `--resume` runs it later. With `--detach`, `--request-key`, `--timeout` or `--place-timeout`, all files are uploaded before the run is submitted.',
+    '- The files of a `foreach` are uploaded while its first items run, if they are [large or many](docs/reference/limits.md#files). Keep the command running until then: an item fails if its file changes first or never arrives, and `--resume` runs it later. With `--detach`, `--request-key`, `--timeout` or `--place-timeout`, all files are uploaded before the run is submitted. On Linux, your own local node always copies large files first.',
     '- On Linux, if you run the command as the user of a node on the same host, local files over 128 KiB are not uploaded. That node copies them itself, and the run starts after the copy.',
     '- `~/` means your own home directory, even in quotes and in `--params-file`.',
   ].join('\n'),
