@@ -1,6 +1,6 @@
 """Times one round of a workload on Ray or on Skein's Python client, and prints its seconds.
 
-Usage: work_rounds.py skein WORKERS (empty | nap)
+Usage: work_rounds.py skein WORKERS (empty | grouped | nap)
        work_rounds.py ray WORKERS (empty | nap | files COMMAND…)
 
 Standard input has one item per line. Both programs first start all their workers. They then make
@@ -88,8 +88,8 @@ def time_ray(items: list[str], workers: int, workload: str, *command: str) -> fl
         ray.shutdown()
 
 
-def time_submits(items: list[str], workers: int) -> float:
-    with importlib.import_module("skein").SkeinExecutor() as executor:
+def time_submits(items: list[str], workers: int, **options: bool) -> float:
+    with importlib.import_module("skein").SkeinExecutor(**options) as executor:
 
         def call_all(values: list[str]) -> list[str]:
             futures = [executor.submit(empty, one) for one in values]
@@ -117,6 +117,8 @@ def main(program: str, workers: str, workload: str, *command: str) -> float:
     items = sys.stdin.read().splitlines()
     if program == "ray":
         return time_ray(items, int(workers), workload, *command)
+    if workload == "grouped":
+        return time_submits(items, int(workers), group_calls=True)
     return {"empty": time_submits, "nap": time_foreach}[workload](items, int(workers))
 
 

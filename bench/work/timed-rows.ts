@@ -2,7 +2,7 @@
 import { FLAC, GZIP, type FileKind } from './inputs.ts';
 import type { Tool } from './testbed.ts';
 
-export type Contender = 'Skein' | 'xargs' | 'GNU parallel' | 'Ray';
+export type Contender = 'Skein' | 'ungrouped' | 'xargs' | 'GNU parallel' | 'Ray';
 
 export interface Entry {
   /**
@@ -115,12 +115,13 @@ export const TIMED_ROWS: readonly TimedRow[] = [
 ];
 
 export const SUBMIT_ROW: TimedRow = {
-  title: 'executor.submit: separate empty calls',
+  title: 'executor.submit: separate empty calls, with group_calls',
   items: 1000,
   slots: 4,
   needs: ['cloudpickle'],
   contenders: {
-    Skein: { command: 'rounds skein "$SLOTS" empty', timesItself: true },
+    Skein: { command: 'rounds skein "$SLOTS" grouped', timesItself: true },
+    ungrouped: { command: 'rounds skein "$SLOTS" empty', timesItself: true },
     // Empty calls only need CPU time, so more workers than this would slow Ray down.
     Ray: ray('4 empty'),
   },

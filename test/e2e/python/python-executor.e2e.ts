@@ -79,7 +79,7 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     await runScript(cluster, [cases, 'Calls']);
   });
 
-  await step('quick calls share modules but stay independent', async () => {
+  await step('with group_calls, calls share modules but stay independent', async () => {
     await runScript(cluster, [groups, 'Groups']);
   });
 

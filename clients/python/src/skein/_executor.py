@@ -16,6 +16,7 @@ from typing import Any, cast
 
 from ._client import Client
 from ._dask import is_dask_batch, submit_dask_batch
+from ._errors import ConfigurationError
 from ._executor_batch import (
     BATCH_TASKS_MAX,
     CallResult,
@@ -107,6 +108,8 @@ class SkeinExecutor(concurrent.futures.Executor):
         labels: The labels that a node must have, such as ["rack=a"] or {"rack": "a"}.
         retries: How many times a call is repeated if it raises, crashes or times out.
         timeout: The seconds after which a call, or a chunk of a given `chunksize`, is stopped.
+        group_calls: Lets up to 32 calls of `submit` share a module, which speeds up very short
+            calls. They can start in any order, so they must not wait for each other.
     """
 
     def __init__(
@@ -127,6 +130,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         labels: Sequence[str] | Mapping[str, str] = (),
         retries: int = 0,
         timeout: float | None = None,
+        group_calls: bool = False,
     ) -> None:
         if isinstance(client, (int, numbers.Number)):
             if max_workers is not None:
@@ -137,6 +141,11 @@ class SkeinExecutor(concurrent.futures.Executor):
             raise TypeError(f"mp_context must be a multiprocessing context, not {mp_context!r}")
         if initializer is not None and not callable(initializer):
             raise TypeError("initializer must be a callable")
+        if group_calls and (max_workers is not None or max_tasks_per_child is not None):
+            raise ConfigurationError(
+                "group_calls cannot be combined with max_workers or max_tasks_per_child,"
+                " which need a module for each call"
+            )
         self._workers_max = None if max_workers is None else int(max_workers)
         self._reported_workers = self._workers_max
         self._limits_tasks = max_tasks_per_child is not None
@@ -158,8 +167,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         )
         self._nodes = ExecutorNodes(self.client.transport, template, self._workers_max)
         runs = BatchRuns(self.client.transport, name, template)
-        # Both options count modules, so each call needs its own.
-        policy = GroupPolicy(is_enabled=max_workers is None and not self._limits_tasks)
+        policy = GroupPolicy(is_enabled=group_calls)
         self._dispatcher = Dispatcher(runs, self._nodes, policy, self._workers_max)
         self._numbers = itertools.count()
         self._shutdown_lock = threading.Lock()

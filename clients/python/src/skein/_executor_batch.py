@@ -26,11 +26,11 @@ BATCH_TASKS_MAX = 128
 #: Each file is one of a run's 256 parameters. A batch ends here, as one more task can add 64.
 BATCH_FILES_MAX = 180
 #: In base64, this is below the 16 KiB of output values that older clusters allow per module.
-INLINE_OUTCOME_BYTES_MAX = 12_000
+_INLINE_OUTCOME_BYTES_MAX = 12_000
 #: In base64, this is below the 256 KiB of output values that older clusters keep per run.
 _INLINE_OUTCOMES_BYTES_MAX = 190_000
 #: Each of this many groups gets the full size of output values.
-BATCH_GROUPS_MAX = _INLINE_OUTCOMES_BYTES_MAX // INLINE_OUTCOME_BYTES_MAX
+BATCH_GROUPS_MAX = _INLINE_OUTCOMES_BYTES_MAX // _INLINE_OUTCOME_BYTES_MAX
 #: A process ends after this many tasks.
 TASKS_MAX_VARIABLE = "SKEIN_EXECUTOR_TASKS_MAX"
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
@@ -117,7 +117,6 @@ class CallGroup:
     module: str
     #: The keys of its tasks.
     keys: list[str]
-    has_run: bool = False
     #: When to ask whether one of its calls holds up the others, by `time.monotonic()`.
     check_at: float = 0.0
 
@@ -300,7 +299,7 @@ def batch_spec(
 
     count = len(groups) or sum(map(len, modules.values()))
     share = _INLINE_OUTCOMES_BYTES_MAX // count
-    params = {**template.params, "inline": min(INLINE_OUTCOME_BYTES_MAX, share)}
+    params = {**template.params, "inline": min(_INLINE_OUTCOME_BYTES_MAX, share)}
     outputs = [{"name": "outcome", "pattern": "outcome.pickle", "optional": True}]
     params["call"] = _common_part([task for tasks in modules.values() for task in tasks])
     bundles, specs = {}, []

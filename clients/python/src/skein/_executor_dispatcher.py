@@ -51,8 +51,6 @@ _IDLE_EVENTS_MAX = 20
 _CANCEL_PAUSE_SECONDS = 0.05
 #: A group that is still running after this long may have a slow call.
 _GROUP_CHECK_SECONDS = 0.25
-#: `cancel` waits this long to learn whether a running group has started a call.
-_GROUP_CANCEL_SECONDS_MAX = 5.0
 _TASK_LOSSES_MAX = 3
 _UNSTARTED_PHASES = ("waiting", "ready")
 _STARTED_PHASES = ("claimed", "running")
@@ -166,7 +164,6 @@ class Dispatcher:
                 batch.is_recalled = True
                 with contextlib.suppress(SkeinError):
                     self._read(batch, None)
-                    self._wait_for_group(task, batch)
             with self._lock:
                 if task.batch is not None or task.has_started or not self._remove(task):
                     return False
@@ -177,15 +174,6 @@ class Dispatcher:
                 self._cancels -= 1
                 self._paused_until = time.monotonic() + _CANCEL_PAUSE_SECONDS
                 self._may_send.notify()
-
-    def _wait_for_group(self, task: Task, batch: Batch) -> None:
-        """Waits until a task of a paused run has either started or left its group."""
-        deadline = time.monotonic() + _GROUP_CANCEL_SECONDS_MAX
-        while batch.groups and task.batch is batch and not task.has_started:
-            if time.monotonic() > deadline:
-                return
-            time.sleep(_CANCEL_PAUSE_SECONDS)
-            self._read(batch, None)
 
     def drop(self, futures: Iterable[TaskFuture[Any]]) -> None:
         """Forgets tasks unless they have started. Nobody may wait for their futures."""
@@ -360,20 +348,16 @@ class Dispatcher:
             self._may_collect.notify()
 
     def _note_phase(self, batch: Batch, module: str, phase: str, was_lost: bool = False) -> None:
-        """Marks the tasks that a module may have started. It must have an unfinished one."""
+        """Marks the tasks that a module may have started."""
         tasks, group = batch.tasks_of(module), batch.groups.get(module)
-        if was_lost or (group and group.has_run and phase in _UNSTARTED_PHASES):
+        is_running = phase in _STARTED_PHASES
+        if is_running or was_lost:
             for task in tasks:
                 self._mark_started(task)
-        if phase not in _STARTED_PHASES:
-            return
-        self._mark_started(tasks[0])
-        if group is not None:
-            group.has_run |= phase == "running"
-            if len(tasks) > 1 and group not in self._watched:
-                group.check_at = time.monotonic() + _GROUP_CHECK_SECONDS
-                self._watched[group] = batch
-                self._may_collect.notify()
+        if is_running and group is not None and group not in self._watched and len(tasks) > 1:
+            group.check_at = time.monotonic() + _GROUP_CHECK_SECONDS
+            self._watched[group] = batch
+            self._may_collect.notify()
 
     # The collector
 
@@ -459,7 +443,7 @@ class Dispatcher:
     def _read(self, batch: Batch, names: list[str] | None) -> None:
         """Completes the tasks that have ended. Without `names`, it asks the leader about all."""
         if batch.is_recalled and not batch.is_paused:
-            self._runs.control(batch.run_id, "pause", "its waiting calls move to another run")
+            self._runs.control(batch.run_id, "pause", _recall_reason(batch))
             batch.is_paused = True
         # Only the leader's answer to a request made after the pause proves that nothing can start.
         may_move = batch.is_paused and names is None
@@ -495,7 +479,7 @@ class Dispatcher:
 
     def _cancel_if_emptied(self, batch: Batch) -> None:
         if batch.is_paused and not batch.tasks:
-            self._runs.control(batch.run_id, "cancel", "its waiting calls moved to another run")
+            self._runs.control(batch.run_id, "cancel", f"{_recall_reason(batch)}; the others moved")
 
     def _receive(self, task: Task, batch: Batch, module: Any) -> None:
         where = f"module {module['name']} of run {batch.run_id}"
@@ -523,8 +507,6 @@ class Dispatcher:
             task.future._discarded_files = seen.files
             self._call_warnings.issue(task.function_name, seen)
 
-        with self._lock:
-            self._policy.note_outcome(task, len(outcome), "quick" in module["values"])
         where = f"module {module['name']} of run {batch.run_id}"
         try:
             results, raised = load_outcome(outcome, f"{where}, on {module['node']}", report)
@@ -591,20 +573,18 @@ class Dispatcher:
             if last := batch.tasks.get(last_key):
                 last.future._owns_log = True
                 self._mark_started(last)
-        # The group has continued after each of these calls, so they count as quick.
-        quick_module = {**module, "values": {"quick": True}}
         for key, outcome in zip(keys, outcomes):
             if task := batch.tasks.get(key):
-                self._load(task, batch, quick_module, outcome)
+                self._load(task, batch, module, outcome)
         return last
 
     def _requeue_unstarted(self, batch: Batch, keys: list[str], *, was_in_vain: bool) -> None:
         """The tasks may join another group, unless this one has run at most one call."""
         with self._lock:
             for task in filter(None, map(batch.tasks.get, reversed(keys))):
-                if was_in_vain:
-                    task.runs_singly = True
-                    self._policy.note_unstarted(task)
+                task.runs_singly = was_in_vain
+                # An earlier execution of the group, on a node that was lost, may have run it.
+                self._mark_started(task)
                 self._requeue(task)
 
     # Transitions of a task
@@ -696,3 +676,7 @@ class Dispatcher:
             task.future.set_exception(error)
         else:
             task.future.set_result(results[0])
+
+
+def _recall_reason(batch: Batch) -> str:
+    return "a grouped call was slow or cancelled" if batch.groups else "a future was cancelled"

@@ -47,14 +47,12 @@ _CHUNK_TIMEOUT_SHARE = 0.05
 _COPYING_SECONDS_MAX = 5.0
 #: The function and arguments of a call count towards that if they take this long to load.
 _SLOW_COPY_SECONDS_MIN = 0.005
-#: A call that takes longer gains little from sharing a module.
-_QUICK_CALL_SECONDS_MAX = 0.002
 #: A group ends once its calls have taken this long together.
 _GROUP_SECONDS_MAX = 0.1
 #: In base64, this is one output value. A call with a larger outcome is the last of its group.
-GROUPED_OUTCOME_BYTES_MAX = 3000
+_GROUPED_OUTCOME_BYTES_MAX = 3000
 #: This allows for the name of that value.
-GROUPED_OUTCOME_OVERHEAD_BYTES = 16
+_GROUPED_OUTCOME_OVERHEAD_BYTES = 16
 #: The runner's own cancellation is none of these.
 _CALL_ERRORS = (Exception, SystemExit, KeyboardInterrupt)
 
@@ -112,9 +110,7 @@ def run_calls(ctx: Any) -> dict[str, Any]:
     if task.error is None and len(outcome) <= room:
         text = base64.b64encode(outcome).decode()
         # Older clusters limit one output value to 4 KiB.
-        values = {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
-        is_quick = task.seconds <= _QUICK_CALL_SECONDS_MAX
-        return {**values, "quick": True} if is_quick and begin_group else values
+        return {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
     with open(path, "wb") as file:
         file.write(outcome)
     if task.error is not None:
@@ -130,11 +126,11 @@ def _run_group(ctx: Any, call: dict[str, Any], group: Any) -> tuple[_TaskRun, by
         task = _TaskRun(ctx, {**call, "arguments": arguments})
         outcome = task.finish()
         seconds_left -= task.seconds
-        fits = len(outcome) <= min(room, GROUPED_OUTCOME_BYTES_MAX)
+        fits = len(outcome) <= min(room, _GROUPED_OUTCOME_BYTES_MAX)
         is_last = number == len(call["group"]) or task.error is not None or not fits
         if is_last or seconds_left <= 0 or not group.advance(base64.b64encode(outcome).decode()):
             break
-        room -= len(outcome) + GROUPED_OUTCOME_OVERHEAD_BYTES
+        room -= len(outcome) + _GROUPED_OUTCOME_OVERHEAD_BYTES
     return task, outcome, room
 
 

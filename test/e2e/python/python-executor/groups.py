@@ -17,11 +17,13 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from skein import CallError, SkeinExecutor
+from skein import CallError, ConfigurationError, SkeinExecutor
 
 #: A burst makes four groups of eight calls, and this call is in the middle of the second.
 CALLS, ODD = 32, 11
 OTHERS = [number for number in range(CALLS) if number != ODD]
+#: A group may end after 100 ms. This allows for the precision of timers.
+GROUP_MS_MIN = 90
 
 
 def until(condition: Callable[[], object]) -> None:
@@ -53,6 +55,24 @@ def act(directory: str, number: int, action: str) -> object:
     return actions.get(action, lambda: number)()
 
 
+def submit_burst(
+    executor: SkeinExecutor, submit: Callable[[int], Any]
+) -> tuple[list[Any], list[Any]]:
+    """Returns the futures of a burst, and the items of the first run that is submitted for it."""
+    transport = executor.client.transport
+    with mock.patch.object(transport, "request", wraps=transport.request) as request:
+
+        def specs() -> list[Any]:
+            sent = [call.args for call in request.call_args_list]
+            return [args[2]["spec"] for args in sent if args[:2] == ("POST", "/api/v1/runs")]
+
+        # The sender sees the whole burst at once, however slow this host is.
+        with executor._dispatcher._lock:
+            futures = [submit(number) for number in range(CALLS)]
+        until(specs)
+    return futures, specs()[0]["modules"][0]["foreach"]["source"]["values"]
+
+
 class Counter:
     def __init__(self) -> None:
         self.calls = 0
@@ -72,7 +92,7 @@ class Case(unittest.TestCase):
         self.directory = Path(directory.name)
 
     def start(self, **options: Any) -> None:
-        self.executor = SkeinExecutor(**options)
+        self.executor = SkeinExecutor(group_calls=True, **options)
         self.addCleanup(self.executor.shutdown)
         self.lock = open(self.directory / "lock", "w")
         self.addCleanup(self.lock.close)
@@ -81,13 +101,9 @@ class Case(unittest.TestCase):
         list(self.executor.map(act, [str(self.directory)] * 16, [-1] * 16, [""] * 16))
 
     def grouped(self, submit: Callable[[int], Any]) -> list[Any]:
-        """Submits a burst that is sent in groups, however slow this host is."""
-        dispatcher = self.executor._dispatcher
-        with mock.patch.object(dispatcher._policy, "_is_quick", return_value=True):
-            with dispatcher._lock:
-                dispatcher._policy._functions.clear()
-                futures = [submit(number) for number in range(CALLS)]
-            until(lambda: futures[-1].module)
+        """Submits a burst, and checks that it is sent as four groups."""
+        futures, items = submit_burst(self.executor, submit)
+        self.assertEqual([len(item["group"]) for item in items], [8, 8, 8, 8])
         return futures
 
     def burst(self, action: str, others: str = "") -> list[Any]:
@@ -108,14 +124,35 @@ class Case(unittest.TestCase):
 
 
 class Groups(Case):
-    def test_quick_calls_come_to_share_modules(self) -> None:
-        def shares_modules() -> bool:
-            futures = [self.executor.submit(abs, -number) for number in range(64)]
-            self.assertEqual([future.result() for future in futures], list(range(64)))
-            return len({(future.run_id, future.module) for future in futures}) < len(futures)
+    def test_each_call_has_its_own_module_by_default(self) -> None:
+        with SkeinExecutor() as executor:
+            for _ in range(3):
+                futures, items = submit_burst(executor, lambda n: executor.submit(abs, -n))
+                self.assertEqual([future.result() for future in futures], list(range(CALLS)))
+                self.assertEqual(len(items), CALLS)
+                self.assertEqual(len({future.module for future in futures}), CALLS)
 
-        self.start()
-        until(shares_modules)
+    def test_options_that_count_modules_are_refused(self) -> None:
+        for option in ("max_workers", "max_tasks_per_child"):
+            with self.assertRaisesRegex(ConfigurationError, option):
+                SkeinExecutor(group_calls=True, **{option: 2})
+
+    def test_a_group_runs_all_its_calls_unless_its_time_is_up(self) -> None:
+        # With one slot, the first call stays in the first run. The second burst is warm.
+        self.start(labels={"rack": "n0"})
+        for _ in range(2):
+            futures = self.grouped(lambda n: self.executor.submit(abs, -n))
+            self.assertEqual([future.result() for future in futures], list(range(CALLS)))
+            path = f"/api/v1/runs/{futures[0].run_id}/modules?consistency=strong"
+            modules = self.executor.client.request("GET", path)["modules"]
+            ended = [each for each in modules if each["item"] and each["phase"] == "succeeded"]
+            self.assertTrue(ended)
+            for module in ended:
+                place = (futures[0].run_id, module["name"])
+                sharing = [each for each in futures if (each.run_id, each.module) == place]
+                self.assertEqual(len(sharing), module["values"]["started"])
+                if len(sharing) < 8:
+                    self.assertGreaterEqual(module["durationMs"], GROUP_MS_MIN)
 
     def test_state_and_exceptions_are_those_of_a_local_pool(self) -> None:
         def outcomes(futures: list[Any]) -> list[str]:
@@ -170,16 +207,18 @@ class Groups(Case):
         self.assertNotIn("skein]", str(futures[ODD].exception()))
         self.assert_others_ran_once(futures)
 
-    def test_the_calls_behind_a_blocked_one_can_be_cancelled(self) -> None:
-        self.start()
+    def test_only_the_calls_of_waiting_groups_can_be_cancelled(self) -> None:
+        # This node has one slot, so the first group blocks the others.
+        self.start(labels={"rack": "n0"})
         futures = self.burst("block", others="block")
-        until(lambda: self.starts(0))
+        until(lambda: any(map(self.starts, range(CALLS))))
         self.executor.shutdown(wait=False, cancel_futures=True)
         self.lock.close()
         self.executor.shutdown()
         expected = [0 if future.cancelled() else 1 for future in futures]
         self.assertEqual([self.starts(number) for number in range(CALLS)], expected)
-        self.assertLess(sum(expected), CALLS)
+        self.assertEqual(expected[:8], [1] * 8)
+        self.assertIn(0, expected)
 
 
 class LostNode(Case):
