@@ -8,6 +8,7 @@ import { networkCases } from './network.ts';
 import { partCases } from './parts.ts';
 import { placeCases } from './places.ts';
 import { remoteCases } from './remote.ts';
+import { transferCases } from './transfers.ts';
 
 export const cases: readonly HostCase[] = [
   ...networkCases,
@@ -18,4 +19,5 @@ export const cases: readonly HostCase[] = [
   ...exampleCases,
   ...elasticCases,
   ...remoteCases,
+  ...transferCases,
 ];

@@ -6,28 +6,15 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, run } from '../../../sim/hosts/shell.ts';
-import { runCli } from '../../e2e/support/cli.ts';
 import { script, type TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
+import { firewall, skein } from '../support/commands.ts';
 import { connected } from '../support/connections.ts';
 import type { HostCase, World } from '../support/world.ts';
 
 const MIB = 1024 * 1024;
 /** This exceeds the interval of the nodes' pings. */
 const IDLE_TIMEOUT_S = 7;
-
-/** Drops inbound connections on a host, except those that `accepted` matches. */
-function firewall({ lan }: World, index: number, accepted = 'iif lo'): void {
-  const rules = `table inet host { chain input { type filter hook input priority 0; policy drop;
-    iif lo accept; ${accepted} accept; ct state established,related accept; }; }`;
-  run('ip', ['netns', 'exec', lan.host(index).namespace, 'nft', '-f', '-'], rules);
-}
-
-async function skein({ cluster }: World, node: TestNode, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runCli(cluster, [...args, '--data-dir', node.dataDir]);
-  assert.equal(code, 0, stderr);
-  return stdout.trim();
-}
 
 /** Copies a new file between two nodes, and prints how long that took. */
 async function transfer(world: World, from: TestNode, to: TestNode, how: string): Promise<void> {
@@ -151,7 +138,9 @@ const behindNginx: HostCase = {
     const env = { NODE_EXTRA_CA_CERTS: nginx.certificate };
     const remote = (variables: readonly string[], ...args: string[]): string => {
       const home = `XDG_CONFIG_HOME=${join(cluster.root, 'remote')}`;
-      const command = ['env', home, home.replace('CONFIG', 'DATA'), ...variables, process.execPath];
+      const engine = `DOCKER_HOST=unix://${join(cluster.root, 'no-engine.sock')}`;
+      const own = [home, home.replace('CONFIG', 'DATA'), engine];
+      const command = ['env', ...own, ...variables, process.execPath];
       return JSON.stringify(
         attempt('nsenter', [...lan.host(1).prefix.slice(1), ...command, script, ...args]),
       );

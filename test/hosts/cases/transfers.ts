@@ -1,0 +1,122 @@
+/** File transfers through failures. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { attempt, run } from '../../../sim/hosts/shell.ts';
+import type { BlobProgressJson } from '../../../src/http/views/blobs.ts';
+import type { TestNode } from '../../e2e/support/test-node.ts';
+import { until } from '../../e2e/support/until.ts';
+import { skein } from '../support/commands.ts';
+import type { HostCase, World } from '../support/world.ts';
+
+const MIB = 1024 * 1024;
+const FETCH_MS = 120_000;
+/** At this rate, a transfer of 32 MiB lasts long enough to be interrupted on a slow machine. */
+const PACED_MBIT = 8;
+const FAST_MBIT = 1000;
+/** With this profile, a pause of a second on a busy machine causes no election. */
+const profile = 'wifi';
+/** The debug log shows the streams. */
+const env = { SKEIN_LOG_LEVEL: 'debug' };
+
+interface TestBlob {
+  readonly cid: string;
+  readonly bytes: Buffer;
+}
+
+/** Like a home router, the link queues seconds of data, which is more than an election timeout. */
+function shaping(device: string, mbit: number): string[] {
+  return `tc qdisc replace dev ${device} root tbf rate ${mbit}mbit burst 32k latency 4s`.split(' ');
+}
+
+function shapingProblem(): string | false {
+  return attempt('unshare', ['--net', ...shaping('lo', 1)]).code !== 0 && 'tc cannot limit a link';
+}
+
+/** Limits all that a node sends, including its heartbeats. */
+function limitUplink(world: World, node: TestNode, mbit: number): void {
+  run('ip', ['netns', 'exec', world.home(node).namespace, ...shaping('eth0', mbit)]);
+}
+
+function fileOf(node: TestNode, { cid }: TestBlob): string {
+  return join(node.dataDir, 'blobs', 'whole', cid);
+}
+
+async function put(world: World, node: TestNode, size: number): Promise<TestBlob> {
+  const [bytes, file] = [randomBytes(size), join(world.cluster.root, 'file')];
+  writeFileSync(file, bytes);
+  return { cid: await skein(world, node, 'blob', 'put', file), bytes };
+}
+
+/** Makes a node fetch a blob, and compares what it has stored. */
+async function fetchAt(node: TestNode, blob: TestBlob): Promise<void> {
+  const path = `/api/v1/blobs/${blob.cid}/content`;
+  const { status, body } = await node.ask('GET', path, undefined, { range: 'bytes=0-0' }, FETCH_MS);
+  assert.equal(status, 206, JSON.stringify(body));
+  assert.ok(blob.bytes.equals(readFileSync(fileOf(node, blob))));
+}
+
+async function untilPartlyAt(node: TestNode, { cid }: TestBlob, bytesMin: number): Promise<void> {
+  await until(`${node.name} is in the middle of the transfer`, async () => {
+    const { status, body } = await node.ask('GET', `/api/v1/blobs/${cid}`);
+    const { size, bytesHere } = body as BlobProgressJson;
+    return status === 200 && bytesHere >= bytesMin && bytesHere < size;
+  });
+}
+
+function streamsOf(node: TestNode): number {
+  return node.lines.filter(({ event }) => event === 'blob-stream-opened').length;
+}
+
+async function assertNoElectionSince({ cluster }: World, term: number): Promise<void> {
+  for (const node of cluster.alive) assert.equal((await node.status()).term, term, node.name);
+}
+
+const failures: HostCase = {
+  name: 'transfer-failures',
+  what: 'a copy is corrupt, then a receiver and a sender are killed: the files arrive, and there is no election',
+  hosts: 3,
+  profile,
+  env,
+  impossible: shapingProblem,
+  async body(world) {
+    const { cluster } = world;
+    const { leader, others } = await world.court();
+    const [source, target] = others as [TestNode, TestNode];
+    const { term } = await leader.status();
+
+    // The file keeps its times, so only the receiver's hash can notice the change.
+    const rotten = await put(world, source, 2 * MIB);
+    const { atime, mtime } = statSync(fileOf(source, rotten));
+    writeFileSync(fileOf(source, rotten), rotten.bytes.with(MIB, rotten.bytes[MIB]! ^ 1));
+    utimesSync(fileOf(source, rotten), atime, mtime);
+    await assert.rejects(fetchAt(target, rotten), /BLOB_NOT_FOUND/);
+    assert.ok(target.event('blob-damaged'));
+    await skein(world, leader, 'blob', 'put', join(cluster.root, 'file'));
+    await fetchAt(target, rotten);
+    assert.ok(streamsOf(source) > 0);
+
+    const large = await put(world, source, 48 * MIB);
+    await fetchAt(leader, large);
+    for (const node of [leader, source]) limitUplink(world, node, PACED_MBIT);
+    const interrupted = assert.rejects(fetchAt(target, large));
+    await untilPartlyAt(target, large, 1);
+    await cluster.kill(target);
+    await interrupted;
+    const restarted = await cluster.launch(target.name);
+    await cluster.ready();
+
+    const streamsBefore = streamsOf(source);
+    const killSource = async (): Promise<void> => {
+      await until('the source is sending', () => streamsOf(source) > streamsBefore);
+      await cluster.kill(source);
+      await untilPartlyAt(restarted, large, 1);
+      limitUplink(world, leader, FAST_MBIT);
+    };
+    await Promise.all([fetchAt(restarted, large), killSource()]);
+    await assertNoElectionSince(world, term);
+  },
+};
+
+export const transferCases: readonly HostCase[] = [failures];
