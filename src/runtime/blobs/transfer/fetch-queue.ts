@@ -214,9 +214,10 @@ export class FetchQueue {
   }
 
   #start(): void {
-    // Background blobs are fetched in packs too, but only while no urgent blob is queued.
-    this.#startPacks(this.#queues.waited.size > 0 ? 'waited' : 'background');
+    if (this.#queues.waited.size > 0) this.#startPacks('waited');
     this.#startThose('waited');
+    // Background blobs are fetched in packs too, but only while no urgent blob is queued.
+    if (this.#queues.waited.size === 0) this.#startPacks('background');
     this.#startThose('background');
   }
 

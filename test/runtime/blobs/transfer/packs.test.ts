@@ -241,3 +241,19 @@ test('a few small blobs are requested from their holder without a search, unless
     assert.deepEqual([lab.said.get('wantPack'), lab.said.has('find')], [1, isSilent]);
   }
 });
+
+test('background files stay in packs when an urgent file is requested with them', () => {
+  const lab = new PackLab('mixed', [0], undefined, 100);
+  const holders = [lab.cluster.nodes[0]!.id];
+  const fetches = lab.files.map(() => ({ ended: false, error: undefined as Error | undefined }));
+  lab.wanter.incarnation!.process.run(() => {
+    for (const [i, { cid }] of lab.files.entries())
+      lab.wanter.runtime!.blobs.fetch(
+        cid,
+        (error) => Object.assign(fetches[i]!, { ended: true, error }),
+        { holders, isSmall: true, urgency: i === 0 ? 'waited' : 'background' },
+      );
+  });
+  lab.assertAll(fetches, RESPONSE_STALL_MS);
+  assert.deepEqual([lab.said.get('wantPack'), lab.said.get('want')], [2, undefined]);
+});
