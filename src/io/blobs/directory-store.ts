@@ -16,6 +16,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import path from 'node:path';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { tryOr } from '../../errors.ts';
 import type {
@@ -77,6 +78,10 @@ const HASHED_HERE_BYTES_MAX = 32 * 1024;
 /** Repeated uses of one blob within this time are written to disk only once. */
 const TOUCH_AGAIN_MS = 1000;
 
+/** A small blob that was read this recently is still in the page cache. */
+const READ_CACHED_MS = 5000;
+const RECENT_READS_MAX = 64;
+
 const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW, JOURNAL];
 
 /** A hashed file that is ready to be moved into the store. */
@@ -111,6 +116,11 @@ export class DirectoryBlobStore implements BlobStore {
   readonly #unsynced: UnsyncedBlobs;
   /** A blob in this table may also have a file, which counts only if its slot is lost. */
   readonly #lists: ListTable;
+  /**
+   * When each small blob was last read, oldest first. Every result of `skein exec` without standard
+   * output reads the empty file list three times.
+   */
+  readonly #readAt = new Map<Cid, number>();
   #temporary = 0;
   /**
    * The files for the next batch. They are moved into the store when the current batch has
@@ -247,12 +257,22 @@ export class DirectoryBlobStore implements BlobStore {
         else done(undefined, list.subarray(offset, offset + length));
       });
     if (offset > 0 || length > SMALL_BYTES_MAX) return this.#read(cid, offset, length, done);
+    this.#readSmall(cid, length, (error, bytes) => {
+      this.#readAt.delete(cid);
+      if (error === undefined) this.#readAt.set(cid, performance.now());
+      trimOldest(this.#readAt, RECENT_READS_MAX);
+      done(error, bytes);
+    });
+  }
+
+  #readSmall(cid: Cid, length: number, done: BlobDone<Uint8Array>): void {
     const end = (bytes: Uint8Array | undefined): void => {
-      if (bytes === undefined) this.#read(cid, offset, length, done);
+      if (bytes === undefined) this.#read(cid, 0, length, done);
       else done(undefined, bytes);
     };
     const readNow = (): Uint8Array => readSmallFile(this.fileOf(wholeFile(cid)), length);
-    if (this.#isFresh(cid)) setImmediate(() => end(tryOr(readNow, undefined)));
+    const wasJustRead = performance.now() - (this.#readAt.get(cid) ?? -Infinity) < READ_CACHED_MS;
+    if (wasJustRead || this.#isFresh(cid)) setImmediate(() => end(tryOr(readNow, undefined)));
     else
       this.#small.read(cid, length, (count, bytes) =>
         end(typeof count === 'number' ? bytes : undefined),

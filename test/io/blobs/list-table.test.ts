@@ -179,3 +179,17 @@ test('a list keeps its pin and its last use over a restart', options, async (t) 
     { cid: first.cid, size: first.bytes.length, usedAt: 12_345, pinned: true },
   ]);
 });
+
+test('the empty list is read again from its file, without the thread pool', options, async (t) => {
+  const bench = new Bench(t);
+  const { cid, bytes } = blobOf(encodeTree([]));
+  const file = bench.store.pathOf(cid);
+  const read = async (): Promise<Buffer> =>
+    Buffer.from(await promised<Uint8Array>((done) => bench.store.read(cid, 0, 100, done)));
+  fs.writeFileSync(file, bytes);
+  assert.deepEqual(await read(), bytes);
+  const poolReads = t.mock.method(fs, 'read');
+  fs.writeFileSync(file, 'damaged');
+  assert.equal(String(await read()), 'damaged');
+  assert.equal(poolReads.mock.callCount(), 0);
+});
