@@ -586,10 +586,7 @@ export class Blobs implements LocalBlobs {
   /** Stores the pushed blobs and then handles the copy requests, which fetch whatever is missing. */
   #pushed(from: NodeId, { refs, holders, blobs }: Extract<BlobMessage, { type: 'push' }>): void {
     const absent = blobs.filter(({ cid }) => !this.#here.has(cid));
-    this.#packs.pushed(from, absent, () => {
-      for (const ref of refs)
-        this.#keeper.receive(from, { type: 'keep', ...ref, check: false, urgent: true, holders });
-    });
+    this.#packs.pushed(from, absent, () => this.#keeper.receiveResult(from, refs, holders));
   }
 
   #find(from: NodeId, cid: Cid): void {

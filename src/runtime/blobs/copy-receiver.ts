@@ -9,6 +9,7 @@ import { isSkeinError } from '../../errors.ts';
 import { isTransientError } from '../../ports/blobs.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
+import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/fetch-queue.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
@@ -17,12 +18,15 @@ import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 
 type Asked = Extract<BlobMessage, { type: 'keep' }>;
+type Asker = NodeId | GroupedReplies;
 
 interface Keeping {
   readonly asked: Asked;
   urgency: Urgency;
   holders: readonly NodeId[];
-  readonly askers: Set<NodeId>;
+  readonly askers: Set<Asker>;
+  /** Called when the files of a list are requested. */
+  readonly onListRead: () => void;
   /** Blobs that have not arrived yet, oldest first. */
   open: ReadonlySet<Cid>;
   /** Called when all blobs in `open` have arrived. */
@@ -63,12 +67,45 @@ export class CopyReceiver {
   }
 
   receive(from: NodeId, asked: Asked): void {
+    this.#start(from, asked);
+  }
+
+  /**
+   * Stores the blobs of one result. Those that are not file lists wait until the lists have been
+   * read, so that they share one sync with the listed files. If a list fails, so does the request.
+   */
+  receiveResult(from: NodeId, refs: readonly BlobRef[], holders: readonly NodeId[]): void {
+    const replies = new GroupedReplies(this.#context, from, refs.length);
+    const all = refs.map((ref): Asked => ({
+      type: 'keep',
+      ...ref,
+      check: false,
+      urgent: true,
+      holders,
+    }));
+    const unread = new Set(all.filter(({ tree }) => tree));
+    const startOthers = (): void => {
+      if (unread.size > 0) return;
+      for (const asked of all) if (!asked.tree) this.#start(replies, asked);
+    };
+    startOthers();
+    for (const list of unread)
+      this.#start(replies, list, () => {
+        unread.delete(list);
+        startOthers();
+      });
+  }
+
+  /** @param onListRead It is called at once if the copy is already in progress. */
+  #start(from: Asker, asked: Asked, onListRead: () => void = () => undefined): void {
     const { urgent, holders } = asked;
     const present = this.#keeping.get(keyOf(asked));
     if (present !== undefined) {
       present.askers.add(from);
       if (urgent) this.#hurry(present, holders);
-      return this.#answer(from, asked, 'coming', this.#bytesOf(present));
+      // A group is a first request, which needs no progress report.
+      if (typeof from === 'string') this.#answer(from, asked, 'coming', this.#bytesOf(present));
+      return onListRead();
     }
     if (this.#keeping.size >= INCOMING_COPIES_MAX) return this.#answer(from, asked, 'coming', 0);
     const nothing = (): void => undefined;
@@ -77,6 +114,7 @@ export class CopyReceiver {
       urgency: urgent ? 'waited' : 'background',
       holders,
       askers: new Set([from]),
+      onListRead,
       open: new Set(),
       next: nothing,
       giveUp: nothing,
@@ -132,6 +170,7 @@ export class CopyReceiver {
       // The list is synced together with its files.
       const cids = [keeping.asked.cid, ...files.map(({ cid }) => cid)];
       this.#bring(keeping, cids, () => this.#end(keeping, 'whole'));
+      keeping.onListRead();
     });
   }
 
@@ -223,8 +262,10 @@ export class CopyReceiver {
     return bytes;
   }
 
-  #answer(to: NodeId, { cid, tree, check }: Asked, state: KeptState, bytesHere: number): void {
-    this.#context.sendBlob(to, { type: 'kept', cid, tree, check, state, bytesHere });
+  #answer(to: Asker, { cid, tree, check }: Asked, state: KeptState, bytesHere: number): void {
+    const reply = { type: 'kept', cid, tree, check, state, bytesHere } as const;
+    if (typeof to === 'string') this.#context.sendBlob(to, reply);
+    else to.add(reply);
   }
 }
 

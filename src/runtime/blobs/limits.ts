@@ -226,6 +226,8 @@ export const COPY_WAIT_MS = 60_000;
  * next keepalive, so that it can reuse the module's slots.
  */
 export const COPY_REPORT_MS = 200;
+/** The longest time that the confirmation of a copy waits for the others of its result. */
+export const COPY_REPLY_HOLD_MS = 200;
 /**
  * How long a node's confirmation that it has the empty file list also counts for later results. It
  * is shorter than COPY_RESEND_MS, so it is no older than a confirmation in transit can be.

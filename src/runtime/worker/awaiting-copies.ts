@@ -146,6 +146,7 @@ export class AwaitingCopies {
       holders: [],
       check: false,
       urgent: true,
+      push: true,
       done: (end) => {
         if (!this.#lives(waiting)) return;
         if (end === 'silent') return this.#syncOwn(waiting);

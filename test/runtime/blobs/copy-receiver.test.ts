@@ -12,7 +12,11 @@ import type { FetchDone } from '../../../src/runtime/blobs/transfer/fetch-queue.
 import type { FetchOptions } from '../../../src/runtime/blobs/local-blobs.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
 import { CopyReceiver } from '../../../src/runtime/blobs/copy-receiver.ts';
-import { RECENT_MS, FETCHES_QUEUED_AT_ONCE } from '../../../src/runtime/blobs/limits.ts';
+import {
+  COPY_REPLY_HOLD_MS,
+  RECENT_MS,
+  FETCHES_QUEUED_AT_ONCE,
+} from '../../../src/runtime/blobs/limits.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const cid = cidOf('raw', new Uint8Array(32));
@@ -166,4 +170,41 @@ test('a shortage of file descriptors is not reported as a missing file', () => {
   bench.keeper.receive(worker, keep);
   bench.fetched[0]!.done(Object.assign(new Error('too many open files'), { code: 'EMFILE' }), 0);
   assert.deepEqual(bench.answers(), [`${worker} full`]);
+});
+
+test("a result's blobs are synced together, and a slow one delays the others' replies only briefly", () => {
+  const bench = new Bench();
+  const file = cidOf('raw', new Uint8Array(32).fill(1));
+  const details = cidOf('raw', new Uint8Array(32).fill(2));
+  const syncing = (): Cid[] =>
+    bench.fetched.filter(({ options }) => options.durable).map((one) => one.cid);
+  bench.list = [file];
+  bench.keeper.receiveResult(
+    worker,
+    [
+      { cid: details, tree: false },
+      { cid, tree: true },
+    ],
+    [],
+  );
+  assert.deepEqual(syncing(), []);
+  bench.fetched.shift()!.done(undefined, 1);
+  assert.deepEqual(syncing(), [cid, file, details]);
+  bench.fetched.pop()!.done(undefined, 1);
+  assert.deepEqual(bench.answers(), []);
+  bench.fake.pass(COPY_REPLY_HOLD_MS);
+  assert.deepEqual(bench.answers(), [`${worker} whole`]);
+  for (const { done } of bench.fetched) done(undefined, 1);
+  assert.deepEqual(bench.answers(), [`${worker} whole, list`]);
+});
+
+test('results that share a file list are all confirmed', () => {
+  const bench = new Bench();
+  const details = cidOf('raw', new Uint8Array(32).fill(2));
+  const list = { cid, tree: true };
+  bench.keeper.receiveResult(worker, [list], []);
+  bench.keeper.receiveResult(worker, [list, { cid: details, tree: false }], []);
+  for (const { done } of bench.fetched) done(undefined, 1);
+  const listReply = `${worker} whole, list`;
+  assert.deepEqual(bench.answers(), [listReply, `${worker} whole`, listReply]);
 });

@@ -45,9 +45,9 @@ export class Pushes {
   canPush(node: NodeId, refs: readonly BlobRef[]): boolean {
     const { context, rate } = this.#init;
     const { transport } = context.ports;
+    if (refs.length > PUSH_BLOBS_MAX) return false;
+    if (node === context.self) return true;
     return (
-      node !== context.self &&
-      refs.length <= PUSH_BLOBS_MAX &&
       rate.bytesPerMs === Infinity &&
       transport.isConnected(node) &&
       supports(Math.min(context.level, transport.levelOf(node)), 'blobPush') &&
@@ -58,6 +58,9 @@ export class Pushes {
   /** Sends a `push` message. If it is lost, the caller's next `keep` requests replace it. */
   push(node: NodeId, refs: readonly BlobRef[], holders: readonly NodeId[]): void {
     const { context } = this.#init;
+    // This node has the blobs, but one request lets it sync them together.
+    if (node === context.self)
+      return void context.sendBlob(node, { type: 'push', refs, holders, blobs: [] });
     run(this.#collect(refs), {
       wanted: () => !context.stopped,
       done: (blobs) => {

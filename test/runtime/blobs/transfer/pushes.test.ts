@@ -1,6 +1,7 @@
 /** Small blobs accompany a copy request, and are fetched if anything goes wrong with that. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { BlobRef } from '../../../../src/core/cell/spec/files.ts';
 import type { BlobMessage } from '../../../../src/protocol/blob-codec.ts';
 import { PUSH_BLOBS_MAX } from '../../../../src/protocol/limits.ts';
 import { encodeTree } from '../../../../src/protocol/tree-codec.ts';
@@ -22,6 +23,9 @@ class PushLab extends Lab {
   /** Returns the messages that are sent in place of a `push`. */
   alter = (push: Push): Push[] => [push];
   outcome: CopyOutcome | undefined;
+  /** The blobs that are requested besides the list. */
+  readonly others: BlobRef[] = [];
+  readonly replyTimes = new Set<number>();
 
   constructor(seed: string, sizes = [0, 1000, 50_000]) {
     super(seed, 3);
@@ -42,6 +46,7 @@ class PushLab extends Lab {
     const send = context.sendBlob.bind(context);
     context.sendBlob = (to, message) => {
       if (!message.type.startsWith('inventory')) this.said.push(message.type);
+      if (message.type === 'kept') this.replyTimes.add(context.now());
       return (message.type === 'push' ? this.alter(message) : [message]).every((m) => send(to, m));
     };
   }
@@ -51,7 +56,7 @@ class PushLab extends Lab {
     this.from.incarnation!.process.run(() =>
       this.from.runtime!.blobs.requests.ask({
         node: this.to.id,
-        refs: [{ cid: this.files[0]!.cid, tree: true }],
+        refs: [{ cid: this.files[0]!.cid, tree: true }, ...this.others],
         holders: [this.from.id],
         check: false,
         urgent: true,
@@ -80,6 +85,26 @@ test('a small directory is copied with one message and one reply', () => {
   const lab = new PushLab('push');
   lab.assertCopied();
   assert.deepEqual(lab.said, ['push', 'kept']);
+});
+
+test('the blobs of a result are confirmed together', () => {
+  const lab = new PushLab('together');
+  const [details, emptyList] = [file(77), fileOf(encodeTree([]))];
+  for (const one of [details, emptyList]) lab.put(lab.from, one);
+  lab.put(lab.to, emptyList);
+  lab.others.push({ cid: details.cid, tree: false }, { cid: emptyList.cid, tree: true });
+  lab.assertCopied();
+  lab.assertWhole(lab.to, details);
+  assert.deepEqual(lab.said, ['push', 'kept', 'kept', 'kept']);
+  assert.equal(lab.replyTimes.size, 1);
+});
+
+test('a result is not confirmed if one of its blobs is on no node', () => {
+  for (const tree of [false, true]) {
+    const lab = new PushLab('incomplete');
+    lab.others.push({ cid: file(77).cid, tree });
+    assert.equal(lab.copy(), 'missing');
+  }
 });
 
 test('files that do not fit into the message are fetched', () => {
