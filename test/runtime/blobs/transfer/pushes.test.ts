@@ -24,7 +24,7 @@ class PushLab extends Lab {
   alter = (push: Push): Push[] => [push];
   outcome: CopyOutcome | undefined;
   /** The blobs that are requested besides the list. */
-  readonly others: BlobRef[] = [];
+  readonly otherRefs: BlobRef[] = [];
   readonly replyTimes = new Set<number>();
 
   constructor(seed: string, sizes = [0, 1000, 50_000]) {
@@ -56,7 +56,7 @@ class PushLab extends Lab {
     this.from.incarnation!.process.run(() =>
       this.from.runtime!.blobs.requests.ask({
         node: this.to.id,
-        refs: [{ cid: this.files[0]!.cid, tree: true }, ...this.others],
+        refs: [{ cid: this.files[0]!.cid, tree: true }, ...this.otherRefs],
         holders: [this.from.id],
         check: false,
         urgent: true,
@@ -92,7 +92,7 @@ test('the blobs of a result are confirmed together', () => {
   const [details, emptyList] = [file(77), fileOf(encodeTree([]))];
   for (const one of [details, emptyList]) lab.put(lab.from, one);
   lab.put(lab.to, emptyList);
-  lab.others.push({ cid: details.cid, tree: false }, { cid: emptyList.cid, tree: true });
+  lab.otherRefs.push({ cid: details.cid, tree: false }, { cid: emptyList.cid, tree: true });
   lab.assertCopied();
   lab.assertWhole(lab.to, details);
   assert.deepEqual(lab.said, ['push', 'kept', 'kept', 'kept']);
@@ -102,7 +102,7 @@ test('the blobs of a result are confirmed together', () => {
 test('a result is not confirmed if one of its blobs is on no node', () => {
   for (const tree of [false, true]) {
     const lab = new PushLab('incomplete');
-    lab.others.push({ cid: file(77).cid, tree });
+    lab.otherRefs.push({ cid: file(77).cid, tree });
     assert.equal(lab.copy(), 'missing');
   }
 });
