@@ -4,7 +4,7 @@
  *     npm run bench [-- NAME…] [--full] [--peer bullmq | --against DIRECTORY]
  *
  * Without names, all benchmarks run at a small size, which takes three to six minutes. `--full`
- * uses the sizes that docs/behaviour/performance.md quotes. `--peer bullmq` alternates the throughput and
+ * uses the sizes that bench/RESULTS.md quotes. `--peer bullmq` alternates the throughput and
  * latency rounds with BullMQ on a private Redis server. It reports missing programs and installs
  * nothing. `--against` alternates this checkout's build with the build in another checkout.
  *

@@ -97,7 +97,7 @@ const optionDefinitions = [
     reference: [
       "On Linux, the default respects the CPU quota of the node's cgroup (v1 or v2) and of every parent, and the offered memory respects their limits. A quota is rounded down to whole slots, but to at least one. Limits are read when the node starts.",
       '#### A small third voter',
-      'With `--slots 0`, a Raspberry Pi or a NAS votes and stores the log, but runs no modules. Every voter holds all retained runs in memory, so give it 1 GB. The [performance page](docs/behaviour/performance.md#a-small-voter) has its memory with many runs and with a large one.',
+      'With `--slots 0`, a Raspberry Pi or a NAS votes and stores the log, but runs no modules. Every voter holds all retained runs in memory, so give it 1 GB. The [performance page](bench/RESULTS.md#a-small-voter) has its memory with many runs and with a large one.',
       'A node without slots spends some CPU and disk writes to save memory. A leader needs more memory than a follower. If a node without slots is elected, it passes the leadership within seconds to a healthy voter with at least twice its memory. It waits five minutes if that voter has just lost the leadership itself.',
     ],
   },

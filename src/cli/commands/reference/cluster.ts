@@ -7,7 +7,7 @@ export const clusterReference: readonly string[] = [
     '| Failure | What happens | Recovery time |',
     '|---|---|---|',
     '| A node is killed, in a cluster of three or more | Its modules run elsewhere. `skein node list` shows it as `suspect`, then as `offline`. A node that stores no log may list it as `alive` for up to about 10 s. | A second or two |',
-    '| The leader is killed | The same, and another node becomes the leader. | Usually under a second; see [Performance](docs/behaviour/performance.md) |',
+    '| The leader is killed | The same, and another node becomes the leader. | Usually under a second; see [Performance](bench/RESULTS.md) |',
     '| A node or its disk stalls | The only node of a cluster keeps all its modules, and the leader of two does unless it hangs for about 20 s. An election alone stops no module. Any other node that loses contact kills its exclusive modules after the [fence timeout](docs/reference/cli/cluster.md#skein-cluster-fence-timeout). | The length of the stall |',
     "| One of two nodes fails | The other continues all runs. After a takeover it logs `cell-succeeded`, and the failed node's most recent work may be repeated. | 15 to 20 s |",
     '| That node returns | The nodes [merge](docs/behaviour/partitions.md#after-a-partition), and the earlier leader leads again. Every run exists once, under its own ID. | A few seconds |',
