@@ -6,13 +6,13 @@
  *   within 120 s of healing. This is not checked if the retention is short, or only one node is
  *   healthy.
  */
-import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam, submittedBlobs } from '../../../src/core/cell/spec/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
+import { SOURCE_PREFIX } from '../../../src/core/cell/spec/source.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
-import type { CellState } from '../../../src/core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { stripedLists } from '../../../src/core/plan/spread/stripes.ts';
 import { decodeTree } from '../../../src/protocol/tree-codec.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { Core } from '../../runner/core-heal.ts';
@@ -99,10 +99,19 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
   return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;
 }
 
+/** Only a parameter with a long list of stored files may have its copies on several nodes. */
+function mayBeSpread({ level }: CellState, { spec }: RunRecord, cid: Cid): boolean {
+  if (!supports(level, 'stripes')) return false;
+  return Object.keys(spec.params).some((name) => {
+    const list = filesOfParam(spec.params, name);
+    if (list?.cid !== cid || name.startsWith(SOURCE_PREFIX)) return false;
+    return list.share === undefined && list.count >= STRIPES;
+  });
+}
+
 function* retainedIn(state: CellState): Generator<Retained> {
   for (const run of state.runs.values()) {
     const { spec, modules, shortId } = run;
-    const striped = stripedLists(state, run);
     for (const { cid, kind, share } of submittedBlobs(spec)) {
       const root = {
         cid,
@@ -110,7 +119,7 @@ function* retainedIn(state: CellState): Generator<Retained> {
         owner: `run ${shortId}`,
       };
       // Each stripe needs two copies, even if no node is left that has the whole list.
-      if (striped.has(cid))
+      if (mayBeSpread(state, run, cid))
         for (let stripe = 0; stripe < STRIPES; stripe++) yield { ...root, stripe };
       else yield root;
     }

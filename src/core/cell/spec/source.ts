@@ -12,18 +12,18 @@ import type { RunSpec } from './types.ts';
 export const SOURCE_VARIABLE = 'SKEIN_SOURCE_DIR';
 
 /** The prefix of source parameters. User-defined parameter names cannot contain a slash. */
-const PREFIX = 'source/';
+export const SOURCE_PREFIX = 'source/';
 
 /**
  * Returns the parameter name for a source directory.
  * @param folder A path relative to the source root, or '' for the root.
  */
 export function sourceParam(folder: string): string {
-  return `${PREFIX}${folder}`;
+  return `${SOURCE_PREFIX}${folder}`;
 }
 
 export function isSourceParam(name: string): boolean {
-  return name.startsWith(PREFIX);
+  return name.startsWith(SOURCE_PREFIX);
 }
 
 const declared = new WeakMap<Params, Params>();
