@@ -264,8 +264,8 @@ export class UnsyncedBlobs {
       // Only the calls that may wait for the disk are worth a round trip to the thread pool.
       fd = fs.openSync(this.#fileOf(wholeFile(cid)), 'r');
     } catch (error) {
-      // The blob has been removed.
-      if (codeOf(error as Error) === 'ENOENT') return;
+      // A blob that is missing but still tracked was lost, not removed.
+      if (codeOf(error as Error) === 'ENOENT' && !this.#blobs.has(cid)) return;
       throw error;
     }
     try {

@@ -134,6 +134,18 @@ test('a list whose sync fails is not confirmed, and gets a file next time', opti
   assert.deepEqual(bench.files(), [first.cid]);
 });
 
+test('a list whose slot is lost before its sync is not confirmed', options, async (t) => {
+  const bench = new Bench(t);
+  await importBytes(bench.store, first.bytes, 'later');
+  fs.truncateSync(bench.table, 0);
+  await assert.rejects(
+    promised((done) => bench.store.sync(first.cid, done)),
+    /ENOENT/,
+  );
+  await bench.put(first);
+  await bench.assertHasOnly(first);
+});
+
 test('a damaged slot costs only its own list, which can be stored again', options, async (t) => {
   const bench = new Bench(t);
   await bench.put(first, second);
