@@ -67,7 +67,7 @@ export const notifyField = definePipelineField({
         ].join('\n'),
         '[`skein notify`](docs/reference/cli/notify.md) describes the addresses and events. The `notify` of a reusable pipeline does not apply to the pipeline that includes it.',
         'Every viewer can read a pipeline, so an address with a literal password, or a literal chat hook, is refused. A literal Teams address causes a warning. Use `${{ secrets.NAME }}` for the whole address or a part of it. The secret is inserted as it is, so a password must already be percent-encoded. A missing secret is refused at submission.',
-        'Whoever may submit runs can make the leader send requests to any host that it can reach.',
+        'Anyone who may submit runs can make the leader send requests to any host that it can reach.',
       ],
     },
   },

@@ -82,7 +82,7 @@ export const paramsReference: readonly string[] = [
   ].join('\n'),
   "A workbook gives the rows that it would give if it were saved as CSV with English settings, including hidden and filtered rows. A number or date is the text that its format shows, such as `0042` or `12.5%`, and a formula is its saved result. Excel's short date becomes `2024-03-05`. Save large sheets as CSV: the [limit](docs/reference/limits.md#pipelines) is about 400,000 cells, which take about 1 GiB of memory to read, and a workbook may take a sixth of the host's. `.xls`, `.ods`, `.numbers` and workbooks with a password cannot be read.",
   'Skein refuses a table instead of guessing. That applies to an ambiguous sheet, section, header or number (`1,234`), a second header, a row of totals, a footer, a row with too few or too many cells, and a spreadsheet error such as `#N/A` in a column that the pipeline names. The error says what to change, and counts rows as a spreadsheet does.',
-  "Warnings about a table go to whoever submits it. For a trigger, they are in `skein runs view`, and for a table that a module writes, in that module's note.",
+  "Warnings about a table go to the user who submits it. For a trigger, they are in `skein runs view`, and for a table that a module writes, in that module's note.",
   '### Computed defaults',
   'A default can be an expression over [`git`](docs/reference/expressions.md#git). If the checkout cannot tell a value that it reads, the parameter is required, so an unknown branch never decides a condition.',
   'A default can also read `params.NAME`, if NAME is a `string`, `integer` or `boolean` parameter that is declared before it. `params.NAME.given` is true if NAME was set explicitly, and works for every parameter.',

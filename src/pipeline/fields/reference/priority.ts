@@ -18,7 +18,7 @@ export const priorityReference: readonly string[] = [
   ].join('\n'),
   '### Even shares',
   'When several users wait at one priority, each free slot goes to the user who holds the fewest. A user with 100 runs or a list of 100,000 items gets as many slots as a user with one run, and slots that a user does not need go to the others. Nothing is preempted, so a new user reaches its share as running modules end.',
-  "A user is a token, a trigger, or the login name of a node's owner, so `anna@laptop` and `anna@server` are one user. Reruns and `skein trigger run` belong to whoever requests them. Embedding programs that pass no `by` share one anonymous user. `skein queue` lists the users if there are several, or if one has a slot limit.",
+  "A user is a token, a trigger, or the login name of a node's owner, so `anna@laptop` and `anna@server` are one user. Reruns and `skein trigger run` belong to the user who requests them. Embedding programs that pass no `by` share one anonymous user. `skein queue` lists the users if there are several, or if one has a slot limit.",
   [
     "- A user's share counts the `cpu` of its modules on all nodes and HTTP workers.",
     '- Against other users, waiting work gains levels only while its user holds no slot on a node that could run it. Work that needs a GPU, a mutex or a limit gains levels while its user holds none of the same.',
