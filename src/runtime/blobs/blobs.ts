@@ -132,6 +132,7 @@ export class Blobs implements LocalBlobs {
         cid,
         holders,
         send: this.#send,
+        isUrgent: () => this.#wishes.isUrgent(cid),
         ...memory,
         take: (bytes) => this.#takeChunk(cid, bytes, memory),
         room: {

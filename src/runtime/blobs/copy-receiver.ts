@@ -13,7 +13,8 @@ import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/fetch-queue.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
-import { INCOMING_COPIES_MAX, PACK_BLOBS_MIN, PACK_FILE_BYTES_MAX } from './limits.ts';
+import { isCopiedInPacks } from './transfer/packs.ts';
+import { INCOMING_COPIES_MAX } from './limits.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 
@@ -165,8 +166,7 @@ export class CopyReceiver {
     readTree(this.#context, this.#blobs, keeping.asked.cid, (error, files) => {
       if (error !== undefined) return this.#failed(keeping, error);
       keeping.isListRead = true;
-      keeping.isPacked =
-        files.length >= PACK_BLOBS_MIN && files.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
+      keeping.isPacked = isCopiedInPacks(files);
       // The list is synced together with its files.
       const cids = [keeping.asked.cid, ...files.map(({ cid }) => cid)];
       this.#bring(keeping, cids, () => this.#end(keeping, 'whole'));

@@ -21,12 +21,12 @@ import {
   COPY_RESPONSE_MS,
   INVENTORY_CACHED_MS,
   INVENTORY_JOBS_MAX,
-  PACK_FILE_BYTES_MAX,
   REPAIR_FAILURES_MAX,
 } from './limits.ts';
 import { isWithinRetention, retentionMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
+import { isCopiedInPacks } from './transfer/packs.ts';
 
 /** A request in progress. It is abandoned when its sender stops repeating it. */
 interface Job {
@@ -181,9 +181,8 @@ export class Inventory {
       if (files instanceof Error) continue;
       const stripes = new Set(parts.map(({ stripe }) => stripe));
       const wanted = files.filter((_, position) => stripes.has(stripeAt(position)));
-      const isSmall = wanted.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
       const cids = wanted.map((file) => file.cid);
-      yield* this.#fetchPromptly(job, cids, source, isSmall);
+      yield* this.#fetchPromptly(job, cids, source, isCopiedInPacks(wanted));
     }
   }
 

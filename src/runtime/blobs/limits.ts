@@ -89,9 +89,10 @@ export const PACKS_MAX = 3;
 export const PACKS_RESERVED = 1;
 /**
  * If a peer ignores a request for a pack of blobs, it is sent only single-blob requests for this
- * long.
+ * long. The time doubles with each further stall, until the peer delivers a pack.
  */
-export const PACK_BACKOFF_MS = 60_000;
+export const PACK_BACKOFF_MIN_MS = 5000;
+export const PACK_BACKOFF_MAX_MS = 60_000;
 /** The maximum total size of the blobs that accompany one copy request. */
 export const PUSH_BYTES_MAX = 256 * 1024;
 /** Blobs accompany a copy request only while less than this is queued for the peer. */

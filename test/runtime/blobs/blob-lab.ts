@@ -6,6 +6,7 @@ import { encodeManifest } from '../../../src/protocol/blob-manifest.ts';
 import type { BlobMessage } from '../../../src/protocol/blob-codec.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
+import type { FetchOptions } from '../../../src/runtime/blobs/local-blobs.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { Stage, type StageSetup } from '../../../sim/runner/stage.ts';
 
@@ -52,13 +53,21 @@ export class Lab extends Stage {
   }
 
   /** Starts a fetch, and returns an object that is updated with its outcome. */
-  fetch(node: SimNode, cid: Cid): { ended: boolean; error: Error | undefined } {
+  fetch(
+    node: SimNode,
+    cid: Cid,
+    options?: FetchOptions,
+  ): { ended: boolean; error: Error | undefined } {
     const fetch = { ended: false, error: undefined as Error | undefined };
     node.incarnation?.process.run(() =>
-      node.runtime?.blobs.fetch(cid, (error) => {
-        fetch.ended = true;
-        fetch.error = error;
-      }),
+      node.runtime?.blobs.fetch(
+        cid,
+        (error) => {
+          fetch.ended = true;
+          fetch.error = error;
+        },
+        options,
+      ),
     );
     return fetch;
   }

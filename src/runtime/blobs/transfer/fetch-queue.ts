@@ -71,10 +71,13 @@ export class FetchQueue {
   readonly #active = new Map<Cid, Wish>();
   readonly #packs: PackSource;
   /**
-   * Set when too few queued blobs could be combined into a pack. The next `left` attempts are
+   * Set when too few blobs of a queue could be combined into a pack. Its next `left` attempts are
    * skipped, unless the preferred source node (`giver`) changes.
    */
-  #vain: { readonly giver: NodeId | undefined; left: number } = { giver: undefined, left: 0 };
+  readonly #vain: Record<Urgency, { readonly giver: NodeId | undefined; left: number }> = {
+    waited: { giver: undefined, left: 0 },
+    background: { giver: undefined, left: 0 },
+  };
   #bytesTaken = 0;
   #isStartPlanned = false;
 
@@ -94,6 +97,12 @@ export class FetchQueue {
 
   has(cid: Cid): boolean {
     return this.#wishes.has(cid);
+  }
+
+  /** Whether other work is blocked on the blob. */
+  isUrgent(cid: Cid): boolean {
+    const wish = this.#wishes.get(cid);
+    return wish !== undefined && urgencyOf(wish) === 'waited';
   }
 
   /** Returns the blob's fetch, if it has started. */
@@ -144,6 +153,7 @@ export class FetchQueue {
     const listener: FetchDone = (error, size) => done(error, size);
     listeners.set(listener, urgency);
     this.#enqueue(cid, wish);
+    if (urgency === 'waited') wish.fetch?.hurry();
     if (isSmall) this.#startSoon();
     else this.#start();
     return () => {
@@ -223,21 +233,26 @@ export class FetchQueue {
 
   #startPacks(urgency: Urgency): void {
     const queue = this.#queues[urgency];
-    if (this.#vain.giver === this.#packs.giver && this.#vain.left-- > 0) return;
+    const vain = this.#vain[urgency];
+    if (vain.giver === this.#packs.giver && vain.left > 0) {
+      vain.left--;
+      return;
+    }
     while (
       (queue.size >= PACK_BLOBS_MIN || [...queue].some((cid) => this.#isPackedAnyway(cid))) &&
       this.#packs.underWay < places[urgency].packs &&
       !this.#context.stopped
     ) {
-      const pack = this.#nextPack(queue);
+      const pack = this.#nextPack(urgency);
       if (pack === undefined) return;
       for (const cid of pack.cids) {
         queue.delete(cid);
         this.#wishes.get(cid)!.state = 'packed';
       }
       this.#packs.ask(pack.node, pack.cids);
-      // A short pack only saves the search, so a silent node must not delay its blobs for long.
-      if (pack.cids.length < PACK_BLOBS_MIN)
+      // A short pack only saves the search, so a silent node must not delay urgent blobs for long.
+      // Other blobs wait, because the link may only be slow and would then carry them twice.
+      if (urgency === 'waited' && pack.cids.length < PACK_BLOBS_MIN)
         this.#context.after(HINT_MS, () =>
           this.unpacked(pack.node, { left: [], absent: [], failed: pack.cids }),
         );
@@ -256,14 +271,14 @@ export class FetchQueue {
    * file.
    */
   #nextPack(
-    queue: ReadonlySet<Cid>,
+    urgency: Urgency,
   ): { readonly node: NodeId; readonly cids: readonly Cid[] } | undefined {
     const peers = new Set(this.#packs.givers());
     const { giver } = this.#packs;
     let node: NodeId | undefined;
     const cids: Cid[] = [];
     let looked = 0;
-    for (const cid of queue) {
+    for (const cid of this.#queues[urgency]) {
       if (cids.length === PACK_BLOBS_MAX || ++looked > PACK_SCAN_MAX) break;
       const { isRaw, holders, state } = this.#wishes.get(cid)!;
       if (!isRaw || state !== 'queued') continue;
@@ -278,7 +293,7 @@ export class FetchQueue {
     const packed =
       cids.length >= PACK_BLOBS_MIN ? cids : cids.filter((cid) => this.#isPackedAnyway(cid));
     if (node !== undefined && packed.length > 0) return { node, cids: packed };
-    this.#vain = { giver, left: looked };
+    this.#vain[urgency] = { giver, left: looked };
     return undefined;
   }
 

@@ -31,6 +31,8 @@ import { HolderTrust } from './holder-trust.ts';
 export interface FetchInit extends HolderSearchInit {
   readonly store: BlobStore;
   readonly asks: ChunkRequests;
+  /** Whether other work is blocked on the blob now. */
+  readonly isUrgent: () => boolean;
   /**
    * Reserves memory from the budget shared by all fetches. Returns false if not enough is
    * available.
@@ -136,7 +138,7 @@ export class Fetch {
   tick(): void {
     if (this.#state.name === 'finishing') return;
     const now = this.#init.context.now();
-    this.#find(now);
+    if (this.#needsSources) this.#find(now);
     const state = this.#state;
     // A single-chunk blob has no manifest, so its size is known only from a peer's report, which
     // may be wrong. If no peer that reported this size can deliver the blob, start over with
@@ -151,6 +153,21 @@ export class Fetch {
     this.#go();
     if (this.#hopeful || this.#search.isDialling) this.#hopeAt = now;
     else if (this.#seeks && now - this.#hopeAt >= FIND_TIMEOUT_MS) this.#fail(this.#notFound());
+  }
+
+  /** Requests the chunks that were held back while the fetch was not urgent. */
+  hurry(): void {
+    if (this.#state.name === 'fetching') this.#askChunks(this.#state);
+  }
+
+  /** Whether finding another source could help the fetch now. */
+  get #needsSources(): boolean {
+    const plan = this.#plan;
+    if (plan === undefined || !this.#hopeful || this.#trust.hasFailures) return true;
+    if (this.#underWay > 0) return plan.chunkCount > 1;
+    // The fetch is waiting for its turn. Many nodes may need the same input, and can serve each
+    // other if they keep searching. A background copy is made by one node.
+    return this.#init.isUrgent();
   }
 
   /** Asks other nodes whether they have the blob. */

@@ -16,6 +16,11 @@ export class HolderTrust {
     return !this.#lost.has(node);
   }
 
+  /** Whether any node has failed its latest request or sent a corrupt chunk. */
+  get hasFailures(): boolean {
+    return this.#faults.size > 0 || this.#wrong.size > 0;
+  }
+
   /** Counts a failed request. Returns false if the node is now excluded. */
   fault(node: NodeId): boolean {
     return this.#count(this.#faults, node, FAULTS_MAX);

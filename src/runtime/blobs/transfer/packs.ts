@@ -3,6 +3,7 @@
  * takes a lookup, a request and a response, which costs more than its data. The sender includes the
  * blobs that it has, and the rest are fetched individually.
  */
+import { backoffMs } from '../../../core/lib/backoff.ts';
 import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { tryOr } from '../../../errors.ts';
@@ -12,7 +13,14 @@ import { readCid } from '../../../protocol/cid.ts';
 import { decodePack, packedBytes, type PackedFile } from '../../../protocol/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
-import { PACK_RESPONSE_BYTES_MAX, PACK_BACKOFF_MS, PUSH_WAITING_BYTES_MAX } from '../limits.ts';
+import {
+  PACK_BACKOFF_MAX_MS,
+  PACK_BACKOFF_MIN_MS,
+  PACK_BLOBS_MIN,
+  PACK_FILE_BYTES_MAX,
+  PACK_RESPONSE_BYTES_MAX,
+  PUSH_WAITING_BYTES_MAX,
+} from '../limits.ts';
 import type { BlobSpace } from '../quota.ts';
 
 export interface PacksInit {
@@ -46,13 +54,21 @@ export interface BlobContent {
 /** The part of `Packs` that `FetchQueue` needs. */
 export type PackSource = Pick<Packs, 'underWay' | 'giver' | 'givers' | 'ask'>;
 
+/**
+ * Whether a copy of these files is requested in packs from the start, without a search for each.
+ * A few files are not, because a slow link would carry a short pack twice if the copy is urgent.
+ */
+export function isCopiedInPacks(files: readonly { readonly size: number }[]): boolean {
+  return files.length >= PACK_BLOBS_MIN && files.every(({ size }) => size <= PACK_FILE_BYTES_MAX);
+}
+
 export class Packs {
   readonly #init: PacksInit;
   /**
-   * Nodes that did not answer a pack request. They get no pack requests until this time (monotonic
-   * ms).
+   * Nodes that did not answer a pack request. They get no pack requests before `until` (monotonic
+   * ms). `stalls` counts the consecutive back-offs.
    */
-  readonly #restUntil = new Map<NodeId, number>();
+  readonly #backoffs = new Map<NodeId, { readonly until: number; readonly stalls: number }>();
   #underWay = 0;
   /** The size of the pushed blobs that are not stored yet. */
   #pushedBytes = 0;
@@ -78,11 +94,19 @@ export class Packs {
   }
 
   #rests(node: NodeId): boolean {
-    return (this.#restUntil.get(node) ?? -Infinity) > this.#init.context.now();
+    return (this.#backoffs.get(node)?.until ?? -Infinity) > this.#init.context.now();
+  }
+
+  #backOff(node: NodeId): void {
+    // Packs that were in flight together count as one stall.
+    if (this.#rests(node)) return;
+    const stalls = this.#backoffs.get(node)?.stalls ?? 0;
+    const delayMs = backoffMs(PACK_BACKOFF_MIN_MS, PACK_BACKOFF_MAX_MS, stalls);
+    this.#backoffs.set(node, { until: this.#init.context.now() + delayMs, stalls: stalls + 1 });
   }
 
   peerDown(peer: NodeId): void {
-    this.#restUntil.delete(peer);
+    this.#backoffs.delete(peer);
   }
 
   /**
@@ -101,9 +125,10 @@ export class Packs {
 
   #came(node: NodeId, cids: readonly Cid[], answer: ChunkResponse | ChunkRequestFailure): void {
     const files = typeof answer === 'string' ? [] : this.#read(answer.bytes).slice(0, cids.length);
-    if (answer === 'stalled') this.#restUntil.set(node, this.#init.context.now() + PACK_BACKOFF_MS);
+    if (answer === 'stalled') this.#backOff(node);
     // Treat an empty pack as a failure, or it would be requested again forever.
     if (files.length === 0) return this.#end(node, { left: [], absent: [], failed: cids });
+    this.#backoffs.delete(node);
     const arrived: BlobContent[] = [];
     const absent: Cid[] = [];
     const failed: Cid[] = [];

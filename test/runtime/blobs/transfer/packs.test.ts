@@ -6,13 +6,18 @@ import test from 'node:test';
 import { nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
 import type { BlobMessage } from '../../../../src/protocol/blob-codec.ts';
 import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
+import { encodePack } from '../../../../src/protocol/pack-codec.ts';
+import type { FetchOptions } from '../../../../src/runtime/blobs/local-blobs.ts';
 import {
   RESPONSE_STALL_MS,
   PACK_FILE_BYTES_MAX,
-  PACK_BACKOFF_MS,
+  PACK_BACKOFF_MIN_MS,
+  PACK_BLOBS_MIN,
   PACKS_MAX,
   PACKS_RESERVED,
 } from '../../../../src/runtime/blobs/limits.ts';
+import type { ChunkRequest } from '../../../../src/runtime/blobs/transfer/chunk-requests.ts';
+import { isCopiedInPacks, Packs } from '../../../../src/runtime/blobs/transfer/packs.ts';
 import { RateLimit } from '../../../../src/runtime/blobs/transfer/rate-limit.ts';
 import { BlobServer } from '../../../../src/runtime/blobs/transfer/server.ts';
 import type { SimNode } from '../../../../sim/sim-node.ts';
@@ -49,8 +54,8 @@ class PackLab extends Lab {
     };
   }
 
-  fetchAll(): { ended: boolean; error: Error | undefined }[] {
-    return this.files.map(({ cid }) => this.fetch(this.wanter, cid));
+  fetchAll(options?: FetchOptions): { ended: boolean; error: Error | undefined }[] {
+    return this.files.map(({ cid }) => this.fetch(this.wanter, cid, options));
   }
 
   assertAll(
@@ -110,7 +115,7 @@ test('downloads files individually if a batch request is not answered, and tries
   const asked = lab.said.get('wantPack') ?? 0;
   assert.ok(asked <= PACKS_MAX, 'asked once, not again');
   silent = false;
-  lab.run(PACK_BACKOFF_MS);
+  lab.run(PACK_BACKOFF_MIN_MS);
   const more = Array.from({ length: 200 }, (_, i) => file(5000 + i));
   for (const one of more) lab.put(lab.cluster.nodes[0]!, one);
   const fetches = more.map(({ cid }) => lab.fetch(lab.wanter, cid));
@@ -256,4 +261,56 @@ test('background files stay in packs when an urgent file is requested with them'
   });
   lab.assertAll(fetches, RESPONSE_STALL_MS);
   assert.deepEqual([lab.said.get('wantPack'), lab.said.get('want')], [2, undefined]);
+});
+
+test('a slow link carries a short background pack once', () => {
+  const lab = new PackLab('slow', [0], (i) => 100_000 + i, 2);
+  const { network, nodes } = lab.cluster;
+  network.options = { ...network.options, bytesPerMs: 200 };
+  lab.assertAll(
+    lab.fetchAll({ holders: [nodes[0]!.id], isSmall: true, urgency: 'background' }),
+    5000,
+  );
+  assert.deepEqual([...lab.said.keys()], ['wantPack']);
+});
+
+test('background files that form no pack do not keep an urgent file out of one', () => {
+  const lab = new PackLab('queues', [0], undefined, 1);
+  lab.wanter.incarnation!.process.run(() => {
+    for (let i = 0; i < 20; i++)
+      lab.wanter.runtime!.blobs.fetch(file(5000 + i).cid, () => undefined, {
+        isSmall: true,
+        urgency: 'background',
+      });
+  });
+  lab.until('a search', () => lab.said.has('find'));
+  lab.assertAll(lab.fetchAll({ holders: [lab.cluster.nodes[0]!.id], isSmall: true }), 1000);
+  assert.deepEqual([lab.said.get('wantPack'), lab.said.get('want')], [1, undefined]);
+});
+
+test('a copy starts with packs only if it has enough files and all are small', () => {
+  const files = Array.from({ length: PACK_BLOBS_MIN }, () => ({ size: PACK_FILE_BYTES_MAX }));
+  assert.equal(isCopiedInPacks(files), true);
+  assert.equal(isCopiedInPacks(files.slice(1)), false);
+  assert.equal(isCopiedInPacks([...files, { size: PACK_FILE_BYTES_MAX + 1 }]), false);
+});
+
+test('the back-off after stalled packs doubles until a pack arrives', () => {
+  const fake = new FakeContext();
+  const giver = nodeId('giver');
+  const cids = [file(1).cid];
+  let answer: Parameters<ChunkRequest['done']>[0];
+  const asks = { giver, ask: ({ done }: ChunkRequest) => done(answer) };
+  const packs = new Packs({ context: fake.context, asks, ended: () => undefined } as never);
+  const secondsAfterStall = (): number => {
+    answer = 'stalled';
+    for (let i = 0; i < PACKS_MAX; i++) packs.ask(giver, cids);
+    let seconds = 0;
+    for (; packs.giver === undefined; seconds++) fake.pass(1000);
+    return seconds;
+  };
+  assert.deepEqual(Array.from({ length: 6 }, secondsAfterStall), [5, 10, 20, 40, 60, 60]);
+  answer = { bytes: encodePack(['absent']), digest: new Uint8Array(), tookMs: 1 };
+  packs.ask(giver, cids);
+  assert.equal(secondsAfterStall(), 5);
 });
