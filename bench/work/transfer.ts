@@ -1,23 +1,13 @@
 /** Counts the CPU time of moving one large file between two nodes, and of the least that it takes. */
 import assert from 'node:assert/strict';
-import { createHash, randomBytes } from 'node:crypto';
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  appendFileSync,
-  closeSync,
-  createReadStream,
-  existsSync,
-  fdatasyncSync,
-  openSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { appendFileSync, createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { connect, createServer, type TLSSocket } from 'node:tls';
+import { promisify } from 'node:util';
 import type { TestNode } from '../../test/e2e/support/test-node.ts';
 import { until } from '../../test/e2e/support/until.ts';
 import { watchCpu } from './cpu.ts';
@@ -25,7 +15,9 @@ import { withCluster, type Testbed } from './testbed.ts';
 import { Traffic } from './traffic.ts';
 
 const FILE_MB = 256;
-const READ_BYTES = 256 * 1024;
+const BARE_TLS = join(import.meta.dirname, 'bare-tls.ts');
+/** Noise only adds CPU time, which would flatter the nodes, so the cheapest run is the floor. */
+const BARE_TLS_RUNS = 3;
 const TRANSFER_MS_MAX = 300_000;
 
 /** How two nodes are made to use one transport for their files. */
@@ -66,37 +58,14 @@ export function measureTransfer(testbed: Testbed, { scheme, env }: Link): Promis
 export async function measureBareTls(testbed: Testbed): Promise<number> {
   const { path, megabytes } = largeFile(testbed);
   const copy = `${path}.copy`;
-  const [psk, ciphers, host] = [randomBytes(32), 'TLS_AES_128_GCM_SHA256', '127.0.0.1'];
-  const server = createServer({ ciphers, pskCallback: () => psk }).listen(0, host);
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-
-  const before = process.cpuUsage();
-  const sending = connect({
-    host,
-    port,
-    ciphers,
-    pskCallback: () => ({ psk, identity: 'bench' }),
-    checkServerIdentity: () => undefined,
-  });
-  createReadStream(path, { highWaterMark: READ_BYTES }).pipe(sending);
-  const [receiving] = (await once(server, 'secureConnection')) as [TLSSocket];
-  const hash = createHash('sha256');
-  const descriptor = openSync(copy, 'w');
-  receiving.on('data', (chunk: Buffer) => {
-    hash.update(chunk);
-    writeSync(descriptor, chunk);
-  });
-  await once(receiving, 'end');
-  fdatasyncSync(descriptor);
-  const { user, system } = process.cpuUsage(before);
-
-  closeSync(descriptor);
-  sending.destroy();
-  server.close();
-  assert.equal(statSync(copy).size, megabytes * 1e6);
-  rmSync(copy);
-  return (user + system) / 1000 / megabytes;
+  const cpuMs: number[] = [];
+  for (let run = 0; run < BARE_TLS_RUNS; run++) {
+    const { stdout } = await promisify(execFile)(process.execPath, [BARE_TLS, path, copy]);
+    assert.equal(statSync(copy).size, megabytes * 1e6);
+    rmSync(copy);
+    cpuMs.push(Number(stdout));
+  }
+  return Math.min(...cpuMs) / megabytes;
 }
 
 /** Returns the testbed's file of random bytes, and writes it on first use. */
