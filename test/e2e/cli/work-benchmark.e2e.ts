@@ -27,10 +27,10 @@ test('the work benchmark reports each cost as soon as it is measured', { skip },
   await measureWork({
     rounds: 1,
     scale: 0.02,
-    rows: [1, 2, 3, 4, 5, 6],
+    rows: [1, 2, 3, 4, 5, 6, 8],
     onRow: (row) => texts.push(describeWorkRow(row)),
   });
-  assert.equal(texts.length, 6);
+  assert.equal(texts.length, 7);
   const skipped = texts.find((text) => text.includes('skipped: '));
   if (skipped !== undefined) return t.skip(skipped);
   for (const text of texts) assert.match(text, /^\d\. .*(\n +\d[\d.]* .*)+$/);
