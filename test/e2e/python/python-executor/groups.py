@@ -91,14 +91,15 @@ class Case(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.directory = Path(directory.name)
 
-    def start(self, **options: Any) -> None:
+    def start(self, *, warms_up: bool = True, **options: Any) -> None:
         self.executor = SkeinExecutor(group_calls=True, **options)
         self.addCleanup(self.executor.shutdown)
         self.lock = open(self.directory / "lock", "w")
         self.addCleanup(self.lock.close)
         fcntl.flock(self.lock, fcntl.LOCK_EX)
-        # The first call in a process is slow, and would end its group.
-        list(self.executor.map(act, [str(self.directory)] * 16, [-1] * 16, [""] * 16))
+        if warms_up:
+            # The first call in a process is slow, and would end its group.
+            list(self.executor.map(act, [str(self.directory)] * 16, [-1] * 16, [""] * 16))
 
     def grouped(self, submit: Callable[[int], Any]) -> list[Any]:
         """Submits a burst, and checks that it is sent as four groups."""
@@ -208,8 +209,9 @@ class Groups(Case):
         self.assert_others_ran_once(futures)
 
     def test_only_the_calls_of_waiting_groups_can_be_cancelled(self) -> None:
-        # This node has one slot, so the first group blocks the others.
-        self.start(labels={"rack": "n0"})
+        # This node has one slot, so the first group blocks the others. After quick calls it would
+        # claim them ahead, and they would count as started if it were slow to return them.
+        self.start(warms_up=False, labels={"rack": "n0"})
         futures = self.burst("block", others="block")
         until(lambda: any(map(self.starts, range(CALLS))))
         self.executor.shutdown(wait=False, cancel_futures=True)
