@@ -1,10 +1,12 @@
 /** Tests how the items of a spread list are matched with the nodes that keep their files. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
 import type { RunPolicy } from '../../../src/core/cell/spec/types.ts';
-import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { ModuleRecord, RunRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
+import type { PlannableSession } from '../../../src/core/plan/planner.ts';
 import { OVERTAKING_ITEMS_MAX } from '../../../src/core/plan/spread/local-items.ts';
 import { dealStripes } from '../../../src/core/plan/spread/spreads.ts';
 import { partOfStripe } from '../../../src/core/plan/spread/stripes.ts';
@@ -34,6 +36,7 @@ class Bed extends PlannedCell {
 
   constructor({ fileBytes = 1, foreach, policy }: Setup = {}) {
     super();
+    this.apply({ type: 'level', level: LEVEL });
     for (const name of 'abc') this.open(name, { capabilities: { slots: 2 } });
     const each = module('each', [], over({ type: 'param', param: 'films' }, foreach));
     const films = { kind: 'tree', cid, name: '', size: COUNT * fileBytes, count: COUNT };
@@ -47,13 +50,33 @@ class Bed extends PlannedCell {
     });
   }
 
+  offersOf(name: string): PlannableSession[] {
+    const own = this.state.sessionOfNode.get(nodeId(name));
+    return offers(this.state).filter(({ session }) => session === own);
+  }
+
+  /** Fills the slots of a node, and returns the items that it got. */
+  fill(name: string): ModuleRecord[] {
+    return this.claimAll(this.offersOf(name)).map((claim) => this.run.modules[claim.module]!);
+  }
+
+  /** Fills the queue of a node, and returns the items whose claims were refused. */
+  queueOn(name: string): number[] {
+    const sessions = this.offersOf(name).map((offer) => ({ ...offer, canQueue: true }));
+    const { claims } = this.planner.planAhead(this.state, this.now, sessions, COUNT);
+    assert.ok(claims.length > 0);
+    this.planner.proposed(claims);
+    this.apply({ type: 'claimBatch', claims, ahead: true });
+    this.planner.settled(this.state, claims);
+    const items = claims.map((claim) => this.run.modules[claim.module]!);
+    return items.filter(({ phase }) => phase !== 'claimed').map(({ item }) => item);
+  }
+
   /** Runs all items on one node, and returns the items of each plan. */
   plansOn(name: string): number[][] {
-    const own = this.state.sessionOfNode.get(nodeId(name));
-    const sessions = offers(this.state).filter(({ session }) => session === own);
     const plans: number[][] = [];
     for (;;) {
-      const claimed = this.claimAll(sessions).map((claim) => this.run.modules[claim.module]!);
+      const claimed = this.fill(name);
       if (claimed.length === 0) return plans;
       plans.push(claimed.map(({ item }) => item));
       for (const { index, fence } of claimed)
@@ -97,4 +120,18 @@ test('the origin runs the items in order', () => {
 test('items keep their order under the max-parallel of their module or run', () => {
   for (const setup of [{ foreach: { parallelMax: 1 } }, { policy: { parallelMax: 1 } }])
     assert.deepEqual(new Bed(setup).plansOn('c').flat(), inOrder);
+});
+
+test('an item whose queued claim was lost is not claimed ahead by its keeper', () => {
+  const bed = new Bed();
+  for (const { index, fence } of bed.fill('c'))
+    bed.result(bed.run.number, index, fence, succeeded({}, 10));
+  bed.fill('c');
+  assert.deepEqual(bed.queueOn('c'), []);
+  const session = bed.state.sessionOfNode.get(nodeId('c'))!;
+  bed.apply({ type: 'sessionExpire', session, reason: 'silent' });
+  bed.now += 5000;
+  bed.open('c', { capabilities: { slots: 2 } });
+  bed.fill('c');
+  assert.deepEqual(bed.queueOn('c'), []);
 });

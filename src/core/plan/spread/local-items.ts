@@ -5,6 +5,7 @@
 import { STRIPES } from '../../cell/spec/limits.ts';
 import { runPolicy } from '../../cell/spec/policy.ts';
 import { specOf } from '../../cell/state/accessors.ts';
+import { mayQueue } from '../../cell/state/ahead/queued.ts';
 import { arrivalOf } from '../../cell/state/requests/uploads.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -52,8 +53,13 @@ export function pullLocalItem(
   if (!runsAnywhere(first) || keepsOrder(queue)) return undefined;
   const isNearby = ({ template, item }: ModuleRecord): boolean =>
     template === first.template && item - first.item <= OVERTAKING_ITEMS_MAX;
+  // The planner has checked only the first item for a claim ahead.
+  const mayBeAhead = mayQueue(state, first);
   const isClaimable = (item: ModuleRecord): boolean =>
-    item.phase === 'ready' && item.notBefore <= now && arrivalOf(state, item) === 'arrived';
+    item.phase === 'ready' &&
+    item.notBefore <= now &&
+    arrivalOf(state, item) === 'arrived' &&
+    (!mayBeAhead || mayQueue(state, item));
   const skipped: ModuleRecord[] = [];
   let local: ModuleRecord | undefined;
   while (local === undefined && modules.size > 0 && isNearby(modules.peek()!)) {
