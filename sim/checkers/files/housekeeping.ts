@@ -9,7 +9,7 @@
  *   is short and all wall clocks agree.
  */
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
-import { bundleBlobs } from '../../../src/core/cell/spec/files.ts';
+import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
 import type { CellId, Cid } from '../../../src/core/lib/ids.ts';
@@ -129,7 +129,9 @@ function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
 }
 
 function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
-  yield* bundleBlobs(spec.bundles).values();
+  // Of files on a share, only the list is stored.
+  for (const { cid, kind, share } of submittedBlobs(spec))
+    yield { cid, kind: share === undefined ? kind : 'file' };
   for (const { outcome, checkpoint, executions } of modules) {
     yield* Object.values(outcome?.files ?? {});
     if (checkpoint !== null) yield checkpoint.files;

@@ -43,7 +43,7 @@ class Story {
       runId: `r${number}` as RunId,
       phase,
       finishedAt,
-      spec: { bundles: {} },
+      spec: { params: {}, bundles: {} },
       modules: [{ outcome: { files: { o: files } }, checkpoint: null, executions: [] }],
     };
     this.node.state.runs.set(number, run as unknown as RunRecord);
