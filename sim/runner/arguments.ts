@@ -27,6 +27,7 @@ Random simulations:
   --http-workers       Include HTTP workers in every seed, instead of one in four
   --batches            Include long lists of short items, so that modules are claimed ahead
   --every-node         Include modules that run on every node, and deadlines of runs
+  --file-lists         Include long lists of submitted files, whose copies are spread over nodes
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
@@ -100,6 +101,7 @@ export interface MainArguments {
   readonly httpWorkers: boolean;
   readonly batches: boolean;
   readonly everyNode: boolean;
+  readonly fileLists: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
@@ -147,6 +149,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--batches': { takes: 'nothing', mode: 'seeds' },
   '--every-node': { takes: 'nothing', mode: 'seeds' },
+  '--file-lists': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
@@ -186,6 +189,7 @@ const NOT_WITH_TRIGGERS = [
   '--http-workers',
   '--batches',
   '--every-node',
+  '--file-lists',
 ];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
@@ -213,6 +217,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     httpWorkers: given.has('--http-workers'),
     batches: given.has('--batches'),
     everyNode: given.has('--every-node'),
+    fileLists: given.has('--file-lists'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),

@@ -58,6 +58,11 @@ export interface SimArguments {
    */
   readonly everyNode?: boolean;
   /**
+   * Whether runs have long lists of submitted files, whose copies are spread over the nodes.
+   * @default false
+   */
+  readonly fileLists?: boolean;
+  /**
    * Whether triggers and their mishaps take the place of the usual clients and faults.
    * @default false
    */
@@ -102,7 +107,7 @@ export interface SimOptions {
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
 /**
  * `--parting` seeds submit few, long runs, because only runs in progress during a partition or
- * merge matter there. `--batches` seeds do the same.
+ * merge matter there. `--batches` and `--file-lists` seeds do the same.
  */
 const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
 /** Mean number of modules in a pipeline. */
@@ -149,8 +154,9 @@ function drawCommon(args: SimArguments): SimOptions {
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const drawn = parting ? withoutPartingConflicts(all, parting) : all;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
+  const hasLongLists = args.batches === true || args.fileLists === true;
   const submitEveryMs = Math.max(
-    random.pick(parting || args.batches === true ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
+    random.pick(parting || hasLongLists ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
     (MODULES_MEAN * moduleMs) / slots,
   );
   return {
@@ -190,6 +196,7 @@ function drawCommon(args: SimArguments): SimOptions {
         batches: drawBatches(random.fork('batches'), nodes * slots, submitEveryMs),
       }),
       ...(args.everyNode === true && { everyNode: true }),
+      ...(args.fileLists === true && { fileLists: true }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -252,6 +259,7 @@ export function describeOptions(options: SimOptions): string {
     parts.push(`httpWorkers=${shortJson(workload.httpWorkers)}`);
   if (workload.batches !== undefined) parts.push(`batches=${shortJson(workload.batches)}`);
   if (workload.everyNode === true) parts.push('everyNode=true');
+  if (workload.fileLists === true) parts.push('fileLists=true');
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
   const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };

@@ -9,8 +9,8 @@ import { SimReporter } from './reporter.ts';
 export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
-  const { nodes, minutes, faults, parting, httpWorkers, batches, everyNode, triggers, mutants } =
-    args;
+  const { nodes, minutes, faults, parting, mutants } = args;
+  const { httpWorkers, batches, everyNode, fileLists, triggers } = args;
   return {
     seed,
     nodes,
@@ -20,20 +20,22 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     httpWorkers,
     batches,
     everyNode,
+    fileLists,
     triggers,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
 export function replayCommand(args: MainArguments, seed: string): string {
-  const { nodes, minutes, faults, parting, httpWorkers, batches, everyNode, triggers, mutants } =
-    args;
+  const { nodes, minutes, faults, parting, mutants } = args;
+  const { httpWorkers, batches, everyNode, fileLists, triggers } = args;
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
     ...(httpWorkers ? ['--http-workers'] : []),
     ...(batches ? ['--batches'] : []),
     ...(everyNode ? ['--every-node'] : []),
+    ...(fileLists ? ['--file-lists'] : []),
     ...(triggers ? ['--triggers'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];

@@ -74,11 +74,14 @@ export function reuploadBundles(node: SimNode): void {
 }
 
 function put(node: SimNode, cid: SimBlob['cid']): boolean {
-  const { blobs, incarnation } = node;
   const bytes = bytesOf.get(cid);
+  return bytes === undefined ? node.incarnation !== undefined : uploadBlob(node, { cid, bytes });
+}
+
+/** @returns false if the node is down or its disk is full. */
+export function uploadBlob({ blobs, incarnation }: SimNode, { cid, bytes }: SimBlob): boolean {
   if (incarnation === undefined) return false;
-  if (bytes === undefined || (blobs.whole.has(cid) && blobs.whole.get(cid)?.loose !== true))
-    return true;
+  if (blobs.whole.has(cid) && blobs.whole.get(cid)?.loose !== true) return true;
   if (blobs.bytes + bytes.byteLength > blobs.bytesMax) return false;
   blobs.put(cid, bytes, undefined, incarnation.process.wall());
   incarnation.process.run(() => incarnation.runtime.blobs.added(cid, bytes.byteLength));

@@ -68,8 +68,8 @@ export function cidsOf(module: string, output: string, sum: number): Cid[] {
   return partsOf(module, output, sum).parts.map(({ cid }) => cid);
 }
 
-/** The files of the lists that `listOf` has made, by the CID of the list. */
-const lists = new Map<Cid | undefined, readonly SimBlob[]>();
+/** The lists that `listOf` has made and their files, by the CID of the list. */
+const lists = new Map<Cid | undefined, { list: SimBlob; files: readonly SimBlob[] }>();
 
 /** Returns a file list for a parameter, in which the files keep their order. */
 export function listOf(files: readonly SimBlob[]): SimBlob {
@@ -80,12 +80,18 @@ export function listOf(files: readonly SimBlob[]): SimBlob {
     executable: false,
   }));
   const list = simBlobOf(encodeTree(entries));
-  lists.set(list.cid, files);
+  lists.set(list.cid, { list, files });
   return list;
 }
 
 export function listedCid(list: Cid | undefined, position: number): Cid | undefined {
-  return lists.get(list)?.[position]?.cid;
+  return lists.get(list)?.files[position]?.cid;
+}
+
+/** Returns the files of a list that `listOf` has made, followed by the list itself. */
+export function blobsOfList(cid: Cid | undefined): SimBlob[] {
+  const known = lists.get(cid);
+  return known === undefined ? [] : [...known.files, known.list];
 }
 
 /** Notifies the node of a new blob on its disk. */

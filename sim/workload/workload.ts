@@ -32,6 +32,7 @@ import type { SimNode } from '../sim-node.ts';
 import { Answering } from './waits.ts';
 import { withEveryNode } from './every-node.ts';
 import { withFailedValues } from './failed-values.ts';
+import { reuploadLostFiles, uploadFileList, withFileList } from './file-lists.ts';
 import { withBatch, type BatchMix } from './batches.ts';
 
 export interface WorkloadMix {
@@ -72,6 +73,8 @@ export interface WorkloadMix {
   readonly batches?: BatchMix;
   /** Modules with `foreach: nodes`, and deadlines. @default false */
   readonly everyNode?: boolean;
+  /** Long lists of submitted files. @default false */
+  readonly fileLists?: boolean;
   /** How clients behave during long partitions. @default they pick any node, and never hang up */
   readonly partitioned?: PartitionedClientMix;
 }
@@ -153,6 +156,7 @@ export class Workload {
   readonly #steps: Prng;
   readonly #batches: Prng;
   readonly #everyNode: Prng;
+  readonly #fileLists: Prng;
   readonly #affinities: Prng;
   readonly #failedValues: Prng;
   readonly #answering: Answering;
@@ -196,6 +200,7 @@ export class Workload {
     this.#checkpoints = random.fork('checkpoints');
     this.#batches = random.fork('batches');
     this.#everyNode = random.fork('every-node');
+    this.#fileLists = random.fork('file-lists');
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
     this.#failedValues = random.fork('failed-values');
@@ -298,13 +303,14 @@ export class Workload {
   }
 
   /**
-   * Resumes everything that is paused and uploads bundles that may be lost. Called while waiting
+   * Resumes everything that is paused and uploads files that may be lost. Called while waiting
    * for all runs to end.
    */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     this.#pausing?.resumeAll(state, nodes);
     this.#answering.answerAll(nodes);
     for (const node of nodes) reuploadBundles(node);
+    reuploadLostFiles(state, nodes);
   }
 
   // ── Submits ────────────────────────────────────────────────────────────────────────────────────
@@ -331,7 +337,11 @@ export class Workload {
     const isUpgraded = this.#cluster
       .remaining()
       .every(({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL);
-    const chosen = withFailedValues(this.#failedValues, checkpointed);
+    const listed =
+      this.#mix.fileLists === true
+        ? withFileList(this.#fileLists, this.#cluster.nodes, checkpointed)
+        : checkpointed;
+    const chosen = withFailedValues(this.#failedValues, listed);
     const kept = isUpgraded
       ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, chosen)))
       : checkpointed;
@@ -390,7 +400,7 @@ export class Workload {
    * @returns false if the node is down or has no disk space for the run's files.
    */
   #ask(request: Request, node: SimNode, failed: () => void = () => {}): boolean {
-    if (!uploadRunFiles(node, request.spec)) return false;
+    if (!uploadRunFiles(node, request.spec) || !uploadFileList(node, request.spec)) return false;
     let connection: 'open' | 'answered' | 'closed' = 'open';
     const done: ReplyCallback<KnownRun> = (error, value) => {
       connection = 'answered';

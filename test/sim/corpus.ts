@@ -11,6 +11,7 @@ interface CorpusSeed {
   readonly parting?: PartingMode;
   readonly httpWorkers?: boolean;
   readonly everyNode?: boolean;
+  readonly fileLists?: boolean;
   readonly found: string;
 }
 
