@@ -10,7 +10,8 @@ import { tryOr } from '../../errors.ts';
 import { textOf } from '../../io/process-limits.ts';
 import type { Cgroup } from './cgroups/cgroup.ts';
 import { oomKillCounter } from './oom-kills.ts';
-import { ProcessTable, type ProcessRow, type TreeQuery } from './process-table.ts';
+import { ProcessSampler } from './process-sampler.ts';
+import type { ProcessRow, ProcessTable, TreeQuery } from './process-table.ts';
 
 /** Executions shorter than this are never sampled. */
 const FIRST_LOOK_MS = 50;
@@ -19,7 +20,9 @@ const LOOK_MS_MAX = 1_000;
  * The delay until the next sample, as a fraction of how long the newest execution has been running.
  */
 const AGE_SHARE = 0.25;
+/** The shortest delay until the next sample, as a multiple of the latest one's CPU time. */
 const COST_SHARE = 50;
+const PARTIAL_COST_SHARE = 100;
 /**
  * The longest expected delay between the kernel counting an OOM kill and the killed process leaving
  * the process table.
@@ -57,6 +60,7 @@ export function memoryOf(use: Pick<MemoryUse, 'peak'> | undefined): { readonly m
 
 export class MemoryWatch {
   readonly #uses = new Set<MemoryUse>();
+  readonly #sampler = new ProcessSampler();
   readonly #countKills: () => number;
   /** Receives the process table of each sample, which is too costly to read twice. */
   onSample: ((table: ProcessTable) => void) | undefined;
@@ -78,6 +82,7 @@ export class MemoryWatch {
   begin(group: number, isFresh = true, cgroup?: Cgroup): MemoryUse {
     const use = new MemoryUse(group, isFresh, cgroup);
     this.#uses.add(use);
+    this.#sampler.include(group);
     this.#plan(FIRST_LOOK_MS);
     return use;
   }
@@ -122,11 +127,13 @@ export class MemoryWatch {
     const { user, system } = process.cpuUsage(before);
     const costMs = (user + system) / 1_000;
     const dueMs = Math.min(Math.max(AGE_SHARE * Math.min(...ages), FIRST_LOOK_MS), LOOK_MS_MAX);
-    this.#plan(Math.max(dueMs, COST_SHARE * costMs));
+    const costShare = this.#sampler.isPartial ? PARTIAL_COST_SHARE : COST_SHARE;
+    this.#plan(Math.max(dueMs, costShare * costMs));
   }
 
   #look(): void {
-    const table = tryOr(() => new ProcessTable(), undefined);
+    const trees = Array.from(this.#uses, ({ tree }) => tree);
+    const table = tryOr(() => this.#sampler.sample(trees, performance.now()), undefined);
     if (table === undefined) return;
     const kills = this.#countKills();
     const { rows, kills: killsBefore } = this.#before ?? { rows: [], kills };

@@ -120,17 +120,26 @@ export function recordTree(query: TreeQuery): void {
  * Lists the living processes from /proc, or with `ps` on other systems. Throws on failure, because
  * an empty list would mean that all have exited. On Windows the list is always empty: listing is too
  * slow there to block on, and shows neither groups nor marks. See windows-killer.ts.
+ * @param skipped The IDs of processes that need not be listed.
  */
-export function readProcesses(): ProcessRow[] {
+export function readProcesses(skipped?: ReadonlySet<number>): ProcessRow[] {
   if (process.platform === 'win32') return [];
-  return process.platform === 'linux' ? withSpareDescriptors(readProc) : readPs();
+  return process.platform === 'linux' ? withSpareDescriptors(() => readProc(skipped)) : readPs();
 }
 
-function readProc(): ProcessRow[] {
+/** Like `readProcesses`, but on Linux without those that are too old to descend from this one. */
+export function readNewerProcesses(): ProcessRow[] {
+  const rows = readProcesses();
+  const own = rows.find(({ pid }) => pid === process.pid);
+  if (process.platform !== 'linux' || own === undefined) return rows;
+  return rows.filter(({ startedAt }) => Number(startedAt) >= Number(own.startedAt));
+}
+
+function readProc(skipped: ReadonlySet<number> | undefined): ProcessRow[] {
   const rows: ProcessRow[] = [];
   for (const name of readdirSync('/proc')) {
     const first = name.charCodeAt(0);
-    if (first < 0x31 || first > 0x39) continue;
+    if (first < 0x31 || first > 0x39 || skipped?.has(Number(name)) === true) continue;
     try {
       const stat = readStat(name);
       // The command name in parentheses may contain any character, so count fields from the last

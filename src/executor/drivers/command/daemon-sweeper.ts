@@ -1,6 +1,6 @@
 /** Kills daemons that left the process group and session of a command that has since ended. */
 import { performance } from 'node:perf_hooks';
-import { ProcessTable } from '../../process/process-table.ts';
+import { ProcessTable, readNewerProcesses } from '../../process/process-table.ts';
 import { processGroupsOf, type JobTools } from '../job.ts';
 import type { Launchers } from './launchers.ts';
 
@@ -48,7 +48,8 @@ export class DaemonSweeper {
     const groups = new Set(this.#launchers.dismissHolding((pid) => running.has(pid)));
     const query = { groups, owns, known: new Map<number, string>() };
     try {
-      if (groups.size > 0 || new ProcessTable().findTree(query).length > 0) void killer.kill(query);
+      if (groups.size > 0 || new ProcessTable(readNewerProcesses()).findTree(query).length > 0)
+        void killer.kill(query);
     } catch {
       // The process table cannot be read at the moment, so try again later.
       this.schedule();
