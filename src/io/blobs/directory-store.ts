@@ -81,6 +81,9 @@ const TOUCH_AGAIN_MS = 1000;
 /** A small blob that was read this recently is still in the page cache. */
 const READ_CACHED_MS = 5000;
 const RECENT_READS_MAX = 64;
+/** The inode of a file that was stored this recently is still cached, so a lookup does not block. */
+const INODE_CACHED_MS = 30_000;
+const RECENT_FILES_MAX = 512;
 
 const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW, JOURNAL];
 
@@ -121,6 +124,8 @@ export class DirectoryBlobStore implements BlobStore {
    * output reads the empty file list three times.
    */
   readonly #readAt = new Map<Cid, number>();
+  /** When the latest files were moved in. Checking their seals is not worth starting a thread. */
+  readonly #placedAt = new Map<Cid, number>();
   #temporary = 0;
   /**
    * The files for the next batch. They are moved into the store when the current batch has
@@ -472,7 +477,9 @@ export class DirectoryBlobStore implements BlobStore {
       return this.#lists.read(cid, (list) =>
         done(list === undefined ? this.#sealNow(cid) : 'whole'),
       );
-    if (this.#isFresh(cid)) return void setImmediate(() => done(this.#sealNow(cid)));
+    const ageMs = performance.now() - (this.#placedAt.get(cid) ?? -Infinity);
+    if (ageMs < INODE_CACHED_MS || this.#isFresh(cid))
+      return void setImmediate(() => done(this.#sealNow(cid)));
     this.#small.look(cid, (outcome) => {
       if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
       // The batch is small, and a round trip to the thread pool would take longer than the lookup.
@@ -615,6 +622,8 @@ export class DirectoryBlobStore implements BlobStore {
     if (manifests.length > 0) await syncDirectory(path.join(this.path, MANIFESTS));
     await inParallel(files, async ({ file, cid, sealed }) => {
       await moveTo(this.fileOf(wholeFile(cid)), file, sealed);
+      this.#placedAt.set(cid, performance.now());
+      trimOldest(this.#placedAt, RECENT_FILES_MAX);
       // A cached handle may still point to the replaced file, which may be damaged.
       this.#whole.forget(wholeFile(cid));
     });

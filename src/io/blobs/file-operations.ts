@@ -1,6 +1,6 @@
 /** Low-level file operations for the blob directory. */
 import fs from 'node:fs';
-import { chmod, rename, utimes } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import type { BlobDone } from '../../ports/blobs.ts';
 import { needsSyncs } from '../disk/durability.ts';
 import type { FileHandles } from '../disk/file-handles.ts';
@@ -40,8 +40,9 @@ export function readAt(
 export async function moveTo(target: string, file: string, sealed = false): Promise<void> {
   try {
     // Stored files are read-only, because modules may get them as hard links.
-    await chmod(file, 0o400);
-    if (!sealed) await utimes(file, new Date(), SEAL);
+    fs.chmodSync(file, 0o400);
+    if (!sealed) fs.utimesSync(file, new Date(), SEAL);
+    // Only this call is worth a round trip to the thread pool, because it may delete a large file.
     await rename(file, target);
   } catch (error) {
     // An earlier attempt may have moved the file and then been interrupted.

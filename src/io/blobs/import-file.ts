@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import { open, rm, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError, tryOr } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
@@ -17,7 +18,13 @@ import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 import { needsSyncs } from '../disk/durability.ts';
 import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
-import { chunksOf, chunksOfFile, withDigests, type HashedChunk } from './upload/chunks.ts';
+import {
+  chunksOf,
+  chunksOfFile,
+  withDigests,
+  type FileReader,
+  type HashedChunk,
+} from './upload/chunks.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
@@ -28,6 +35,8 @@ import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
 const CACHED_MS = 30_000;
 /** How many small outputs are moved into the store before other work gets a turn. */
 const SMALL_FILES_PER_TURN = 16;
+
+const readDescriptor = promisify(fs.read);
 
 /**
  * Stores `source` as a blob. If the source fails early, nothing is left behind. An existing blob
@@ -250,7 +259,7 @@ async function renameFilesIn(
   const taken = new Map<Cid, HashedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {
     await stored(sealForHashing(file));
-    const named = (read[at] = { ...(await readFile(file)), sealed: true });
+    const named = (read[at] = { ...(await readSealedFile(file)), sealed: true });
     const stats = fs.statSync(file, { throwIfNoEntry: false });
     if (stats === undefined || !isSealed(stats)) throw stillWritten(file);
     const isHere = store.isDurable(named.cid);
@@ -305,13 +314,30 @@ async function readFile(file: string): Promise<NamedBlob & HashedFile> {
   }
 }
 
+/** Like `readFile`. Sealing has cached the inode, so only the reads need the thread pool. */
+async function readSealedFile(file: string): Promise<NamedBlob & HashedFile> {
+  const { fd, size } = await stored(openCached(file));
+  try {
+    if (size > BLOB_BYTES_MAX) throw tooLarge();
+    const reader: FileReader = { read: (...range) => readDescriptor(fd, ...range) };
+    return { file, ...(await stored(nameChunks(withDigests(chunksOfFile(reader, size))))) };
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+async function openCached(file: string): Promise<{ fd: number; size: number }> {
+  const { size } = fs.statSync(file);
+  return { size, fd: fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK) };
+}
+
 async function syncFile(file: string): Promise<void> {
   if (!needsSyncs()) return;
-  const handle = await open(file, 'r+');
+  const fd = fs.openSync(file, 'r+');
   try {
-    await handle.datasync();
+    await promised((done) => fs.fdatasync(fd, (error) => done(error ?? undefined)));
   } finally {
-    await handle.close();
+    fs.closeSync(fd);
   }
 }
 

@@ -32,6 +32,14 @@ async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
     appendFileSync(file, 'more');
     return stats;
   });
+  // A large output is opened after its size has been read.
+  const { openSync } = fs;
+  t.mock.method(fs, 'openSync', (...given: Parameters<typeof openSync>) => {
+    const [path, flags] = given;
+    const isLarge = bytes.byteLength > BLOB_CHUNK_BYTES;
+    if (isLarge && path === file && flags !== 'a') appendFileSync(file, 'more');
+    return openSync(...given);
+  });
   // Small outputs are read synchronously.
   const { readSync } = fs;
   t.mock.method(fs, 'readSync', (...given: Parameters<typeof readSync>) => {

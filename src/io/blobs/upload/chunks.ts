@@ -1,6 +1,5 @@
 /** Divides a stream or a file into the chunks of a blob, in buffers that are reused. */
 import { createHash } from 'node:crypto';
-import type { FileHandle } from 'node:fs/promises';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import { sha256 } from '../directory-store.ts';
 
@@ -12,6 +11,16 @@ const SPARE_BUFFERS_MAX = 16;
  * are weak, so that an idle node gives the memory back.
  */
 const spare: WeakRef<Buffer>[] = [];
+
+/** The part of a `FileHandle` that reading needs. */
+export interface FileReader {
+  read(
+    buffer: Buffer,
+    offset: number,
+    length: number,
+    position: number,
+  ): Promise<{ bytesRead: number }>;
+}
 
 export interface HashedChunk {
   /** The bytes, which are valid only until the next chunk is requested. */
@@ -50,7 +59,7 @@ export async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerat
  * Reads the first `size` bytes of a file, or fewer if it is truncated meanwhile. A chunk is valid
  * only until the next one is requested, and an empty file has one empty chunk.
  */
-export async function* chunksOfFile(handle: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+export async function* chunksOfFile(handle: FileReader, size: number): AsyncGenerator<Uint8Array> {
   const buffer = takeBuffer();
   try {
     for (let start = 0; start === 0 || start < size; start += BLOB_CHUNK_BYTES) {
