@@ -43,8 +43,15 @@ const entries = {
   'workbook-thread': 'src/pipeline/tables/workbook/workbook-thread.ts',
 };
 
-/** The commands that also get a file of their own; see `src/cli/command-bundle.ts`. */
-const bundledCommands = ['status', 'run', 'up'];
+/**
+ * The commands that also get a file of their own, and the on-demand imports that each file includes;
+ * see `src/cli/command-bundle.ts`.
+ */
+const bundledCommands = {
+  status: ['./commands/status.ts'],
+  run: ['./commands/run.ts', './commands/exec/exec.ts'],
+  up: ['./commands/up.ts', './launch-node.ts', './local/private-node.ts'],
+};
 
 /**
  * Copies esbuild's JavaScript into `dist/`, because Skein needs it to bundle modules at submission.
@@ -162,11 +169,11 @@ async function bundle() {
     plugins: [requiredBuiltins],
     metafile: true,
   });
-  for (const name of bundledCommands)
+  for (const [name, included] of Object.entries(bundledCommands))
     await build({
       ...options,
       entryPoints: { [`command-${name}`]: 'src/cli/process.ts' },
-      plugins: [ownEsbuild, importThroughLoader, onlyCommand(name)],
+      plugins: [ownEsbuild, importThroughLoader, onlyCommand(included)],
       // The file is one function, which `exportsOf` in src/cli/command-bundle.ts calls.
       format: 'cjs',
       supported: { 'dynamic-import': false },
@@ -192,15 +199,13 @@ async function bundle() {
 /**
  * Leaves all other commands out of a command's own file. Only `up` includes the node.
  *
- * @param {string} name
+ * @param {readonly string[]} included
  * @returns {import('esbuild').Plugin}
  */
-function onlyCommand(name) {
+function onlyCommand(included) {
   return {
     name: 'only-command',
     setup(build) {
-      const nodeFiles = ['./launch-node.ts', './local/private-node.ts'];
-      const included = [`./commands/${name}.ts`, ...(name === 'up' ? nodeFiles : [])];
       const commandFile =
         /^\.\/commands\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/(?:launch|local\/private)-node\.ts$/;
       build.onResolve({ filter: commandFile }, (args) =>

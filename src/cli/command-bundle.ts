@@ -1,7 +1,7 @@
 /**
  * The build writes `status`, `run` and `up` once more, each as one file without the other commands.
  * Loading the many small files that they share with the rest of the program takes a third of their
- * time.
+ * time. `exec` is in the file of `run`, because the two have most of their code in common.
  */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -42,6 +42,7 @@ export async function launchPrivateNode(): Promise<void> {
 function bundledCommand([name, next = '']: readonly string[]): string | undefined {
   if (typeof SKEIN_BUILT === 'undefined') return undefined;
   if (name === 'status' || name === 'up') return name;
+  if (name === 'exec') return 'run';
   // If the file is missing, as in `skein run list`, the error may suggest another command.
   const isSelfContained = next.startsWith('-')
     ? next !== '-h' && next !== '--help'
