@@ -19,6 +19,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         : undefined;
     try {
       const { startNode } = await import('../start/start.ts');
+      const { createLibp2pTransport: createTransport } = await import('../io/libp2p/transport.ts');
       const beforeJoin = (): void => {
         onAssembled?.();
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
@@ -27,7 +28,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         tuneGcForBuffers();
         if (options.slots === 0) tuneGcForMemory();
       };
-      const all = { ...extras, earlySearch, beforeJoin, ownsProcess: true };
+      const all = { ...extras, createTransport, earlySearch, beforeJoin, ownsProcess: true };
       const node = await startNode(options, all);
       // Only now can the collection free what reading the log took.
       if (options.slots === 0) shrinkHeap();

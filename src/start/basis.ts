@@ -25,6 +25,7 @@ import { loadHttpToken } from '../io/key/http-token.ts';
 import type { Keyring } from '../io/key/keyring.ts';
 import { loadNodeKey, type NodeKey } from '../io/key/node-key.ts';
 import type { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
+import type { Libp2pTransport, Libp2pTransportInit } from '../io/libp2p/transport.ts';
 import { offeredResources } from '../io/resources.ts';
 import { traceSettings, type TraceSettings } from '../io/tracing/settings.ts';
 import type { NodeOptions } from '../options.ts';
@@ -45,6 +46,8 @@ const NAME_ID_LENGTH = 6;
 
 export interface StartExtras {
   readonly observer: Observer;
+  /** The caller chooses the transport, so that a node without peers does not load libp2p. */
+  readonly createTransport: (init: Libp2pTransportInit) => Promise<Libp2pTransport>;
   /** The functions of the embedding program, by name. */
   readonly modules?: Readonly<Record<string, ModuleFunction>>;
   /** Capabilities to use instead of detecting them. */

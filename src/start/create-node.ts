@@ -2,6 +2,7 @@
  * Embeds a node in another program. It is the same node as `node dist/node.js`, and can also run
  * the program's functions as modules.
  */
+import { createLibp2pTransport } from '../io/libp2p/transport.ts';
 import { checkLibraryOptions } from '../options/library-options.ts';
 import { checkTiming, timingProfiles } from '../options/timing.ts';
 import { defaultOptions, type NodeOptions } from '../options.ts';
@@ -46,5 +47,5 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Runni
     ...given,
   };
   checkTiming(resolved.timing);
-  return startNode(resolved, { observer, modules, http });
+  return startNode(resolved, { observer, modules, http, createTransport: createLibp2pTransport });
 }

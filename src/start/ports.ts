@@ -7,7 +7,7 @@ import { executorFileStore } from '../executor/node/executor-file-store.ts';
 import { createExecutor, type ProcessExecutor } from '../executor/node/executor.ts';
 import { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
 import { CLUSTER_KEY_BYTES, formatKey, pskOf } from '../io/key/cluster-key.ts';
-import { createLibp2pTransport, type Libp2pTransport } from '../io/libp2p/transport.ts';
+import type { Libp2pTransport } from '../io/libp2p/transport.ts';
 import { describeUnsetOutputs } from '../pipeline/check/unset-values.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import { VERSION } from '../version.ts';
@@ -29,7 +29,7 @@ export interface Ports {
 export async function openPorts(
   {
     options,
-    extras: { observer, modules: registered = {}, earlySearch },
+    extras: { observer, modules: registered = {}, earlySearch, createTransport },
     key,
     dataDir,
     identity: { privateKey, nodeId },
@@ -46,7 +46,7 @@ export async function openPorts(
   }: Basis,
   onClone: (address: string) => void,
 ): Promise<Ports> {
-  const transport = await createLibp2pTransport({
+  const transport = await createTransport({
     privateKey,
     // A rehearsal needs the real key for its secrets, so its network gets one that nobody has.
     psk: isRehearsal ? pskOf(formatKey(randomBytes(CLUSTER_KEY_BYTES))) : key.psk,

@@ -11,6 +11,7 @@ import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import { markDataAsDisposable } from '../../io/disk/durability.ts';
 import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
+import { createSolitaryTransport } from '../../io/libp2p/solitary-transport.ts';
 import { startNode } from '../../start/start.ts';
 import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
@@ -44,6 +45,7 @@ async function serve(onAssembled?: () => void): Promise<void> {
   markDataAsDisposable();
   const node = await startNode(privateOptions(dataDir), {
     observer: { notify: () => undefined },
+    createTransport: createSolitaryTransport,
     isPrivate: true,
     beforeJoin: () => {
       onAssembled?.();
@@ -61,7 +63,7 @@ function report(message: StartReport): Promise<unknown> {
 }
 
 /**
- * Returns options with which the node cannot meet another one. Of the user's settings, only the
+ * Returns the node's options. Of the user's settings, only the
  * environment variables that describe the host's resources apply.
  */
 function privateOptions(dataDir: string): NodeOptions {
@@ -75,9 +77,6 @@ function privateOptions(dataDir: string): NodeOptions {
     dataDir,
     key: formatKey(randomBytes(CLUSTER_KEY_BYTES)),
     httpToken: randomBytes(CLUSTER_KEY_BYTES).toString('hex'),
-    mdns: false,
-    p2pHost: ['127.0.0.1'],
-    p2pPort: { port: 0, fixed: true },
     httpPort: { port: 0, fixed: true },
     // There is no cluster to look for, and the node learns from keepalives which tools to detect.
     timing: { ...options.timing, seekMs: 1, seekStepMs: 1, keepaliveMs: 200 },

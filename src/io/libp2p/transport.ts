@@ -117,7 +117,7 @@ export interface Libp2pTransport extends Transport {
   /** The means to rotate the cluster key. */
   readonly keys: KeyChannel;
   /** Measures the links between nodes, for `skein bench`. */
-  readonly links: LinkMeter;
+  readonly links: Pick<LinkMeter, 'measure'>;
   /**
    * Sets whether the node is still looking for a cluster. When it begins to look, its mDNS
    * queries restart at their shortest interval. This has no effect without mDNS.
