@@ -27,12 +27,15 @@ export class CachedScript {
   #script: Script | undefined;
   #isSaved = false;
 
-  /** @param directory Where the code is kept. Without it, nothing is cached. */
-  constructor(file: string, directory = module.getCompileCacheDir?.()) {
+  /**
+   * @param directory Where the code is kept. Without it, nothing is cached.
+   * @param name The name of the code in that directory.
+   */
+  constructor(file: string, directory = module.getCompileCacheDir?.(), name = basename(file)) {
     this.#file = file;
     this.#version = `${file} ${statSync(file).ctimeMs}`;
     if (directory === undefined) return;
-    this.#path = join(directory, `${basename(file)}.code`);
+    this.#path = join(directory, `${name}.code`);
     this.#entry = readEntry(this.#path, this.#version);
   }
 
@@ -69,8 +72,8 @@ export class CachedScript {
 }
 
 /** Returns the value of the script, and saves its code when the process exits. */
-export function runCachedScript(file: string, directory?: string): unknown {
-  const script = new CachedScript(file, directory);
+export function runCachedScript(file: string, directory?: string, name?: string): unknown {
+  const script = new CachedScript(file, directory, name);
   const value = script.run();
   if (script.needsSaving)
     process.once('exit', (code) =>

@@ -17,9 +17,13 @@ declare const SKEIN_BUILT: boolean | undefined;
 export async function runCommand(argv: readonly string[]): Promise<void> {
   const name = bundledCommand(withDefaultCommand(argv));
   if (name === undefined) return (await import('./process.ts')).runProcess(argv);
-  const url = new URL(`./command-${name}.js`, import.meta.url);
+  const url = new URL(`./command-${name === 'exec' ? 'run' : name}.js`, import.meta.url);
   const file = fileURLToPath(url);
-  if (name !== 'up') return exportsOf(runCachedScript(file), url).runProcess(argv);
+  if (name !== 'up') {
+    // Commands that share a file call different functions, so each saves its own code.
+    const bundle = runCachedScript(file, undefined, `command-${name}.js`);
+    return exportsOf(bundle, url).runProcess(argv);
+  }
   const script = new CachedScript(file);
   // Save the code right after start-up, because V8 later discards functions that are not called.
   if (script.hasCode) return exportsOf(script.run(), url).runProcess(argv, () => script.save(true));
@@ -41,8 +45,7 @@ export async function launchPrivateNode(): Promise<void> {
 /** Returns the command whose own file can run these arguments, if there is one. */
 function bundledCommand([name, next = '']: readonly string[]): string | undefined {
   if (typeof SKEIN_BUILT === 'undefined') return undefined;
-  if (name === 'status' || name === 'up') return name;
-  if (name === 'exec') return 'run';
+  if (name === 'status' || name === 'exec' || name === 'up') return name;
   // If the file is missing, as in `skein run list`, the error may suggest another command.
   const isSelfContained = next.startsWith('-')
     ? next !== '-h' && next !== '--help'

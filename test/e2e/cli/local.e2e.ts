@@ -47,6 +47,7 @@ scenario('--local', { size: 1 }, async (cluster, step) => {
         return statSync(globSync(`${cache}/**/command-up.js.code`)[0]!).ino;
       };
       assert.equal(await savedInode(), await savedInode());
+      assert.equal(globSync(`${cache}/**/command-exec.js.code`).length, 1);
     },
   );
 
