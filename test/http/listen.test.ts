@@ -16,6 +16,7 @@ import { listenHttp, newServer, portOf, type ListenInit } from '../../src/http/s
 import { isSkeinError } from '../../src/errors.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
+import { testServer } from './support.ts';
 
 async function listen(t: TestContext, init: Partial<ListenInit> = {}) {
   const api = new FakeNode();
@@ -331,4 +332,22 @@ test('a request that arrives before the node has started is answered afterwards'
   assert.equal(routing.mock.callCount(), 0);
   started.resolve();
   assert.deepEqual(await answer, { status: 200, text: 'answered' });
+});
+
+test('an upload that the client abandons is not logged as a failure of the node', async (t) => {
+  const { app, notes } = testServer();
+  t.after(() => app.close());
+  const started = Promise.withResolvers<void>();
+  const answered = Promise.withResolvers<void>();
+  app.addHook('preHandler', async () => started.resolve());
+  app.addHook('onSend', async () => answered.resolve());
+  await app.listen({ host: '127.0.0.1', port: 0 });
+  const client = connect((app.server.address() as AddressInfo).port, '127.0.0.1');
+  client.write(
+    'POST /api/v1/blobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\nContent-Length: 100\r\n\r\nhalf',
+  );
+  await started.promise;
+  client.destroy();
+  await answered.promise;
+  assert.deepEqual(notes, []);
 });

@@ -16,6 +16,8 @@ export function bodyError(error: unknown, request: FastifyRequest): SkeinError |
       'REQUEST_TOO_LARGE',
       `Request body is too large: the limit is ${sizeText(request.routeOptions.bodyLimit)}`,
     );
+  if (error === request.raw.errored && !request.raw.complete)
+    return new SkeinError('REQUEST_INVALID', 'The connection closed before the body had arrived');
   const depth = error instanceof RangeError ? depthOf(request.body) : 0;
   if (depth <= OVERFLOW_DEPTH_MIN) return undefined;
   return new SkeinError(

@@ -51,6 +51,7 @@ export class SourceFile {
         throw new SkeinError(
           'OPTION_INVALID',
           `${this.#file} changed during the upload: retry when nothing is writing to it`,
+          { hint: 'To use a file that keeps changing, copy it first and pass the copy.' },
         );
     };
     try {

@@ -147,7 +147,7 @@ test('an upload fails if the file changes while it is being sent [full]', async 
   assert.deepEqual([code, stdout], [2, '']);
   assert.match(
     stderr,
-    /error OPTION_INVALID: .*large changed during the upload: retry when nothing is writing to it/,
+    /error OPTION_INVALID: .*large changed during the upload: retry when nothing is writing to it\nhint: .*pass the copy/,
   );
 });
 
