@@ -4,12 +4,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import { markDataAsDisposable } from '../../io/disk/durability.ts';
-import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
+import { hasTunableGc, tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
 import { createSolitaryTransport } from '../../io/libp2p/solitary-transport.ts';
 import { startNode } from '../../start/start.ts';
@@ -23,6 +25,8 @@ export type StartReport =
 
 /** The process exits after this long even if the node has not stopped. */
 const STOP_MS_MAX = 20_000;
+/** The calls after which each compiler of V8 optimises a function, about ten times the default. */
+const CALLS_BEFORE_OPTIMISING = { maglev: 5000, turbofan: 30_000 };
 
 /** @param onAssembled Called when the node has run most of its start-up code. */
 export async function servePrivately(onAssembled?: () => void): Promise<void> {
@@ -49,13 +53,23 @@ async function serve(onAssembled?: () => void): Promise<void> {
     isPrivate: true,
     beforeJoin: () => {
       onAssembled?.();
-      // This changes V8 flags. Code that is saved afterwards would be rejected at the next start.
+      module.flushCompileCache?.();
+      // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
       tuneGcForBuffers();
+      optimiseLater();
     },
   });
   await report({ dataDir });
   await Promise.race([released, node.exited]);
   await Promise.race([node.stop('now'), pause(STOP_MS_MAX)]);
+}
+
+/** The node usually exits before the optimised code of a lukewarm function has repaid its cost. */
+function optimiseLater(): void {
+  // Other versions of V8 may reject these flags too.
+  if (!hasTunableGc) return;
+  for (const [compiler, calls] of Object.entries(CALLS_BEFORE_OPTIMISING))
+    setFlagsFromString(`--invocation-count-for-${compiler}=${calls}`);
 }
 
 function report(message: StartReport): Promise<unknown> {
