@@ -1,6 +1,7 @@
 /** Saves one blob as a file, straight from the node's store if that belongs to this user. */
 import { isSkeinError } from '../../errors.ts';
 import { StoredFile } from '../../io/blobs/by-path/stored-file.ts';
+import { keepSpareBuffers } from '../../io/blobs/upload/chunks.ts';
 import { ownStorePath } from '../client/by-path.ts';
 import type { Client } from '../client/client.ts';
 import { waitForBlob } from '../client/remote-blobs.ts';
@@ -42,6 +43,7 @@ async function copyStored(
   if (stored === undefined) return 'absent';
   try {
     if (wanted === 'fresh' && !stored.isFresh) return 'absent';
+    keepSpareBuffers();
     await saver.saveWith((handle) => stored.copyTo(handle, saver.signal), target, marks);
     return 'saved';
   } catch (error) {

@@ -10,7 +10,16 @@ const SPARE_BUFFERS_MAX = 16;
  * A new buffer costs a page fault for every 4 KiB, which takes longer than filling it. The references
  * are weak, so that an idle node gives the memory back.
  */
-const spare: WeakRef<Buffer>[] = [];
+const spare: Pick<WeakRef<Buffer>, 'deref'>[] = [];
+let keepsSpareBuffers = false;
+
+/**
+ * Keeps the spare buffers until the process exits, which suits a command. Its heap is so small that
+ * replacing the buffers after one full garbage collection would cause the next.
+ */
+export function keepSpareBuffers(): void {
+  keepsSpareBuffers = true;
+}
 
 /** The part of a `FileHandle` that reading needs. */
 export interface FileReader {
@@ -87,5 +96,6 @@ function takeBuffer(): Buffer {
 }
 
 function releaseBuffer(buffer: Buffer): void {
-  if (spare.length < SPARE_BUFFERS_MAX) spare.push(new WeakRef(buffer));
+  if (spare.length >= SPARE_BUFFERS_MAX) return;
+  spare.push(keepsSpareBuffers ? { deref: () => buffer } : new WeakRef(buffer));
 }
