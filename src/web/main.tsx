@@ -24,7 +24,7 @@ const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
 const AllRunsPart = lazy(() => import('./history/all-runs.tsx'));
 const PipelinePart = lazy(() => import('./history/pipeline-page.tsx'));
-const SchedulesPart = lazy(() => import('./schedules/schedules.tsx'));
+const TriggersPart = lazy(() => import('./schedules/schedules.tsx'));
 const SettingsPart = lazy(() => import('./settings/settings.tsx'));
 const AuditPart = lazy(() => import('./settings/audit.tsx'));
 const SimulatorPart = lazy(() => import('./simulator/simulator-page.tsx'));
@@ -67,8 +67,8 @@ function View() {
     );
   if (room === 'runs' || room === 'pipelines') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
-  if (room === 'schedules')
-    return <SchedulesPart>{({ Schedules }) => <Schedules />}</SchedulesPart>;
+  if (room === 'triggers' || room === 'schedules')
+    return <TriggersPart>{({ TriggersPage }) => <TriggersPage />}</TriggersPart>;
   if (room === 'settings') return <SettingsPart>{({ Settings }) => <Settings />}</SettingsPart>;
   if (room === 'audit') return <AuditPart>{({ AuditLog }) => <AuditLog />}</AuditPart>;
   if (room === 'api') return <ApiPart>{({ ApiPage }) => <ApiPage />}</ApiPart>;

@@ -2,7 +2,7 @@
 export const mainPages = [
   ['/', 'Overview', 'overview'],
   ['/runs', 'Runs', 'runs'],
-  ['/schedules', 'Schedules', 'calendar'],
+  ['/triggers', 'Triggers', 'calendar'],
   ['/machines', 'Nodes', 'nodes'],
   ['/queue', 'Queue', 'queue'],
   ['/settings', 'Settings', 'settings'],

@@ -33,6 +33,8 @@ test('all web UI routes serve the same document without a token, under a strict 
     '/runs',
     '/queue',
     '/schedules',
+    '/triggers',
+    '/pipelines',
     '/settings',
     '/audit',
     '/pipelines/nightly%2Fbuild',

@@ -35,7 +35,7 @@ function healthyPictures(runs: SampleRuns): Record<string, Picture> {
     timeline: { path: `/runs/${runs.finishedSweep}?tab=timeline`, shows: 'resnet-sweep' },
     pipeline: { path: '/pipelines/sales-report', shows: 'weekly-summary' },
     queue: { path: '/queue', shows: 'resnet-sweep' },
-    schedules: { path: '/schedules', shows: 'nightly-backup' },
+    schedules: { path: '/triggers', shows: 'nightly-backup' },
     settings: { path: '/settings', shows: 'DEPLOY_TOKEN' },
     new: { path: '/new', shows: 'New run', act: pastePipeline },
     api: { path: '/api', shows: '/api/v1' },

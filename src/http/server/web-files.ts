@@ -17,6 +17,7 @@ const views = [
   '/audit',
   '/machines',
   '/new',
+  '/pipelines',
   '/pipelines/:name',
   '/queue',
   '/runs',
@@ -24,6 +25,7 @@ const views = [
   '/schedules',
   '/settings',
   '/simulator',
+  '/triggers',
 ] as const;
 
 /** The paths of the API that people also type into a browser, and the view for each. */

@@ -110,7 +110,7 @@ function Triggers({ triggers }: { triggers: readonly TriggerJson[] }) {
       {triggers.map(({ id, name, paused, next: [next], on }) => (
         <li key={id} class="row">
           <Icon name={on.schedule.length > 0 ? 'calendar' : 'hook'} class="muted" />
-          <Link class="link" to={`/schedules?trigger=${encodeURIComponent(id)}`}>
+          <Link class="link" to={`/triggers?trigger=${encodeURIComponent(id)}`}>
             {name}
           </Link>
           <span class="muted">

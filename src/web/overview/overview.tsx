@@ -110,8 +110,8 @@ function Upcoming({ times }: { times: readonly { id: string; name: string; at: n
     <Card
       title="Upcoming"
       actions={
-        <Link to="/schedules" class="link">
-          All schedules
+        <Link to="/triggers" class="link">
+          All triggers
         </Link>
       }
     >

@@ -28,7 +28,7 @@ export function isFiltered(): boolean {
 export const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
   ['schedule', ['Schedule', 'calendar']],
   ['webhook', ['Webhook', 'hook']],
-  ['files', ['Folder', 'folder']],
+  ['files', ['Directory', 'folder']],
   ['manual', ['Manual', 'play']],
 ]);
 
@@ -144,7 +144,7 @@ function StartedBy({ run: { name, rerunOf, trigger, git, startedBy } }: { run: R
   return (
     <span class="row" title={startedBy}>
       <Icon name={rerunOf === '' ? icon : 'rerun'} class="muted" />
-      {rerunOf === '' ? text : 'Re-run'}
+      {rerunOf === '' ? text : 'Rerun'}
       {rerunOf === '' ? (
         <span class="muted clip">{detail !== name && detail}</span>
       ) : (

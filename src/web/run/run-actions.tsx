@@ -1,4 +1,4 @@
-/** The buttons that pause, cancel and re-run a run, and the menu of its other actions. */
+/** The buttons that pause, cancel and rerun a run, and the menu of its other actions. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { groupedCount } from '../../core/text/count.ts';
@@ -50,12 +50,12 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
       <>
         {run.git?.event === undefined && (
           <Button class={look} role="runner" to={`/new?from=${runId}`}>
-            Edit and re-run
+            Edit and rerun
           </Button>
         )}
         {isSuccess ? null : (
           <Button class={look} role="runner" done="Started a new run" onClick={() => rerun(runId)}>
-            Re-run all
+            Rerun all
           </Button>
         )}
       </>
@@ -100,7 +100,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
           done="Started a new run"
           onClick={() => rerun(runId, isSuccess ? undefined : { failedOnly: true })}
         >
-          {isSuccess ? 'Re-run all' : 'Re-run failed'}
+          {isSuccess ? 'Rerun all' : 'Rerun failed'}
         </Button>
       )}
       <details class="run-menu" ref={menu} onKeyDown={onKeyDown}>
@@ -131,7 +131,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
                 done="Started a new run"
                 onClick={() => rerun(runId, { noCache: true })}
               >
-                Re-run without cache
+                Rerun without cache
               </Button>
               <KeepButton run={run} />
             </>

@@ -86,7 +86,7 @@ export function RunHeader({
           </Fact>
         )}
         {run.rerunOf === '' ? null : (
-          <Fact name="Re-run of">
+          <Fact name="Rerun of">
             <Link class="link" to={`/runs/${run.rerunOf}`}>
               {run.rerunOf.split('-')[0]}
             </Link>

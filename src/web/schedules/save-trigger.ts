@@ -39,7 +39,7 @@ export async function saveTrigger(
 
 /** Returns the fields that make a request an update of `edited`. */
 function updateOf(edited: TriggerJson, { on }: CompiledTriggerJson) {
-  // Without this, the node that serves this page would take over watching the folder.
+  // Without this, the node that serves this page would take over watching the directory.
   const node = settingsOf(edited).files?.node ?? '';
   const watched = on?.files?.labels.length === 0 && { on: { ...on, files: { ...on.files, node } } };
   const { path } = edited;

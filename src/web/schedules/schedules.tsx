@@ -1,4 +1,4 @@
-/** The Schedules page: schedules, repositories, webhooks and watched folders. */
+/** The Triggers page: schedules, repositories, webhooks and watched directories. */
 import { useSignal } from '@preact/signals';
 import { grouped } from '../../core/text/count.ts';
 import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
@@ -19,7 +19,7 @@ const ROWS_STEP = 20;
 
 const FormPart = lazy(() => import('./trigger-form.tsx'));
 
-export function Schedules() {
+export function TriggersPage() {
   const edit = query('edit');
   if ((edit === '' && query('new') === '') || query('tab') === 'repositories')
     return <TriggerList />;
@@ -42,9 +42,9 @@ function TriggerList() {
     .map((each) => ({ ...each, to: `?tab=${each.id}`, count: value && of(each).length }));
   return (
     <Page>
-      <PageHeader title="Schedules">
+      <PageHeader title="Triggers">
         {kind.id !== 'repositories' && (
-          <Button class="primary" icon="plus" role="runner" to={`/schedules?tab=${kind.id}&new=1`}>
+          <Button class="primary" icon="plus" role="runner" to={`/triggers?tab=${kind.id}&new=1`}>
             New {kind.noun}
           </Button>
         )}
@@ -83,7 +83,7 @@ function Triggers({
   if (selected === undefined)
     return (
       <Card>
-        <Empty icon={kind.icon} title={`No ${kind.noun}s yet`}>
+        <Empty icon={kind.icon} title={`No ${kind.plural} yet`}>
           <InlineCodeText text={kind.about} />
         </Empty>
       </Card>

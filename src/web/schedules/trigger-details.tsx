@@ -100,7 +100,7 @@ function pipelineLink({ name, pipeline }: TriggerJson): string {
 }
 
 function causeOf({ kind, id, subject, rerunOf }: OccasionJson): string {
-  if (rerunOf) return `re-run of ${rerunOf.split('-')[0]}`;
+  if (rerunOf) return `rerun of ${rerunOf.split('-')[0]}`;
   if (subject) return kind === 'schedule' || kind === 'manual' ? `${kind}, ${subject}` : subject;
   // The ID of a file's occasion is its path and a digest.
   if (kind === 'files') return id.replace(/#[0-9a-f]{16}$/, '');
@@ -195,7 +195,7 @@ function Configuration({ kind, trigger }: { kind: TriggerKind; trigger: TriggerJ
   const key = encodeURIComponent(sameName.length === 0 ? name : id);
   const hasPipeline = trigger.on.repository === undefined;
   const edit = (
-    <Button class="small" role="runner" to={`/schedules?tab=${kind.id}&edit=${key}`}>
+    <Button class="small" role="runner" to={`/triggers?tab=${kind.id}&edit=${key}`}>
       Edit
     </Button>
   );

@@ -52,7 +52,7 @@ export function TriggerForm({ kind, edit }: { kind: TriggerKind; edit: string })
     if (warning) toast(`Saved ${name}. ${warning.message}`, 'warning');
     else toast(`Saved ${name}`);
     fill();
-    go('/schedules', { trigger: sameName.length === 0 ? name : id });
+    go('/triggers', { trigger: sameName.length === 0 ? name : id });
   };
   return (
     <Page class="new-run">
@@ -64,7 +64,7 @@ export function TriggerForm({ kind, edit }: { kind: TriggerKind; edit: string })
             : 'Its history is kept, and runs in progress continue'
         }
       >
-        <Button to={`/schedules?tab=${kind.id}&trigger=${encodeURIComponent(edit)}`}>Cancel</Button>
+        <Button to={`/triggers?tab=${kind.id}&trigger=${encodeURIComponent(edit)}`}>Cancel</Button>
       </PageHeader>
       {can('runner') ? null : (
         <Banner state="info" title={`You cannot save a ${kind.noun}`}>
@@ -223,7 +223,7 @@ function Causes({ on, name }: { on: NonNullable<PipelineCheckJson['on']>; name: 
     ]),
     ['Next three', on.next.map((at) => dayAndTime(at, now.value)).join(', ')],
     ['Address', on.webhook && `${location.origin}/hooks/${name}`],
-    ['Watched folder', on.folder],
+    ['Watched directory', on.folder],
     ['Started by', on.schedule.length === 0 && !on.webhook && !on.folder ? 'Run now only' : ''],
     ['Set for each run', on.supplied.join(', ')],
   ].filter(([, value]) => value);

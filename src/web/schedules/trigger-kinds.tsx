@@ -1,4 +1,4 @@
-/** The tabs of the Schedules page. A trigger with several causes appears in each of their tabs. */
+/** The tabs of the Triggers page. A trigger with several causes appears in each of their tabs. */
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import type { IconName } from '../ui/icon.tsx';
 
@@ -6,6 +6,7 @@ export interface TriggerKind {
   readonly id: 'schedules' | 'repositories' | 'webhooks' | 'folders' | 'other';
   readonly label: string;
   readonly noun: string;
+  readonly plural: string;
   readonly icon: IconName;
   /** The headings of the columns for the cause and the state. */
   readonly columns: readonly [string, string];
@@ -18,6 +19,7 @@ export const triggerKinds: readonly TriggerKind[] = [
     id: 'schedules',
     label: 'Schedules',
     noun: 'schedule',
+    plural: 'schedules',
     icon: 'calendar',
     columns: ['Repeats', 'Next run'],
     includes: ({ schedule }) => schedule.length > 0,
@@ -27,6 +29,7 @@ export const triggerKinds: readonly TriggerKind[] = [
     id: 'repositories',
     label: 'Repositories',
     noun: 'repository trigger',
+    plural: 'repository triggers',
     icon: 'commit',
     columns: ['Repository', 'State'],
     includes: ({ repository }) => repository !== undefined,
@@ -37,6 +40,7 @@ export const triggerKinds: readonly TriggerKind[] = [
     id: 'webhooks',
     label: 'Webhooks',
     noun: 'webhook',
+    plural: 'webhooks',
     icon: 'hook',
     columns: ['Address', 'State'],
     includes: ({ webhook }) => webhook !== undefined,
@@ -45,17 +49,19 @@ export const triggerKinds: readonly TriggerKind[] = [
   },
   {
     id: 'folders',
-    label: 'Watched folders',
-    noun: 'watched folder',
+    label: 'Watched directories',
+    noun: 'watched directory',
+    plural: 'watched directories',
     icon: 'folder',
-    columns: ['Folder', 'State'],
+    columns: ['Directory', 'State'],
     includes: ({ files }) => files !== undefined,
-    about: 'A watched folder starts a run for each new file in it.',
+    about: 'A watched directory starts a run for each new file in it.',
   },
   {
     id: 'other',
     label: 'Other',
     noun: 'trigger',
+    plural: 'triggers',
     icon: 'play',
     columns: ['Started by', 'State'],
     includes: ({ schedule, webhook, files, repository }) =>

@@ -275,7 +275,7 @@ function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFil
         right={{ to: 'start', trigger: name }}
         label={`Run now: ${name}`}
         disabled={lacksFile}
-        {...(lacksFile && { title: 'To start a run, put a file in the folder.' })}
+        {...(lacksFile && { title: 'To start a run, put a file in the directory.' })}
         onClick={run}
       >
         Run now

@@ -1,4 +1,4 @@
-/** The channels that receive the cluster's notifications. The API calls them receivers. */
+/** The receivers of the cluster's notifications. */
 import { useSignal } from '@preact/signals';
 import { groupedCount } from '../../core/text/count.ts';
 import type { ReceiverListJson } from '../../features/notifications/http/receivers.ts';
@@ -51,18 +51,18 @@ export function Notifications() {
       about="Failures, approvals and offline nodes are reported by webhook, ntfy, Slack or email."
       icon="bell"
       role="viewer"
-      add="Add channel"
+      add="Add receiver"
       onAdd={() => (isAdding.value = true)}
-      columns={['Channel', 'Events', 'Delivery']}
+      columns={['Receiver', 'Events', 'Delivery']}
       rows={value?.receivers.map((receiver) => (
         <Row key={receiver.id} receiver={receiver} />
       ))}
       error={error}
-      empty="No channels yet"
+      empty="No receivers yet"
     >
       {isAdding.value ? (
         <FormDialog
-          title="Add a channel"
+          title="Add a receiver"
           action="Add"
           onSubmit={add}
           onClose={() => (isAdding.value = false)}
@@ -144,7 +144,7 @@ function Row({ receiver }: { receiver: Receiver }) {
         </Button>
         <RemoveButton
           name={name}
-          noun="channel"
+          noun="receiver"
           remove={() => change('DELETE', 'receivers/{receiver}', { receiver: name })}
           consequence="Its undelivered notifications are dropped."
         />

@@ -214,7 +214,7 @@ export function TextField({
   );
 }
 
-/** The name of a token or a channel. */
+/** The name of a token or a receiver. */
 export function NameField() {
   return (
     <TextField

@@ -93,11 +93,11 @@ function Finder() {
           role="combobox"
           // Suggestions come from the list below, not from a native datalist.
           list={undefined}
-          aria-label="Search runs, pipelines, schedules, modules, nodes and pages"
+          aria-label="Search runs, pipelines, triggers, modules, nodes and pages"
           aria-expanded
           aria-controls="found"
           aria-activedescendant={chosen < 0 ? undefined : `found-${chosen}`}
-          placeholder="Search runs, pipelines, schedules and nodes"
+          placeholder="Search runs, pipelines, triggers and nodes"
           value={text.value}
           onInput={(event) => {
             text.value = event.currentTarget.value;
@@ -196,9 +196,9 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
       .filter(({ name }) => wanted !== '' && hasIt(name))
       .map(({ id, name, on }): Found => ({
         icon: <Icon name={on.schedule.length > 0 ? 'calendar' : 'hook'} />,
-        what: on.schedule.length > 0 ? 'schedule' : 'trigger',
+        what: 'trigger',
         name,
-        to: `/schedules?trigger=${encodeURIComponent(id)}`,
+        to: `/triggers?trigger=${encodeURIComponent(id)}`,
       })),
     runsFound.slice(RUNS_FIRST),
     past
@@ -226,7 +226,7 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
 }
 
 const keys = [
-  ['/', 'Search runs, pipelines, schedules, modules, nodes and pages'],
+  ['/', 'Search runs, pipelines, triggers, modules, nodes and pages'],
   ['?', 'Show keyboard shortcuts'],
   ['Tab', 'Move to the next control'],
   ['← → ↑ ↓', 'Move between the items of a chart or list'],

@@ -136,7 +136,7 @@ function Actions({ status: known }: { status: StatusJson }) {
       {concernsOnlyTriggers(known) ? (
         <Button
           class="small"
-          to={`/schedules?trigger=${encodeURIComponent(known.triggerProblems![0]!.trigger)}`}
+          to={`/triggers?trigger=${encodeURIComponent(known.triggerProblems![0]!.trigger)}`}
         >
           View trigger
         </Button>

@@ -74,7 +74,7 @@ function Mark({ to }: { to: string }) {
   if (known === undefined) return null;
   if (to === '/machines' && health.value.state === 'offline')
     return <StatusIcon state="offline" label="" />;
-  if (to === '/schedules' && known.triggerProblems?.length)
+  if (to === '/triggers' && known.triggerProblems?.length)
     return <StatusIcon state="warning" label="" />;
   if (to === '/queue' && known.queuePaused !== null)
     return <span class="tally paused">Paused</span>;

@@ -175,7 +175,7 @@ scenario(
       await tab.keyboard.insertText('sched');
       await tab.getByRole('listbox').getByText('Settings').waitFor({ state: 'detached' });
       await tab.keyboard.press('Enter');
-      assert.equal(new URL(tab.url()).pathname, '/schedules');
+      assert.equal(new URL(tab.url()).pathname, '/triggers');
       await tab.unrouteAll();
     });
 
@@ -230,7 +230,7 @@ scenario(
         await assertAccessible(page);
         await page.getByRole('button', further).click();
         await page.getByRole('dialog').getByRole('button', further).click();
-        await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
+        await page.getByRole('button', { name: 'Rerun failed' }).waitFor();
         assert.equal((await cluster.final(id)).moduleList[1]!.phase, 'cancelled');
         assert.deepEqual([...wrong, ...elsewhere.wrong], []);
         await elsewhere.page.close();
@@ -253,7 +253,7 @@ scenario(
         for (const page of tabs) await page.getByText(/^1 of 2\b/).waitFor();
         await node.ask('POST', `/api/v1/runs/${id}:cancel`);
         for (const page of tabs)
-          await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
+          await page.getByRole('button', { name: 'Rerun failed' }).waitFor();
         await tabs[0]!.context().close();
       },
     );

@@ -195,7 +195,7 @@ scenario(
         await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
         await drawer.getByText('echo listening;').waitFor();
         assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_|cd --/);
-        await drawer.getByRole('button', { name: 'Re-run from here' }).click();
+        await drawer.getByRole('button', { name: 'Rerun from here' }).click();
         await page.waitForURL(({ pathname }) => !pathname.includes(failed));
         await log.getByText('<b>broken</b>').waitFor();
         await page.keyboard.press('Escape');
@@ -210,8 +210,8 @@ scenario(
       await cluster.final(cached, node);
       const { page, wrong } = await openPage(node, `/runs/${cached}`);
       await page.getByLabel('More actions').click();
-      await page.getByRole('button', { name: 'Re-run without cache' }).click();
-      await page.getByText('Re-run of').waitFor();
+      await page.getByRole('button', { name: 'Rerun without cache' }).click();
+      await page.getByText('Rerun of').waitFor();
       const again = await cluster.final(new URL(page.url()).pathname.split('/')[2]!, node);
       assert.notEqual(again.runId, cached);
       assert.equal(again.moduleList[0]!.phase, 'succeeded');

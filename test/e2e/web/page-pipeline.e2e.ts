@@ -132,7 +132,7 @@ scenario(
 
     await step('keeping and releasing a run appears in the audit log', async () => {
       const kept = page.getByRole('term').filter({ hasText: 'Kept' });
-      await page.getByRole('button', { name: 'Re-run all' }).waitFor();
+      await page.getByRole('button', { name: 'Rerun all' }).waitFor();
       await page.getByLabel('More actions').click();
       await click('Keep this run');
       await kept.waitFor();
@@ -160,7 +160,7 @@ scenario(
       await page.getByRole('link', { name: newest.shortId }).click();
       // An open dialog can keep the click from returning.
       const dismissed = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
-      await page.getByRole('link', { name: 'Edit and re-run' }).first().click();
+      await page.getByRole('link', { name: 'Edit and rerun' }).first().click();
       await dismissed;
       assert.equal(await editor.inputValue(), 'name: draft');
     });

@@ -48,7 +48,7 @@ scenario(
         await page.getByText('Connected to n0').waitFor();
         await page.keyboard.press('/');
         const search = page.getByLabel(
-          'Search runs, pipelines, schedules, modules, nodes and pages',
+          'Search runs, pipelines, triggers, modules, nodes and pages',
         );
         await search.fill('ALB');
         await page.getByRole('option', { name: /^album run / }).waitFor();

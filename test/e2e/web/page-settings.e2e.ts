@@ -1,4 +1,4 @@
-/** New run, Schedules and Settings in a real browser, as an admin and as a viewer. */
+/** New run, Triggers and Settings in a real browser, as an admin and as a viewer. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -100,7 +100,7 @@ scenario(
     };
     /** Opens a trigger in the form, and replaces a text throughout its pipeline. */
     const edit = async (tab: string, name: string, from: string, to: string): Promise<void> => {
-      await page.goto(`${httpUrl}/schedules?tab=${tab}&edit=${name}`);
+      await page.goto(`${httpUrl}/triggers?tab=${tab}&edit=${name}`);
       const text = page.getByRole('textbox', { name: 'Pipeline' });
       await text.fill((await text.inputValue()).replaceAll(from, to));
     };
@@ -168,10 +168,10 @@ scenario(
       assert.doesNotMatch(await page.content(), /skein_|correct horse/);
     });
 
-    await step('adds a channel, and shows why a test notification failed', async () => {
+    await step('adds a receiver, and shows why a test notification failed', async () => {
       const server = createServer((_request, response) => response.writeHead(502).end()).unref();
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      await click(page, 'Add channel');
+      await click(page, 'Add receiver');
       await page.getByLabel('Name').fill('ops');
       await page
         .getByLabel('Address')
@@ -188,7 +188,7 @@ scenario(
       await addTrigger('nightly.yaml');
       const { secrets } = await node.get<SecretListJson>('/api/v1/secrets');
       assert.deepEqual(secrets[0]!.usedBy, ['nightly']);
-      await page.goto(`${httpUrl}/schedules`);
+      await page.goto(`${httpUrl}/triggers`);
       await page.getByText('target=<b>nas</b>').first().waitFor();
       await click(page, 'Run now: nightly');
       await page.getByText(/^Started run/).waitFor();
@@ -262,7 +262,7 @@ scenario(
     });
 
     await step('warns that commits do not start a stored pipeline', async () => {
-      await page.goto(`${httpUrl}/schedules?tab=other&new=1`);
+      await page.goto(`${httpUrl}/triggers?tab=other&new=1`);
       await page
         .getByRole('textbox', { name: 'Pipeline' })
         .fill('on: push\nmodules: { a: { run: date } }');
@@ -275,12 +275,12 @@ scenario(
       writeFileSync(path.join(cluster.root, 'sort.yaml'), `name: sort\n${on}\n${rest}`);
       await addTrigger('sort.yaml', '-p', `input=${path.join(cluster.root, 'report.yaml')}`);
       await edit('folders', 'sort', 'run: date', 'run: pwd');
-      assert.partialDeepStrictEqual(await save('watched folder', 'sort'), {
+      assert.partialDeepStrictEqual(await save('watched directory', 'sort'), {
         input: { name: 'report.yaml' },
       });
       await page.getByRole('link', { name: 'Edit' }).click();
       await click(page, 'Reset input');
-      assert.deepEqual(await save('watched folder', 'sort'), {});
+      assert.deepEqual(await save('watched directory', 'sort'), {});
       await node.ask('DELETE', '/api/v1/triggers/sort');
     });
 
@@ -293,9 +293,9 @@ scenario(
 params: { input: { type: file } }
 on: { files: { path: ${JSON.stringify(folder)}, settled: 1s, poll: 1s } }
 modules: { read: { run: 'true' } }`;
-        await page.goto(`${httpUrl}/schedules?tab=folders&new=1`);
+        await page.goto(`${httpUrl}/triggers?tab=folders&new=1`);
         await page.getByRole('textbox', { name: 'Pipeline' }).fill(pipeline);
-        await click(page, 'Save watched folder');
+        await click(page, 'Save watched directory');
         await page.getByText('Watched by n0').waitFor();
         writeFileSync(path.join(folder, 'one.pdf'), 'scanned');
         await page.getByRole('cell', { name: /one\.pdf/ }).waitFor();
@@ -313,7 +313,7 @@ modules: { read: { run: 'true' } }`;
           name: 'scan',
         });
         assert.match(JSON.stringify(updated.body), /"node":"another"/);
-        await click(page, 'Save watched folder');
+        await click(page, 'Save watched directory');
         await page.getByText(/^The trigger scan was changed by/).waitFor();
         await page.getByRole('link', { name: 'Cancel' }).click();
         await page.getByRole('link', { name: 'Schedules 1' }).click();
@@ -355,7 +355,7 @@ modules: { read: { run: 'true' } }`;
       await assertDisabled(
         'Add secret',
         'Create token',
-        'Add channel',
+        'Add receiver',
         'Send test to ops',
         'Remove ops',
       );
@@ -373,7 +373,7 @@ modules: { read: { run: 'true' } }`;
       for (const [button, confirmation, empty] of [
         ['Remove NAS_KEY', 'Remove secret', 'No secrets yet'],
         ['Revoke wall', 'Revoke token', 'No tokens yet'],
-        ['Remove ops', 'Remove channel', 'No channels yet'],
+        ['Remove ops', 'Remove receiver', 'No receivers yet'],
       ] as const) {
         await click(page, button);
         await click(page, confirmation);

@@ -109,7 +109,7 @@ scenario(
       await button('Resume').waitFor();
       await button('Cancel run').click();
       await page.getByRole('dialog').getByRole('button', { name: 'Cancel run' }).click();
-      await button('Re-run failed').waitFor();
+      await button('Rerun failed').waitFor();
     });
 
     await step('a release is approved with a comment', async () => {
@@ -156,8 +156,8 @@ scenario(
         await visit(`/runs/${releaseId}`);
         const posts: string[] = [];
         page.on('request', (request) => request.method() === 'POST' && posts.push(request.url()));
-        await button('Re-run all').click();
-        await page.getByText('Re-run of').waitFor();
+        await button('Rerun all').click();
+        await page.getByText('Rerun of').waitFor();
         await button('Approve').dispatchEvent('click', { detail: 2 });
         await button('Pause').click();
         await button('Resume').waitFor();
@@ -185,9 +185,9 @@ scenario(
       };
       await assertDisabled('Pause', 'Cancel run', 'Approve', 'Reject');
       await node.ask('POST', `/api/v1/runs/${again}:cancel`);
-      await assertDisabled('Re-run failed', 'Re-run all', 'Edit and re-run');
+      await assertDisabled('Rerun failed', 'Rerun all', 'Edit and rerun');
       await button(/^Cancelled gate/).click();
-      await assertDisabled('Re-run from here');
+      await assertDisabled('Rerun from here');
     });
 
     await step('the web UI reports that its node has stopped responding', async () => {

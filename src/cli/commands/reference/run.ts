@@ -27,7 +27,7 @@ export const runReference: readonly string[] = [
     '| `skein run FILE` | `--rerun MODULE` | `--no-cache` |',
     '| `skein runs rerun RUN` | `--module MODULE` | `--no-cache` |',
     '| `POST /api/v1/runs`, and the options of `compileRun` | `rerun` | `noCache` |',
-    '| Web UI | *Re-run from here* | *Re-run without cache* |',
+    '| Web UI | *Rerun from here* | *Rerun without cache* |',
   ].join('\n'),
   'Once the module succeeds, the cache never returns the old result, on any platform or after a partition. If its run is deleted or expires, the module executes again; the cluster remembers the last 20,000 such results. Its cached dependents run if its outputs have changed, or if it has none. These options do not affect dependency caches, and a resume or a rerun still reuses the successes of the run that it continues.',
   '## Dry runs',

@@ -196,13 +196,13 @@ function Footer({ run, name }: { run: string; name: string }) {
         disabled={!isOver}
         title={
           isOver
-            ? 'Re-run this module, its dependents and the modules that did not succeed'
+            ? 'Rerun this module, its dependents and the modules that did not succeed'
             : 'The run has not finished'
         }
-        done="Re-run started"
+        done="Rerun started"
         onClick={rerun}
       >
-        Re-run from here
+        Rerun from here
       </Button>
     </footer>
   );
