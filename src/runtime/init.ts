@@ -3,6 +3,7 @@
  * class with different ports. The simulator models a crash by dropping the runtime and its ports,
  * so the old timers and callbacks never fire.
  */
+import type { Neighbour } from '../core/text/neighbours.ts';
 import type { CellMutant } from '../core/cell/spec/mutants.ts';
 import type { CellId, Fence, LogIndex, NodeId, SessionId, Term } from '../core/lib/ids.ts';
 import type {
@@ -98,6 +99,8 @@ export interface NodePorts {
   readonly isRejectedBy?: (node: NodeId) => boolean;
   /** Whether this node has no peers, and some address rejects the handshake. */
   readonly isLockedOut?: () => boolean;
+  /** Returns the nodes that were recently found to have another cluster key. */
+  readonly neighbours?: () => readonly Neighbour[];
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

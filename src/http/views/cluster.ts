@@ -330,6 +330,18 @@ export const statusSchema = z
       .meta({
         description: 'Retained artifacts, logs and submitted files that lack a second copy',
       }),
+    neighbours: z
+      .array(
+        z.strictObject({
+          address: z.string().meta({ description: 'For an `inbound` neighbour, only its host' }),
+          source: z.enum(['bootstrap', 'discovered', 'inbound']),
+        }),
+      )
+      .exactOptional()
+      .meta({
+        description:
+          'Up to 8 nodes with another cluster key that this node met in the last minute. They do not affect `health`',
+      }),
     httpUrl: z.string(),
     cgroupsProblem: z
       .string()

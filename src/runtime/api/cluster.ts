@@ -1,4 +1,5 @@
 /** The views of the cluster and its nodes. */
+import type { Neighbour } from '../../core/text/neighbours.ts';
 import type { CellId, NodeId, RunId } from '../../core/lib/ids.ts';
 import type { NodeCondition } from '../../core/lib/node-condition.ts';
 import type { Pause } from '../../core/cell/state/state.ts';
@@ -160,6 +161,8 @@ export interface ClusterStatus {
   readonly clusterName: string;
   /** What is wrong, what still works and what to do. Older nodes omit it. */
   readonly health?: ClusterHealth;
+  /** The nodes with another cluster key that this node has just met. They do not affect `health`. */
+  readonly neighbours?: readonly Neighbour[];
   /** The responding node. */
   readonly node: {
     readonly nodeId: NodeId;

@@ -50,6 +50,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
   const undelivered = runtime.notifications.stalls.withOwnProblems(
     shown === undefined ? told.undelivered(cell) : deliveryProblems(shown.state),
   );
+  const neighbours = context.ports.neighbours?.() ?? [];
   const status: ClusterStatus = {
     clusterName: context.init.clusterName,
     node: { nodeId: context.self, name: context.init.name, phase, ...ownBuild(runtime) },
@@ -83,6 +84,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
     queuePaused: shown?.state.queuePaused ?? null,
     ...(troubles.length === 0 ? {} : { troubles }),
     ...(undelivered.length === 0 ? {} : { undelivered }),
+    ...(neighbours.length === 0 ? {} : { neighbours }),
     ...triggerProblemsOf(runtime),
     ...(replication && { replication }),
   };
