@@ -12,6 +12,8 @@ export interface Notification extends Occurrence {
   readonly id: string;
   /** The name of the cluster. */
   readonly cluster: string;
+  /** The command, if `skein exec` submitted the run. */
+  readonly command?: string;
 }
 
 export interface StatusTarget {

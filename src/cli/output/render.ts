@@ -17,6 +17,7 @@ import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
 import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -37,7 +38,7 @@ export function openingLine(view: RunJson, loops: readonly string[]): string {
   const modules = formatCount(count, 'module');
   const items = `the items of ${groupNames({ modules: [...loops], count: loops.length })}`;
   const contents = loops.length === 0 ? modules : count === 0 ? items : `${modules} and ${items}`;
-  return `run ${view.shortId} ${oneLine(view.name)}: ${contents}`;
+  return `run ${view.shortId} ${oneLine(runTitle(view))}: ${contents}`;
 }
 
 /**
@@ -112,7 +113,7 @@ function transitionWords(
  * 6 nodes`.
  */
 function headerLine(
-  view: Pick<RunJson, 'shortId' | 'name'>,
+  view: Pick<RunJson, 'shortId' | 'name' | 'command'>,
   tracker: RunTracker,
   now: number,
   paint: Paint,
@@ -126,7 +127,7 @@ function headerLine(
   const etaMs = tracker.etaMs ?? (share > 0 ? (elapsed / share) * (1 - share) : undefined);
   const eta = etaMs !== undefined && done < total ? ` ETA ${wholeDuration(etaMs)}` : '';
   const nodes = formatCount(tracker.nodeCount, 'node');
-  return `${paint('bold', `run ${view.shortId} ${oneLine(view.name)}`)} ${done}/${total} ${bar} ${Math.floor(share * 100)}%${eta} ${nodes}`;
+  return `${paint('bold', `run ${view.shortId} ${oneLine(runTitle(view))}`)} ${done}/${total} ${bar} ${Math.floor(share * 100)}%${eta} ${nodes}`;
 }
 
 /** Formats a module's progress, such as ` 42% packing`. Returns '' if the module reports none. */
@@ -142,7 +143,7 @@ export function moduleProgressText(
 
 /** Formats the live block: a header and one line for each running module. */
 export function liveBlock(
-  view: Pick<RunJson, 'shortId' | 'name'>,
+  view: Pick<RunJson, 'shortId' | 'name' | 'command'>,
   tracker: RunTracker,
   now: number,
   paint: Paint,
@@ -236,7 +237,18 @@ export function summaryBlock(
   return lines.join('\n');
 }
 
-function retryLines({ shortId, git, trigger, rebuildRef }: RunJson, file: string): string[] {
+/** A run of `skein exec` has no pipeline file, and only one with a list of items can be resumed. */
+function execRetryLines({ shortId, moduleList }: RunJson): string[] {
+  const hasList = moduleList[0]?.name !== 'command';
+  return [
+    `   Retry: skein runs rerun ${shortId} --failed --out .`,
+    `   Retry with changed files: repeat the command${hasList ? ' as `skein exec --resume …`' : ''} in its directory`,
+  ];
+}
+
+function retryLines(run: RunJson, file: string): string[] {
+  const { shortId, git, trigger, rebuildRef, command } = run;
+  if (command !== undefined) return execRetryLines(run);
   if (trigger !== undefined && rebuildRef !== undefined)
     return [`   Retry: skein trigger run ${trigger.name} --ref ${oneLine(shellQuote(rebuildRef))}`];
   const rerun = `   Retry: skein runs rerun ${shortId} --failed`;

@@ -448,7 +448,7 @@ export const runsQuerySchema = z.strictObject({
     .meta({ description: 'Pipeline name; `*` matches any characters' }),
   find: z.string().min(1).max(NAME_LENGTH_MAX).optional().meta({
     description:
-      'Part of the name (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
+      'Part of the name or `command` (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
   }),
   findGit: z.enum(['true', 'false']).optional().meta({
     description: 'Let `find` also match part of the branch or tag, or a prefix of the commit ID',

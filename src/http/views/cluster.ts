@@ -4,7 +4,15 @@ import { healthCodes } from '../../core/text/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../records/capabilities.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import type { ClusterStatus, NodeView } from '../../runtime/api.ts';
-import { count, itemTitle, json, pauseSchema, time, triggerProblemShape } from './common.ts';
+import {
+  count,
+  itemTitle,
+  json,
+  pauseSchema,
+  time,
+  triggerProblemShape,
+  execCommand,
+} from './common.ts';
 import { executionState } from './runs.ts';
 import { presenter } from '../../api/view.ts';
 
@@ -88,6 +96,7 @@ export const nodeWorkSchema = z
         runId: z.string(),
         shortId: z.string(),
         run: z.string(),
+        command: execCommand,
         module: z.string(),
         title: itemTitle,
         attempt: count,

@@ -89,3 +89,7 @@ export const triggerProblemShape = {
   message: z.string(),
   since: time,
 };
+
+export const execCommand = z.string().exactOptional().meta({
+  description: 'Present for a retained run of `skein exec`: the last 200 characters of its command',
+});

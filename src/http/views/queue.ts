@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { ModuleExplanation } from '../../runtime/api.ts';
 import { modulePhase, runPhase, runSummaryShape } from './runs.ts';
-import { count, itemTitle, pauseSchema, time, warningShape } from './common.ts';
+import { count, itemTitle, pauseSchema, time, warningShape, execCommand } from './common.ts';
 import { cacheExplanationSchema } from './cache-explanation.ts';
 import type { View } from '../../api/view.ts';
 import { nodeVerdicts, reasonCodes } from '../../core/plan/explain/reason-code.ts';
@@ -127,6 +127,7 @@ export const queueExplanationSchema = z
           z.strictObject({
             ...ofRun,
             name: z.string(),
+            command: execCommand,
             count,
             modules: z.array(z.string()),
             titles,
@@ -141,7 +142,9 @@ const queueShape = {
   paused: pauseSchema,
   runs: count,
   pausedRunsCount: count,
-  pausedRuns: z.array(z.strictObject({ ...ofRun, name: z.string(), paused: pauseSchema })),
+  pausedRuns: z.array(
+    z.strictObject({ ...ofRun, name: z.string(), command: execCommand, paused: pauseSchema }),
+  ),
   waitingRunsCount: count.exactOptional().meta({
     description: 'Number of runs waiting for an earlier run, an approval, an event or a time',
   }),

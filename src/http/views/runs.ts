@@ -11,6 +11,7 @@ import {
   time,
   timeText,
   values,
+  execCommand,
 } from './common.ts';
 import { waitKinds } from '../../records/automation/wait.ts';
 import { presenter, declaredFields } from '../../api/view.ts';
@@ -41,6 +42,7 @@ export const runSummaryShape = {
   runId: z.string(),
   shortId: z.string(),
   name: z.string(),
+  command: execCommand,
   phase: runPhase,
   status,
   submittedAt: time,

@@ -1,8 +1,10 @@
 /** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
-import type { ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { InvocationSpec, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { describeSteps } from '../../records/steps.ts';
 import { decodeServices, splitDirectory } from '../../records/stored-services.ts';
+import { placeholderVariables, SCRIPT_VARIABLE } from '../../core/lib/paths/exec-item.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -37,6 +39,23 @@ export function writtenCommand({ action, env, wait }: ModuleSpec): WrittenComman
     return { ...step, command: setting + text, expressions: {} };
   });
   return { written: describeSteps({ ...action, steps }), services: writtenServices };
+}
+
+const placeholders: ReadonlyMap<string, string> = new Map(
+  Object.entries(placeholderVariables).map(([placeholder, variable]) => [variable, placeholder]),
+);
+
+/** Returns the whole command of `skein exec`, with its placeholders. */
+export function typedCommand({ words, isShell }: InvocationSpec): string {
+  const placeholderOf = (name: string): string => placeholders.get(name) ?? `$${name}`;
+  const textOf = (piece: string): string => {
+    const text = piece.replaceAll(SCRIPT_VARIABLE, (_all, name: string) => placeholderOf(name));
+    return isShell || text === '' ? text : shellQuote(text);
+  };
+  const typed = words.map(({ pieces }) =>
+    pieces.map((piece, at) => (at % 2 === 0 ? textOf(piece) : placeholderOf(piece))).join(''),
+  );
+  return typed.map((word) => word || "''").join(' ');
 }
 
 function asWritten(stored: string, expressions: Variables): { directory: string; command: string } {

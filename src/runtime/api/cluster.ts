@@ -98,6 +98,8 @@ export interface NodeWork {
     readonly runId: RunId;
     readonly shortId: string;
     readonly run: string;
+    /** The command, if `skein exec` submitted the run. */
+    readonly command?: string;
     readonly module: string;
     /** The display name, if the module is a `foreach` item. */
     readonly title?: string;

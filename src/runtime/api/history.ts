@@ -47,6 +47,8 @@ export interface HistoryPlace {
 export interface HistoryRun extends StoredSummary, HistoryPlace {
   /** Whether the cluster still retains the run itself. */
   readonly hasDetails: boolean;
+  /** The command of a retained `skein exec` run. Summaries store none, as it may hold a secret. */
+  readonly command?: string;
 }
 
 export interface HistoryFilter {

@@ -61,6 +61,8 @@ export interface QueueGroup {
     readonly runId: RunId;
     readonly shortId: string;
     readonly name: string;
+    /** The command, if `skein exec` submitted the run. */
+    readonly command?: string;
     readonly count: number;
     /** The names of the first few affected modules of the run. */
     readonly modules: readonly string[];
@@ -74,6 +76,8 @@ export interface PausedRun {
   readonly runId: RunId;
   readonly shortId: string;
   readonly name: string;
+  /** The command, if `skein exec` submitted the run. */
+  readonly command?: string;
   readonly paused: Pause;
 }
 

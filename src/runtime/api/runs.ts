@@ -34,6 +34,8 @@ export interface RunSummary {
   /** A prefix of `runId` that is unique within the cell. */
   readonly shortId: string;
   readonly name: string;
+  /** The command, if `skein exec` submitted the run. */
+  readonly command?: string;
   readonly phase: RunPhase;
   readonly status: Status;
   /** When the run was submitted, in Unix milliseconds. */

@@ -8,6 +8,7 @@ import { valueNames, rowNames } from '../../core/cell/state/names/value-names.ts
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import { isRecord } from '../../records/json.ts';
+import { withUserPaths } from '../../core/lib/paths/exec-item.ts';
 
 /**
  * The maximum length of an item's name in an error. An item can be a long text or a whole object.
@@ -38,9 +39,10 @@ const namesOfLists = new WeakMap<ForeachSpec, readonly string[]>();
 
 function itemText(
   { index, value, written = value, file }: ExecutionItem,
-  { foreach, rows }: Execution['spec'],
+  { foreach, rows, invocation }: Execution['spec'],
 ): string {
-  if (file !== null) return clip(file.path, ITEM_LENGTH_MAX);
+  if (file !== null)
+    return clip(invocation === undefined ? file.path : withUserPaths(file.path), ITEM_LENGTH_MAX);
   // A worker does not know the other items of a list that a module produced.
   if (foreach?.source.type !== 'list') return valueNames([written], ITEM_LENGTH_MAX)[0]!;
   const { source } = foreach;

@@ -14,6 +14,7 @@ import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Banner, Card, Page } from '../ui/layout.tsx';
 import { HistoryWarnings } from './history-table.tsx';
 import { itemsText } from './module-grid.tsx';
+import { userParams } from '../../core/text/generated-runs.ts';
 
 /** @param children The content of the page if the ID does not name exactly one expired run. */
 export function ExpiredRun({ id, children }: { id: string; children: ComponentChildren }) {
@@ -37,7 +38,7 @@ export function ExpiredRun({ id, children }: { id: string; children: ComponentCh
         <dl class="facts">
           <OriginFacts run={run} />
           <Fact name="File">{run.file !== undefined && <bdi class="clip">{run.file}</bdi>}</Fact>
-          {Object.keys(run.params).length > 0 && (
+          {Object.keys(userParams(run)).length > 0 && (
             <Fact name="Parameters" class="wide">
               <Params params={run.params} />
               {run.paramsOmitted > 0 && <span class="muted">and {run.paramsOmitted} more</span>}

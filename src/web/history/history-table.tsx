@@ -13,6 +13,8 @@ import { Choice, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { when } from '../ui/format.ts';
 import { statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
+import { userParams } from '../../core/text/generated-runs.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const results = (['succeeded', 'failed', 'cancelled'] as const).map(
   (phase) => [phase, [statuses[phase][2]]] as const,
@@ -98,13 +100,14 @@ export function HistoryTable({
 
 function Row({ run, hasName }: { run: HistoryRunJson; hasName: boolean }) {
   const cause = run.failure ? failureText(run.failure) : run.reason;
+  const hasTitle = hasName || run.command !== undefined;
   return (
-    <RunRow run={run} state={stateOfRun(run)} note={cause} params={run.params}>
+    <RunRow run={run} state={stateOfRun(run)} note={cause} params={userParams(run)}>
       <Link to={`/runs/${run.runId}`} class="run-link">
         <b class="clip" dir="auto">
-          {hasName ? run.name : run.shortId}
+          {hasTitle ? runTitle(run) : run.shortId}
         </b>{' '}
-        {hasName && <span class="id">{run.shortId}</span>}
+        {hasTitle && <span class="id">{run.shortId}</span>}
       </Link>
       <bdi class="muted small clip">{run.file ?? commitText(run)}</bdi>
       {!run.hasDetails && (

@@ -7,6 +7,7 @@ import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
 import { StatusIcon } from '../ui/icon.tsx';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const MODULES_SHOWN = 8;
 const POLL_MS = 2000;
@@ -35,7 +36,7 @@ export function NodeModules({ nodeId, onChange }: { nodeId: string; onChange: ()
             {one.title ?? one.module}
           </Link>
           <span class="muted small clip">
-            <bdi>{one.run}</bdi> {one.shortId}
+            <bdi>{runTitle({ name: one.run, command: one.command })}</bdi> {one.shortId}
           </span>
           <span class="muted small num">
             {shortDuration(

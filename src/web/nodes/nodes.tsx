@@ -16,6 +16,7 @@ import { NodeBanner } from './node-banner.tsx';
 import { FailureCard, NodeCard } from './node-details.tsx';
 import { isOnline } from './node-status.ts';
 import { NodeTable } from './node-table.tsx';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const PREDICTION_MS = 3000;
 /** A prediction scans every module, so a larger cluster gets one only for the selected node. */
@@ -122,9 +123,9 @@ function RunSelector() {
       {live.some(({ shortId }) => shortId === chosen) || chosen === '' ? null : (
         <option value={chosen}>{chosen} (finished)</option>
       )}
-      {live.map(({ shortId, name }) => (
+      {live.map(({ shortId, name, command }) => (
         <option key={shortId} value={shortId}>
-          {name} {shortId}
+          {runTitle({ name, command })} {shortId}
         </option>
       ))}
     </select>

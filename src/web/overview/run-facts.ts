@@ -1,6 +1,7 @@
 /** Derives from run summaries what the overview and the list of runs show. */
 import type { QueueExplanationJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 type Times = Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>;
 
@@ -106,8 +107,9 @@ export function openFailures(
   const newest = new Map<string, RunSummaryJson>();
   for (const run of runs) {
     const isFailure = run.phase === 'failed' && run.failure?.code !== 'MODULE_REJECTED';
-    if ((isFailure || run.phase === 'succeeded') && !newest.has(run.name))
-      newest.set(run.name, run);
+    // Different commands of `skein exec` have one name, but say nothing about each other.
+    const title = runTitle(run, Infinity);
+    if ((isFailure || run.phase === 'succeeded') && !newest.has(title)) newest.set(title, run);
   }
   return [...newest.values()].filter(
     ({ phase, runId }) => phase === 'failed' && !handled.has(runId),

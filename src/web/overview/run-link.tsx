@@ -2,20 +2,21 @@
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import type { Status } from '../ui/icon.tsx';
+import { runTitle } from '../../core/text/run-title.ts';
 
 export function RunLink({
-  run: { name, shortId },
+  run,
   query = '',
 }: {
-  run: Pick<RunSummaryJson, 'name' | 'shortId'>;
+  run: Pick<RunSummaryJson, 'name' | 'command' | 'shortId'>;
   query?: string;
 }) {
   return (
-    <Link to={`/runs/${shortId}${query}`} class="run-link">
-      <b class="clip" dir="auto" title={name}>
-        {name}
+    <Link to={`/runs/${run.shortId}${query}`} class="run-link">
+      <b class="clip" dir="auto" title={runTitle(run, Infinity)}>
+        {runTitle(run)}
       </b>{' '}
-      <span class="id">{shortId}</span>
+      <span class="id">{run.shortId}</span>
     </Link>
   );
 }

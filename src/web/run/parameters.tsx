@@ -17,6 +17,7 @@ export function Parameters({ table }: { table: RunTableJson }) {
     return [name, spelled ?? value];
   });
   const details: readonly Row[] = [
+    ['Command', run.command],
     ['Run ID', run.runId],
     ['Started by', run.startedBy],
     ['Commit', run.git?.commit],

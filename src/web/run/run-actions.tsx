@@ -10,6 +10,7 @@ import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { toast } from '../ui/toasts.tsx';
 import { setKept } from './run-store.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 /**
  * The ID of the run that was cancelled from this page and is still cleaning up. It lets the button
@@ -77,7 +78,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
             class="danger"
             role="runner"
             confirm={{
-              title: isCleaning ? 'Cancel the cleanup?' : `Cancel ${run.name} ${run.shortId}?`,
+              title: isCleaning ? 'Cancel the cleanup?' : `Cancel ${runTitle(run)} ${run.shortId}?`,
               text: isCleaning
                 ? 'The cleanup modules are stopped before they finish.'
                 : 'Running modules are stopped, and only cleanup modules still start.',

@@ -15,6 +15,7 @@ import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
 import { shownParams } from './run-params.ts';
 import { changes } from './run-store.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const PARAMS_SHOWN = 4;
 const ESTIMATE_EVERY_MS = 3000;
@@ -98,13 +99,13 @@ export function RunHeader({
   );
 }
 
-export function RunTitle({ run }: { run: Pick<RunSummaryJson, 'name' | 'shortId'> }) {
+export function RunTitle({ run }: { run: Pick<RunSummaryJson, 'name' | 'command' | 'shortId'> }) {
   return (
     <>
       <RunsCrumb />
       <h1>
         <Link class="pipeline-link" to={pipelinePath(run.name)}>
-          <bdi>{run.name}</bdi>
+          <bdi title={run.command}>{runTitle(run)}</bdi>
         </Link>{' '}
         <span class="id">{run.shortId}</span>
       </h1>

@@ -1,14 +1,15 @@
 /** Selects the parameters of a run that users know. */
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
+import { userParams } from '../../core/text/generated-runs.ts';
 
 /**
  * Returns the parameters, with uploaded files shown by name. Names with a slash, such as
  * `source/`, belong to the run's source files and are omitted.
  */
-export function shownParams({ params }: RunTableJson): Record<string, unknown> {
+export function shownParams({ run, params }: RunTableJson): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(params)
+    Object.entries(userParams({ command: run.command, params }))
       .filter(([name]) => !name.includes('/'))
       .map(([name, value]) => {
         const file = (value ?? {}) as {

@@ -11,6 +11,7 @@ import { followEvents } from '../api/event-stream.ts';
 import { RedrawScheduler } from '../ui/redraw.ts';
 import { LiveRun } from './live-run.ts';
 import type { RunModel } from './run-model.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 /** Minimum delay between fetches of the run table. */
 const AGAIN_MS = 1000;
@@ -118,12 +119,17 @@ export function currentModel(): RunModel | undefined {
   return openRun.value?.model;
 }
 
+/** Whether `skein exec` submitted the open run. */
+export function isExecRun(): boolean {
+  return openRun.value?.table.run.command !== undefined;
+}
+
 /** Shows the run's progress in the tab title, so that it is visible from other tabs. */
 effect(() => {
-  const name = openRun.value?.table.run.name;
+  const run = openRun.value?.table.run;
   const model = currentModel();
   document.title =
-    name === undefined || model === undefined
+    run === undefined || model === undefined
       ? 'Skein'
-      : `${model.counts.failed > 0 ? '✗ ' : ''}${model.counts.done}/${model.size} ${name}`;
+      : `${model.counts.failed > 0 ? '✗ ' : ''}${model.counts.done}/${model.size} ${runTitle(run)}`;
 });

@@ -20,6 +20,7 @@ import { PageLink, TABS_SHOWN } from './navigation.tsx';
 import { pages, pipelinePath } from '../pages.ts';
 import { go, path } from '../route.ts';
 import { openRun } from '../run/run-store.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const OF_EACH = 8;
 /** This many runs come before the pipelines and triggers, which a long list would hide. */
@@ -170,7 +171,7 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
             const title = open.model.titles[position]!;
             return {
               icon: <Icon name="box" />,
-              what: `module in ${open.table.run.name}`,
+              what: `module in ${runTitle(open.table.run)}`,
               name: title,
               to,
             };
@@ -178,7 +179,7 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
   const runsFound = known.slice(0, OF_EACH).map((run): Found => ({
     icon: <StatusIcon state={statusOf(run)} label="" />,
     what: `run ${run.shortId} · ${when(run.submittedAt, now.value)}`,
-    name: run.name,
+    name: runTitle(run),
     to: `/runs/${run.shortId}`,
   }));
   return [

@@ -40,7 +40,8 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
     const { error, node, phase, note, exitCode } = task.result;
     // A single command that exits with an ordinary code has given its own reason.
     if (task.item === undefined && error?.code === 'MODULE_EXIT' && exitCode! < 126) continue;
-    const message = error === null ? undefined : withoutItemName(error.message, task.result);
+    const message =
+      error === null ? undefined : withoutItemName(error.message, task.result, task.item?.argument);
     const where = node === '' ? '' : ` on ${node}`;
     say(
       `${nameOf(task.item ?? {})} ${phase === 'failed' ? 'failed' : `was ${phase}`}${where}: ${message ?? note}`,
@@ -59,10 +60,12 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
   return codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!;
 }
 
-/** The error of an item begins with its name, or for a file with its `listedPath`. */
-export function withoutItemName(message: string, { item }: ModuleJson): string {
-  const named = `${item?.name}: `;
-  if (message.startsWith(named)) return message.slice(named.length);
+/** The error of an item begins with its name, its path or, from an older node, its `listedPath`. */
+export function withoutItemName(message: string, { item }: ModuleJson, argument?: string): string {
+  const name = [item?.name, argument].find(
+    (text) => text !== undefined && message.startsWith(`${text}: `),
+  );
+  if (name !== undefined) return message.slice(`${name}: `.length);
   return message.replace(/^\d{6}-\d+-[du]*\/.*?: /s, '');
 }
 

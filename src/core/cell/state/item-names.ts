@@ -7,7 +7,7 @@ import { changed } from '../../../records/level.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
-import { isFiles, itemsAhead, namesOfFiles, producersOf } from './foreach.ts';
+import { isFiles, itemsAhead, itemsOf, namesOfFiles, producersOf } from './foreach.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
   LEGACY_FOREACH_ITEMS_MAX,
@@ -28,18 +28,33 @@ import { nodeOfItem } from './lists/node-lists.ts';
 import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
 import { own as ownField } from '../../lib/own.ts';
 import { mayHoldMap } from '../../lib/values/output-values.ts';
+import { inUserTerms } from './names/exec-names.ts';
 
 /** One pass over one name costs this many `Slice` steps. */
 const NAME_STEPS = 10;
 
 /** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
+const namesOfExecItems = new WeakMap<Expansion, readonly string[]>();
 
 /**
  * Returns the display name of an item. It is '' for a module that is not an item, and for a file
  * whose name was not reported.
  */
 export function itemName(module: ModuleRecord): string {
+  const name = storedItemName(module);
+  const { run, template, item } = module;
+  if (inUserTerms(run, name) === name) return name;
+  const expansion = run.expansions.get(template)!;
+  // A list may have a file twice, and only the internal path told the two apart.
+  const names = getOrCreate(namesOfExecItems, expansion, () =>
+    distinct(itemsOf(run, expansion).map((other) => inUserTerms(run, storedItemName(other)))),
+  );
+  return names[item] ?? '';
+}
+
+/** Like `itemName`, but a file of `skein exec` may have its internal path, as in every version. */
+export function storedItemName(module: ModuleRecord): string {
   if (module.item === -1) return '';
   const node = nodeOfItem(module);
   if (node !== undefined) return node.name;

@@ -17,6 +17,9 @@ export const placeholderVariables = {
   '{#}': 'SKEIN_ITEM_NUMBER',
 } as const;
 
+/** Matches `${NAME+"$NAME"}`, which stands for a placeholder in a shell script. */
+export const SCRIPT_VARIABLE = /\$\{(\w+)\+"\$\1"\}/g;
+
 type ItemVariable = (typeof placeholderVariables)[keyof typeof placeholderVariables];
 
 /**
@@ -64,8 +67,23 @@ export function listedPath({ argument, number }: ExecItem, mode: number): string
 export function itemOfListedPath(path: string): ExecItem | undefined {
   const [, position, letters, rest] = /^(\d+)-[0-7]+-([du]*)\/(.+)$/s.exec(path) ?? [];
   if (letters === undefined) return undefined;
-  const prefix = letters.replaceAll('u', '../').replaceAll('d', './');
-  return { argument: `${prefix}${rest}`, number: Number(position) + 1 };
+  return { argument: `${prefixOf(letters)}${rest}`, number: Number(position) + 1 };
+}
+
+function prefixOf(letters: string): string {
+  return letters.replaceAll('u', '../').replaceAll('d', './');
+}
+
+/** The first component of a `listedPath`, or its end in a name that was shortened from the front. */
+const LISTED_HEAD = /(?:(?<![\w/.-])\d{6}-[0-7]{1,4}|…(?:\d{0,6}-)?[0-7]{0,4})-([du]*)\//g;
+/** The directory that mirrors the user's, unless it is part of a longer path on the node. */
+const MIRROR_HEAD = /(?<![\w/.-])files\/_\/_\/_\//g;
+
+/** Replaces the internal paths in a text about a `skein exec` run with those that the user gave. */
+export function withUserPaths(text: string): string {
+  return text
+    .replaceAll(LISTED_HEAD, (_head, letters: string) => prefixOf(letters))
+    .replaceAll(MIRROR_HEAD, '');
 }
 
 /** Returns the `foreach` value of an item whose command reads its number. */

@@ -66,6 +66,7 @@ import { assessSleepers } from './sleepers.ts';
 import { isQueued } from '../../cell/state/ahead/queued.ts';
 import { pinnedReason } from './pinned.ts';
 import { allowsNode } from '../../cell/spec/matching.ts';
+import { inUserTerms } from '../../cell/state/names/exec-names.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -361,7 +362,7 @@ export class Explainer {
 
   #ended(module: ModuleRecord): string {
     const { phase, nodeId, outcome } = module;
-    const note = shownNote(module.note);
+    const note = inUserTerms(module.run, shownNote(module.note));
     const memory = memoryText(outcome ?? {});
     const how =
       phase === 'succeeded' && nodeId !== ''
@@ -396,9 +397,11 @@ function fetchedText(spec: ModuleSpec): string {
  * Returns the failure message to show next to the error code. The error code alone is not enough,
  * because `retry` can also match on exit codes.
  */
-function failureText({ outcome, note }: ModuleRecord): string {
+function failureText({ run, outcome, note }: ModuleRecord): string {
   const message = shownError(outcome?.error)?.message ?? '';
-  return failedService(outcome) || (shownNote(note).includes(message) ? '' : message);
+  return (
+    failedService(outcome) || (shownNote(note).includes(message) ? '' : inUserTerms(run, message))
+  );
 }
 
 function inOneLine(reasons: readonly Reason[]): string {

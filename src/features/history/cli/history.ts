@@ -15,6 +15,8 @@ import { isHumanReadable } from '../../../cli/output/output.ts';
 import { table, type Column } from '../../../cli/output/table.ts';
 import { gitColumns, gitOptions } from '../../../cli/commands/runs/git.ts';
 import { historyReference } from './history-reference.ts';
+import { userParams } from '../../../core/text/generated-runs.ts';
+import { runTitle } from '../../../core/text/run-title.ts';
 
 /** The default and the maximum of `--limit`. */
 const RUNS_LISTED = 20;
@@ -106,7 +108,7 @@ function columnsOf(runs: readonly HistoryRunJson[], wide: boolean): Column<Histo
   });
   return [
     { head: 'RUN', cell: (run) => run.shortId },
-    { head: 'NAME', cell: (run) => oneLine(run.name) },
+    { head: 'NAME', cell: (run) => oneLine(runTitle(run, width)) },
     { head: 'PHASE', cell: (run) => run.phase },
     {
       head: 'SUBMITTED',
@@ -117,8 +119,8 @@ function columnsOf(runs: readonly HistoryRunJson[], wide: boolean): Column<Histo
     { head: 'ID', cell: (run) => run.runId, wide: true },
     optional('BY', (run) => run.startedBy ?? ''),
     ...gitColumns(runs),
-    optional('PARAMS', ({ params }) =>
-      Object.entries(params)
+    optional('PARAMS', (run) =>
+      Object.entries(userParams(run))
         .map(([key, value]) => `${key}=${value}`)
         .join(', '),
     ),
@@ -138,7 +140,7 @@ function causeOf({ failure, reason }: HistoryRunJson): string {
 /** Describes an expired run for `skein runs view`. */
 export function describeExpired(run: HistoryRunJson): string {
   const { trigger, git, startedBy, paramsOmitted, modulesOmitted } = run;
-  const params = Object.entries(run.params);
+  const params = Object.entries(userParams(run));
   const head = [
     `run ${run.shortId} ${run.name} (${run.runId})`,
     `submitted ${localTime(run.submittedAt)}${startedBy === undefined ? '' : ` by ${startedBy}`}`,

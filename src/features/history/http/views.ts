@@ -54,6 +54,7 @@ export const historyRunSchema = z
     runId: true,
     shortId: true,
     name: true,
+    command: true,
     phase: true,
     submittedAt: true,
     startedAt: true,

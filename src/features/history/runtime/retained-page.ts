@@ -7,6 +7,7 @@ import { gitOf } from '../../../runtime/client/views/views.ts';
 import { cellOf, conditionsOf } from './columns.ts';
 import { byPlace } from './format.ts';
 import { pushOf, summaryHeadOf, summaryOf } from './summary.ts';
+import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 
 const TEXT_FIELDS = 'name pipeline trigger phase branch tag commit run find'.split(' ');
 
@@ -59,6 +60,11 @@ export function retainedPage(state: CellState, query: HistoryQuery): HistoryPage
   const runs = found
     .sort(byPlace)
     .slice(0, query.limit)
-    .map(({ run, keys }) => ({ ...summaryOf(state, run), keys, hasDetails: true }));
+    .map(({ run, keys }) => ({
+      ...summaryOf(state, run),
+      ...commandField(run.spec),
+      keys,
+      hasDetails: true,
+    }));
   return { runs, next: found.length > runs.length ? runs.at(-1)! : null, gaps: [] };
 }

@@ -12,6 +12,7 @@ import type {
   HistoryPlace,
   HistoryQuery,
   HistoryRun,
+  StoredSummary,
 } from '../../../runtime/api/history.ts';
 import type { StateBlobAccess } from '../../../runtime/blobs/state-blobs.ts';
 import { all, type Flow } from '../../../runtime/flow.ts';
@@ -27,6 +28,7 @@ import {
 import { HISTORY_PAGE_LENGTH_MAX } from './limits.ts';
 import { isAfterCursor, periodOf } from './retained-page.ts';
 import { SegmentReader } from './segment-reader.ts';
+import { withUserPaths } from '../../../core/lib/paths/exec-item.ts';
 
 const SEGMENTS_AT_ONCE_MAX = 8;
 
@@ -125,7 +127,15 @@ function* isOutranked(hit: Hit, readers: readonly SegmentReader[]): Flow<boolean
 
 function* expiredRun(hit: Hit): Flow<HistoryRun | undefined> {
   const summary = yield* hit.reader.summary(hit);
-  return summary && { ...summary, keys: hit.keys, hasDetails: false };
+  return summary && { ...withExecPaths(summary), keys: hit.keys, hasDetails: false };
+}
+
+/** Earlier versions stored the internal path of the file on which a `skein exec` failed. */
+function withExecPaths(summary: StoredSummary): StoredSummary {
+  const { name, reason, failure } = summary;
+  if (name !== 'exec' || failure === undefined) return summary;
+  const [module, message] = [withUserPaths(failure.module), withUserPaths(failure.message)];
+  return { ...summary, reason: withUserPaths(reason), failure: { ...failure, module, message } };
 }
 
 function gapsOf(state: CellState, readers: readonly SegmentReader[]): HistoryGap[] {

@@ -10,6 +10,7 @@ import { bytesOf } from '../../../pipeline/text/map-reader.ts';
 import type { Notification } from '../../../ports/notifier.ts';
 import { sanitize } from '../../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
+import { runTitle } from '../../../core/text/run-title.ts';
 
 type Unstarted = NonNullable<Notification['unstarted']>;
 
@@ -38,7 +39,8 @@ export function messageOf(notification: Notification): Message {
 function headline(notification: Notification): [string, ...string[]] {
   const { event, run, node, failures, holder, cluster, unstarted, burst } = notification;
   const about = titleSuffix(notification);
-  const { pipeline = '', id = '' } = run ?? {};
+  const { pipeline: name = '', id = '' } = run ?? {};
+  const pipeline = runTitle({ name, command: notification.command });
   const module = shellQuote(notification.module);
   const view = `skein runs view ${id}`;
   switch (event) {
@@ -160,6 +162,7 @@ function detailsOf(notification: Notification): string {
     Tag: subject?.tag,
     Commit: subject?.commit,
     ...(unstarted && occasionFacts(unstarted)),
+    Command: notification.command,
     Module: module,
     Step: step,
     Error: hasExcerpt || error?.message === reason ? '' : error?.message,

@@ -11,7 +11,12 @@ import { shownError } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import type { NotifyTarget, SendFailure, SendResult } from '../../../ports/notifier.ts';
+import type {
+  Notification,
+  NotifyTarget,
+  SendFailure,
+  SendResult,
+} from '../../../ports/notifier.ts';
 import type { Occurrence, Owed } from '../../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
@@ -21,6 +26,12 @@ import type { Replica } from '../../../runtime/member/replica.ts';
 import { attempt, clusterTarget, listedTarget, retryDelayMs } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX, OWED_MS_MAX } from './limits.ts';
 import { failureReason } from './shown-reasons.ts';
+import {
+  commandField,
+  inUserTerms,
+  isGeneratedRun,
+} from '../../../core/cell/state/names/exec-names.ts';
+import { findRun } from '../../../core/cell/state/accessors.ts';
 
 /** The progress of the deliveries to one receiver. */
 interface Lane {
@@ -95,7 +106,11 @@ export class Delivery implements Duty {
     lane.key = key;
     if (mutant(this.#context.init, 'notified-before-sending'))
       this.#leadership.propose({ type: 'notified', key, result: 'delivered', error: '' });
-    const notification = { ...shown(this.#replica.state, owed.occurrence), id: parseKey(key).id };
+    const { state } = this.#replica;
+    const notification = {
+      ...withoutInternals(state, shown(state, owed.occurrence)),
+      id: parseKey(key).id,
+    };
     lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
       this.#finishOrRetry(lane, owed, result),
     );
@@ -158,4 +173,23 @@ function shown(state: CellState, occurrence: Occurrence): Occurrence {
   if (occurrence.event !== 'failure') return occurrence;
   const error = shownError(occurrence.error);
   return { ...occurrence, reason: failureReason(state, occurrence), ...(error && { error }) };
+}
+
+/** Hides the parameters of a generated run. One of `skein exec` gets its command and the user's paths. */
+function withoutInternals(
+  state: CellState,
+  occurrence: Occurrence,
+): Omit<Notification, 'id' | 'cluster'> {
+  const { run, module, reason, error } = occurrence;
+  if (run === undefined) return occurrence;
+  const record = findRun(state, run.id);
+  if (record === undefined || !isGeneratedRun(record.spec)) return occurrence;
+  return {
+    ...occurrence,
+    ...commandField(record.spec),
+    run: { ...run, params: '' },
+    module: inUserTerms(record, module),
+    reason: inUserTerms(record, reason),
+    ...(error && { error: { ...error, message: inUserTerms(record, error.message) } }),
+  };
 }

@@ -13,6 +13,7 @@ import { isOpen } from '../../../core/cell/waits/status.ts';
 import { waitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
 import { isQueued, isUnstarted } from '../../../core/cell/state/ahead/queued.ts';
+import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -94,7 +95,7 @@ function saidOfRun(event: EventOfRun, run: RunRecord | undefined): Said {
     attempt: 0,
     fence: 0,
     durationMs: 0,
-    note: isPause ? (run?.paused?.reason ?? '') : shownReason(run?.reason ?? ''),
+    note: isPause ? (run?.paused?.reason ?? '') : inUserTerms(run, shownReason(run?.reason ?? '')),
   };
 }
 
@@ -146,7 +147,7 @@ function saidOfModule(
     attempt: event.attempt,
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
-    note: shownNote(event.note),
+    note: inUserTerms(record?.run, shownNote(event.note)),
     printed:
       outcome !== undefined &&
       (outcome.tail !== '' || (outcome.log ?? outcome.packedLog) !== undefined),

@@ -35,6 +35,7 @@ import { hasOpaque } from '../../../core/lib/values/output-values.ts';
 import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';
 import type { Solves } from '../../pins/predicted-packages.ts';
+import { execCommandOf } from '../../../core/cell/state/names/exec-names.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -179,6 +180,7 @@ function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
   if (list !== undefined) {
     const reader = {
       nameOf: ({ spec }: RunRecord) => spec.name,
+      commandOf: ({ spec }: RunRecord) => execCommandOf(spec),
       isJob: ({ spec }: RunRecord) => spec.job !== undefined,
       paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
       triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,

@@ -10,6 +10,7 @@ import {
   RUNS_EXPLAINED_MAX,
   RUNS_OF_REASON_MAX,
 } from '../../limits.ts';
+import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 
 type Group = { -readonly [K in keyof QueueGroup]: QueueGroup[K] } & {
   readonly runs: QueueGroup['runs'][number][];
@@ -47,6 +48,7 @@ export function* queueExplanation(
           runId: run.runId,
           shortId: run.shortId,
           name: run.spec.name,
+          ...commandField(run.spec),
           count,
           modules: modules.slice(0, NAMES_LISTED_MAX),
           ...(titles === undefined ? {} : { titles: titles.slice(0, NAMES_LISTED_MAX) }),

@@ -34,6 +34,7 @@ import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/ahead/queued.ts';
+import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 
 /**
  * Returns the queue summary.
@@ -63,6 +64,7 @@ export function queueView(state: CellState, now: number): QueueView {
         runId,
         shortId,
         name: spec.name,
+        ...commandField(spec),
         paused: paused!,
       })),
     waitingRunsCount: waitingRuns.length,

@@ -19,6 +19,7 @@ type GitNames = Readonly<Record<'branch' | 'tag' | 'commit', string>>;
 
 interface Reader<R> {
   readonly nameOf: (run: R) => string;
+  readonly commandOf: (run: R) => string | undefined;
   readonly isJob: (run: R) => boolean;
   readonly paramsOf: (run: R) => string;
   readonly triggerKindOf: (run: R) => string | undefined;
@@ -75,6 +76,7 @@ export function listOfRuns<R extends Listed>(
 export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions): RunList {
   const reader: Reader<RunSummary> = {
     nameOf: ({ name }) => name,
+    commandOf: ({ command }) => command,
     isJob: ({ job }) => job !== undefined,
     paramsOf: ({ paramSummary }) => paramSummary ?? '',
     triggerKindOf: ({ trigger }) => trigger?.kind,
@@ -94,7 +96,7 @@ function filterOf<R extends Listed>(
     trigger,
     submittedMin = 0,
   }: Pick<RunListOptions, 'name' | 'find' | 'findGit' | 'trigger' | 'submittedMin'>,
-  { paramsOf, triggerKindOf, gitOf }: Reader<R>,
+  { commandOf, paramsOf, triggerKindOf, gitOf }: Reader<R>,
 ): (run: R, name: string) => boolean {
   const wanted = find.toLowerCase();
   const isParam = wanted.includes('=');
@@ -104,6 +106,7 @@ function filterOf<R extends Listed>(
     (trigger === undefined || (triggerKindOf(run) ?? 'manual') === trigger) &&
     (wanted === '' ||
       own.toLowerCase().includes(wanted) ||
+      commandOf(run)?.toLowerCase().includes(wanted) === true ||
       run.runId.startsWith(wanted) ||
       (findGit && fitsGit(gitOf(run), wanted)) ||
       (isParam && paramsOf(run).toLowerCase().includes(wanted)));

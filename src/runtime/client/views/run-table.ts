@@ -18,12 +18,13 @@ import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
 import { nodeName, runSummary, shownNode, shownPhase } from './views.ts';
-import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
+import { shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
 import { approversField } from '../../waits/views.ts';
 import { pinnedPackages } from '../../../core/cell/images/package-pins.ts';
 import { ShownRun } from './shown-run.ts';
+import { inUserTerms, shownErrorOf } from '../../../core/cell/state/names/exec-names.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -123,9 +124,9 @@ export function* runTable(
       failures.push({
         module: i,
         exitCode: outcome?.exitCode ?? null,
-        error: shownError(outcome?.error),
+        error: shownErrorOf(module),
         tail: outcome?.tail ?? '',
-        note: shownNote(module.note),
+        note: inUserTerms(module.run, shownNote(module.note)),
       });
     if (slice.spent(ROW_STEPS)) yield undefined;
   }

@@ -26,7 +26,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import type { LogRef, ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
-import { shownError, shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
+import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import { passthroughFieldsOf } from '../../../records/module.ts';
 import { priorityOf } from '../../../core/plan/explain/competition.ts';
 import { groupReason } from '../../../core/plan/explain/reasons.ts';
@@ -67,6 +67,12 @@ import type { ValuesOwner } from '../../../core/cell/state/packs/unavailable.ts'
 import { MappedList } from '../../../core/lib/json-pieces.ts';
 import { LazyAnswer, type Lazy } from './lazy-answer.ts';
 import { ShownRun } from './shown-run.ts';
+import {
+  commandField,
+  inUserTerms,
+  isGeneratedRun,
+  shownErrorOf,
+} from '../../../core/cell/state/names/exec-names.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -131,6 +137,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     runId: run.runId,
     shortId: run.shortId,
     name: run.spec.name,
+    ...commandField(run.spec),
     phase: run.phase,
     status: statusOfRun(run.phase),
     submittedAt: run.submittedAt,
@@ -146,12 +153,12 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
       cancelled: count('cancelled'),
       skipped: count('skipped'),
     },
-    reason: reasonOf(state, run),
+    reason: inUserTerms(run, reasonOf(state, run)),
     priority: runPolicy(run.spec).priority,
     paused: run.paused,
     rerunOf: run.rerunOfId,
     ...starterOf(run),
-    ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
+    ...paramSummaryField(run),
     ...failureOf(run),
     ...approvalsField(run),
     ...concurrencyOf(state, run),
@@ -164,6 +171,11 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
   };
 }
 
+function paramSummaryField({ spec }: RunRecord): Pick<RunSummary, 'paramSummary'> {
+  const summary = isGeneratedRun(spec) ? '' : paramSummary(spec);
+  return summary === '' ? {} : { paramSummary: summary };
+}
+
 const FAILURE_LENGTH_MAX = 200;
 
 function failureOf(run: RunRecord): Pick<RunSummary, 'failure'> {
@@ -174,8 +186,9 @@ function failureOf(run: RunRecord): Pick<RunSummary, 'failure'> {
     if (!isFault(module) || (run.expansions.get(module.index)?.failed ?? 0) > 0) continue;
     if (failed === undefined || module.finishedAt < failed.finishedAt) failed = module;
   }
-  const error = shownError(failed?.outcome?.error);
-  if (failed === undefined || error === null) return {};
+  if (failed === undefined) return {};
+  const error = shownErrorOf(failed);
+  if (error === null) return {};
   const message = error.message.slice(0, FAILURE_LENGTH_MAX).toWellFormed();
   return { failure: { module: moduleTitle(failed), code: error.code, message } };
 }
@@ -329,6 +342,7 @@ export function moduleView(
   const { outcome } = module;
   const open = phase === 'waiting' || phase === 'ready' || module.phase === 'expanded';
   const nodeId = shownNode(module);
+  const note = inUserTerms(run, shownNote(module.note));
   return {
     name: moduleName(module),
     item: module.item === -1 ? null : { of: spec.name, index: module.item, name: itemName(module) },
@@ -346,7 +360,7 @@ export function moduleView(
     ...usageFields(module),
     ...shownValues(outcome?.values),
     exitCode: outcome?.exitCode ?? null,
-    error: shownError(outcome?.error),
+    error: shownErrorOf(module),
     tail: outcome?.tail ?? '',
     ...(outcome?.packedValues && { valuesUnavailable: true }),
     ...(outcome?.packedLog && { tailOmitted: true }),
@@ -363,8 +377,8 @@ export function moduleView(
     generation: module.generation,
     note:
       open && !isRunFinal(run.phase)
-        ? [shownNote(module.note), explain(module)].filter((text) => text !== '').join('; ')
-        : shownNote(module.note),
+        ? [note, explain(module)].filter((text) => text !== '').join('; ')
+        : note,
     priority: priorityOf(run.spec, spec),
     limits: modulePolicy(spec).limits,
     copy: hedgeView(state, module),
@@ -407,6 +421,7 @@ export function nodeWork(state: CellState, node: string): NodeWork {
       runId: module.run.runId,
       shortId: module.run.shortId,
       run: module.run.spec.name,
+      ...commandField(module.run.spec),
       module: moduleName(module),
       ...titleField(module),
       attempt: module.attempt,

@@ -10,6 +10,8 @@ import { query, setQuery } from '../../route.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import { contentUrl, isImage, Preview, type ArtifactFile } from './preview.tsx';
+import { execOutputLabel, execResultPath } from '../../../core/text/generated-runs.ts';
+import { isExecRun } from '../run-store.ts';
 
 const THUMBNAIL_BYTES_MAX = 4_000_000;
 /** The number of files in a directory that is added to the list at a time. */
@@ -60,7 +62,8 @@ export function ArtifactBrowser({ groups }: { groups: readonly ArtifactGroup[] }
               return artifact.kind === 'tree' ? (
                 <Directory
                   key={output}
-                  {...{ id, output, artifact, selection }}
+                  {...{ id, artifact, selection }}
+                  output={isExecRun() ? execOutputLabel(output) : output}
                   startsOpen={at < OPEN_MODULES || at === wantedAt}
                 />
               ) : (
@@ -171,6 +174,11 @@ function Directory({
   );
 }
 
+function pathInOutput(output: string, path: string): string {
+  if (isExecRun()) return execResultPath(path);
+  return path.startsWith(`${output}/`) ? path.slice(output.length + 1) : path;
+}
+
 function DirectoryFiles({
   id,
   output,
@@ -198,10 +206,8 @@ function DirectoryFiles({
         <FileRow
           key={file.path}
           id={`${id}/${file.path}`}
-          file={{ ...file, name: file.path }}
-          label={
-            file.path.startsWith(`${output}/`) ? file.path.slice(output.length + 1) : file.path
-          }
+          file={{ ...file, name: isExecRun() ? execResultPath(file.path) : file.path }}
+          label={pathInOutput(output, file.path)}
           selection={{ ...selection, id: selected }}
         />
       ))}

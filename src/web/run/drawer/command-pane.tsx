@@ -2,9 +2,14 @@
 import { shortDuration } from '../../../core/text/duration.ts';
 import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
 import { Values } from './values.tsx';
+import { isExecRun } from '../run-store.ts';
+
+/** The variables that carry an item of `skein exec` to its node. The command does not get them. */
+const EXEC_VARIABLES = new Set(['EXEC_ITEM', 'EXEC_FILE']);
 
 export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms: string }) {
-  const { kind, command, written, services = [], variables, inputs, timeoutMs } = spec;
+  const { kind, command, written, services = [], inputs, timeoutMs } = spec;
+  const variables = spec.variables.filter(({ name }) => !(isExecRun() && EXEC_VARIABLES.has(name)));
   const expressions = variables.filter(({ name }) => /^SKEIN_EXPR_\d+$/.test(name));
   const own = variables.filter(({ name }) => !/^SKEIN_(?:EXPR|SERVICE|READY)_\d+$/.test(name));
   const isFunction = kind === 'bundle' || kind === 'registered' || kind === 'python';
