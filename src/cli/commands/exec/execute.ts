@@ -35,13 +35,15 @@ import {
 import { withEarlierVersions } from './packages.ts';
 import { Session, type Job } from './session.ts';
 import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
-import { argumentListWarning, foreignPlaceholderWarning, hasPlaceholder } from './placeholders.ts';
+import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob, uploading } from '../../client/remote-blobs.ts';
 import { withReaderNode } from '../../client/reader-node.ts';
 import { RunUpload } from '../../client/run-upload.ts';
 import { followAllNodes } from './all-nodes.ts';
 import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
+import { splitArguments } from './argument-list.ts';
+import { printCommands } from './dry-run.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -50,12 +52,14 @@ const UNMASKED_STDOUT =
 
 /**
  * Returns the exit code.
- * @param typed It is empty if `--resume` is to repeat the most recent command.
+ * @param given It is empty if `--resume` is to repeat the most recent command.
+ * @param hasSeparator Whether the user typed `--` before the command.
  */
 export async function execute(
   io: CliIo,
-  typed: readonly string[],
+  given: readonly string[],
   flags: ExecFlags,
+  hasSeparator: boolean,
 ): Promise<number> {
   if (flags.allNodes === true && flags.resume === true)
     throw usageError(
@@ -63,18 +67,20 @@ export async function execute(
       'To repeat the command on the nodes where it has not succeeded, find its run with `skein runs list`, and run `skein runs rerun RUN --failed`.',
     );
   const outputFile = outputFileOf(io);
-  if (typed.length === 0) {
+  if (given.length === 0) {
     const { stored, ...latest } = latestCommand(io, { ...flags, ...withValues(io, flags) });
     say(io, `resuming ${shown(latest)}`);
     const shares = new DeclaredShares(io, latest.flags);
     return resume(io, latest, { stored, lines: undefined, outputFile, shares });
   }
-  checkWords(typed, flags);
-  if (flags.literal !== true)
-    for (const warning of [foreignPlaceholderWarning(typed), argumentListWarning(typed)])
-      if (warning !== undefined) line(io.stderr, warning);
+  checkWords(given, flags);
+  const split = splitArguments(given, flags, { hasSeparator, isPiped: isPiped(io) });
+  const { words: typed, listed, notice } = split;
+  if (notice !== undefined) say(io, notice);
+  const warning = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
+  if (warning !== undefined) line(io.stderr, warning);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
-  const hasItems = isPlaced || flags.null === true || flags.values === true;
+  const hasItems = takesItems(typed, flags);
   if (flags.allNodes === true && hasItems)
     throw usageError(
       '--all-nodes runs the command once on each node, so it takes no list of items',
@@ -88,15 +94,15 @@ export async function execute(
   };
   if (flags.resume === true && !hasItems)
     throw usageError('--resume continues a list of items, but the command has no {}');
-  const hasList = hasItems && (flags.resume !== true || isPiped(io));
-  if (hasList || !hasItems) checkStdin(io, flags, hasItems);
+  const readsList = hasItems && listed === undefined && (flags.resume !== true || isPiped(io));
+  if (readsList || !hasItems) checkStdin(io, flags, hasItems);
   const shares = new DeclaredShares(io, flags);
-  const lines = hasList
-    ? await expandPatterns(io, flags, await readItems(io.stdin, flags.null === true), shares)
-    : undefined;
+  const items = readsList ? await readItems(io.stdin, flags.null === true) : listed;
+  const lines = items && (await expandPatterns(io, flags, items, shares));
   if (lines?.length === 0) {
     const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
-    line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
+    const source = readsList ? 'standard input' : 'the list after :::';
+    line(io.stderr, `skein: ${source} has no items, so nothing was run.${advice}`);
     return exitCodes.ok;
   }
   for (const text of listWarnings(io.cwd, lines ?? [], flags)) say(io, `warning: ${text}`);
@@ -117,6 +123,10 @@ async function start(
   const local = await findLocalFiles(io.cwd, command.words, command.flags, lines, onShares);
   hintAtIn(io, command.words, local);
   const job = await jobOf(io, command, local, foundMs);
+  if (command.flags.dryRun === true) {
+    printCommands(io, job);
+    return exitCodes.ok;
+  }
   return withClient(io, command.flags, (client) => {
     const batch = new Batch();
     if (lines !== undefined) {
@@ -209,7 +219,9 @@ async function jobOf(
     shareInputs: local.shareInputs,
     hasStdin: flags.stdin === true,
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
-    capturesStdout: !(io.stdout.isTTY && (io.stderr.isTTY || flags.allNodes === true)),
+    capturesStdout:
+      flags.keepOrder === true ||
+      !(io.stdout.isTTY && (io.stderr.isTTY || flags.allNodes === true)),
   };
   if (local.items?.some((item) => item.isOnShare) && /\{(?:\.|\/\/)\}/.test(words.join(' ')))
     say(
@@ -293,7 +305,7 @@ function isPiped(io: CliIo): boolean {
 function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
   const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
   const literal = 'To pass {} to the command as it is, add --literal.';
-  const hint = `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`. ${literal}`;
+  const hint = `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`, or list them, as in \`skein exec flac {} ::: *.wav\`. ${literal}`;
   if (hasItems && flags.stdin === true)
     throw usageError('Standard input cannot hold both the items for {} and --stdin', literal);
   if (hasItems && isTTY === true)

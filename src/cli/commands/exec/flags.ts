@@ -33,6 +33,8 @@ export const execOptions = {
     help: 'Run only the items that have not finished; without a command, those of the last one in this directory',
     conflicts: ['stdin', 'literal', 'requestKey'],
   },
+  '-k, --keep-order': 'Print standard output in the order of the items, even on a terminal',
+  '--dry-run': { help: 'Print the commands instead of running them', conflicts: ['resume'] },
   '--all-nodes': {
     help: 'Run the command once on every node that meets the requirements',
     conflicts: ['null', 'values'],

@@ -26,10 +26,15 @@ export async function readItems(input: CliIo['stdin'], endsWithNul: boolean): Pr
     if (length > EXEC_LIST_BYTES_MAX) throw tooMany(`${EXEC_LIST_BYTES_MAX} bytes`);
   }
   const items = (endsWithNul ? splitAtNul : splitLines)(Buffer.concat(chunks));
+  checkItemLimits(items);
+  return items;
+}
+
+/** @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED */
+export function checkItemLimits(items: readonly string[]): void {
   if (items.length > EXEC_ITEMS_MAX) throw tooMany(`${EXEC_ITEMS_MAX} items`);
   const long = items.findIndex((item) => Buffer.byteLength(item) > EXEC_ITEM_BYTES_MAX);
   if (long !== -1) throw usageError(`Item ${long + 1} is longer than ${EXEC_ITEM_BYTES_MAX} bytes`);
-  return items;
 }
 
 /** Such a list is the output of a program, so every byte of an item counts. */
@@ -93,7 +98,7 @@ export function listWarnings(cwd: string, items: readonly string[], flags: ExecF
 }
 
 function tooMany(limit: string): SkeinError {
-  return new SkeinError('LIMIT_EXCEEDED', `Standard input has more than ${limit}`, {
+  return new SkeinError('LIMIT_EXCEEDED', `The list has more than ${limit}`, {
     hint: 'Divide the list, for example with `split`, and run each part.',
   });
 }

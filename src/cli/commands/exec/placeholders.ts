@@ -4,6 +4,7 @@ import {
   variablesOfItem,
   type ExecItem,
 } from '../../../core/lib/paths/exec-item.ts';
+import type { ExecFlags } from './flags.ts';
 
 /** `${#}` and the like belong to the shell. */
 export const PLACEHOLDER = /(\{\.?\}|(?<!\$)\{(?:\/[./]?|#)\})/;
@@ -18,6 +19,12 @@ const FOREIGN_PLACEHOLDER =
 
 export function hasPlaceholder(word: string): boolean {
   return PLACEHOLDER.test(word);
+}
+
+/** Whether the command runs once for each item. */
+export function takesItems(words: readonly string[], flags: ExecFlags): boolean {
+  if (flags.literal === true) return false;
+  return words.some(hasPlaceholder) || flags.null === true || flags.values === true;
 }
 
 /** Returns the environment variable that holds the value of a placeholder. */
@@ -41,11 +48,4 @@ export function foreignPlaceholderWarning(words: readonly string[]): string | un
     foreign &&
     `skein: warning: ${foreign} is a placeholder of GNU parallel, but the command gets it as text. \`skein exec\` replaces only ${Object.keys(placeholderVariables).join(' ')}`
   );
-}
-
-/** Returns a warning if the command lists its items as GNU parallel does, and is not that program. */
-export function argumentListWarning(words: readonly string[]): string | undefined {
-  const at = words.findIndex((word) => /^:{3,4}\+?$/.test(word));
-  if (at === -1 || words.slice(0, at).some((word) => /\bparallel$/.test(word))) return undefined;
-  return `skein: warning: ${words[at]!} lists items in GNU parallel, but the command gets it as text. \`skein exec\` reads items from standard input, as in: printf '%s\\n' a b | skein exec -- COMMAND {}`;
 }

@@ -271,6 +271,24 @@ export async function checkItems(
   batch.add({ type: 'redo', numbers });
 }
 
+/** Warns of finished items whose results are already out of date. */
+export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string): Promise<void> {
+  const { layout, foundMs } = batch.runs.get(runId)!;
+  const edited = new Set<RunTask>();
+  await inParallel(layout.tasks, async (task) => {
+    const { number, file } = task;
+    if (file === undefined || !batch.isDone(number) || batch.results.has(file.path)) return;
+    if (!(await isUnchanged(file, foundMs)) && pathExists(file.path)) edited.add(task);
+  });
+  const first = layout.tasks.find((task) => edited.has(task));
+  if (first === undefined) return;
+  const others = edited.size === 1 ? '' : ` and ${formatCount(edited.size - 1, 'other input')}`;
+  say(
+    io,
+    `warning: ${first.argument}${others} changed while the batch ran; to update the results: ${resumeCommand(io, '>')}`,
+  );
+}
+
 /** Returns the local files without those that the batch has added to the directories of `--in`. */
 export function withoutResults(io: CliIo, batch: Batch, local: LocalFiles): LocalFiles {
   const { shared = [], links = [] } = [...batch.runs.values()].at(-1)?.layout ?? {};
@@ -402,10 +420,13 @@ export async function checkStdout(
   batch.add({ type: 'redo', numbers: lost.map(({ number }) => number) });
 }
 
-/** Returns the command that continues the batch. */
-export function resumeCommand(io: CliIo): string {
+/**
+ * Returns the command that continues the batch.
+ * @param redirection With `>`, the file of standard output is rewritten instead of completed.
+ */
+export function resumeCommand(io: CliIo, redirection: '>' | '>>' = '>>'): string {
   if (outputFileOf(io) === undefined) return 'skein exec --resume';
   const link = `/proc/self/fd/${io.stdout.descriptor}`;
   const file = tryOr(() => shellQuote(path.relative(io.cwd, fs.readlinkSync(link))), 'FILE');
-  return `skein exec --resume >> ${file}`;
+  return `skein exec --resume ${redirection} ${file}`;
 }

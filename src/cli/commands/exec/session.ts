@@ -14,7 +14,7 @@ import { layoutOfPlan } from './layout.ts';
 import { reportFailures } from './outcome.ts';
 import { mixedBuildsWarning, recordPins } from './packages.ts';
 import { Delivery } from './results.ts';
-import { resumeCommand } from './resume.ts';
+import { resumeCommand, warnOfEditedInputs } from './resume.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './stdout.ts';
 import { cancelRun, watchRun } from './watch.ts';
@@ -134,7 +134,9 @@ export class Session {
         signal: this.signal,
         onEnded: (module) => this.delivery.offer(module),
       });
-      return await (final === undefined ? this.#cancel(job, runId) : this.#conclude(job, final));
+      return await (final === undefined
+        ? this.#cancel(job, runId)
+        : this.#conclude(job, runId, final));
     } catch (error) {
       if (job.flags.local !== true && !this.delivery.staging.signal.aborted)
         line(
@@ -179,7 +181,11 @@ export class Session {
     return exitCodes.interrupted;
   }
 
-  async #conclude({ plan, invocation, flags }: Job, final: RunJson): Promise<number> {
+  async #conclude(
+    { plan, invocation, flags }: Job,
+    runId: string,
+    final: RunJson,
+  ): Promise<number> {
     const { io } = this;
     recordPins(this.batch, final);
     // With the only command, there is nothing that a signal should wait for.
@@ -197,6 +203,7 @@ export class Session {
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);
     const code = reportFailures({ io, plan, ended }, invocation);
+    await warnOfEditedInputs(io, this.batch, runId);
     return isComplete ? code : EXEC_FAILED;
   }
 }

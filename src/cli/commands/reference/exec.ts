@@ -1,6 +1,6 @@
 /** Describes `skein exec` in the generated reference. */
 export const execReference: readonly string[] = [
-  '[Run a command on many files](docs/guides/exec.md) is an introduction. The command becomes an ordinary run named `exec`, and is never cached. `--shell` uses bash, or `sh` on a node without it. Anyone who can see the run can read the values of `--env`.',
+  '[Run a command on many files](docs/guides/exec.md) is an introduction. The command becomes an ordinary run named `exec`, and is never cached. `--shell` uses bash, or `sh` on a node without it. Lists of runs and notifications show the command, so pass passwords with `--secret`. Anyone who can see the run can read the values of `--env`.',
   '### Files',
   'The command starts in a directory that mirrors your current one, but contains only what you send.',
   [
@@ -49,9 +49,11 @@ export const execReference: readonly string[] = [
     '- An item is always one value and never code, also with `--shell` or `sh -c`, where a placeholder needs no quotes.',
     '- A local directory before a placeholder, such as `out` in `out/{.}.mp4`, is created empty on the node. The command must create any other directory that it writes to.',
     "- The list is UTF-8, or UTF-16 with a byte-order mark, and may have any kind of line ending. Empty lines are skipped. A line of spaces, or a file's name with spaces or quotes around it, is a value and draws a warning, unless you give `--values`.",
+    '- The items can follow the command instead, as in `skein exec flac {} ::: *.wav`. There can be only one such list. `:::` is passed on as text if the command has no placeholder, if it is `parallel`, or if it follows `--` and standard input is a pipe or a file.',
+    '- `--dry-run` prints each command and runs nothing. It needs a cluster only to look up paths on a share.',
     '- `-0` reads items that end with a NUL byte. With `-0` or `--values` and no `{}`, the item is the last argument.',
     '- `--literal` passes all placeholders unchanged and without a warning, as `find -exec` and `jq` need.',
-    '- A failed item does not stop the others. With an empty list, nothing runs and the exit code is 0. A terminal or `/dev/null` as standard input is refused.',
+    '- A failed item does not stop the others. With an empty list, nothing runs and the exit code is 0. A terminal or `/dev/null` as the list is refused.',
     '- [Large or many files](docs/reference/limits.md#files) are uploaded while the first items run, unless you give `--request-key`. An item fails if its file changes before it is uploaded. On Linux, your own local node instead copies large files before the run starts.',
     '- On Linux, if you run the command as the user of a node on the same host, local files over 128 KiB are not uploaded. That node copies them itself, and the run starts after the copy.',
     '- The limit is 100,000 items of 4 KiB each, and 12 MiB in total. File names must be UTF-8 and cannot contain a backslash.',
@@ -76,7 +78,7 @@ export const execReference: readonly string[] = [
     '| Standard output and standard error are | Behaviour |',
     '|---|---|',
     '| Both terminals | Both streams are shown as they are printed, without escape sequences other than colours and progress bars. Each line of an item begins with the item |',
-    '| Anything else | Standard error is shown as it is printed. Standard output is stored as an artifact, and written byte for byte in the order of the items, as soon as the item and all earlier ones have ended |',
+    '| Anything else, or with `-k` | Standard error is shown as it is printed. Standard output is stored as an artifact, and written byte for byte in the order of the items, as soon as the item and all earlier ones have ended |',
   ].join('\n'),
   "If a node is lost, the command starts again on another one, so it should be safe to repeat. Redirected standard output still appears exactly once. With `--secret`, a warning says that it is stored unmasked. Skein's own messages go to standard error.",
   '### Resuming a batch',

@@ -1,5 +1,6 @@
 /** What `skein exec` and `--local` do before they need a node. test/e2e/cli/exec.e2e.ts has the rest. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
@@ -15,8 +16,11 @@ test('`skein exec` rejects invalid input with exit code 125', async (t) => {
     ['', /missing required argument/],
     ['--nonsense true', /unknown option/],
     ['--colsep , echo {1}', /no option --colsep\nhint: Split the line/],
-    ['-j 2 --dry-run flac {}', /no option --dry-run\nhint: .*put `echo` before it/],
-    ['gzip ::: a b', /::: lists items in GNU parallel.*from standard input/],
+    ['--dry-run --resume', /cannot be used with/],
+    ['echo {} ::: a ::: b', /only one list.*\nhint: .*`matrix`/],
+    ['echo {} :::: list', /only one list.*\nhint: .*`< FILE`/],
+    ['--stdin cat {} ::: a', /--stdin cannot be used with a list/],
+    [`echo {} ::: ${'x'.repeat(EXEC_ITEM_BYTES_MAX + 1)}`, /Item 1 is longer/],
     ['-- --local true', /"--local" is not the name of a program/],
     ['--local --api http://127.0.0.1:1 true', /cannot be used with/],
     ['--memory lots true', /OPTION_INVALID: --memory must be a size \(/],
@@ -108,4 +112,39 @@ test('`skein exec` warns before storing the output of a command that uses a secr
   const warning = /secrets are not masked in redirected standard output/;
   assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);
   assert.doesNotMatch((await bed.run(['exec', 'env'])).stderr, warning);
+});
+
+test('`:::` lists items, unless a script may mean it as an argument', async (t) => {
+  const bed = new TestBed(t);
+  const cases: readonly (readonly [string, string, RegExp])[] = [
+    ['echo {#} {.} ::: a.x {}', "echo 1 a\necho 2 '{}'\n", /^$/],
+    ['--values echo ::: a', 'echo a\n', /^$/],
+    ['echo {} :::', '', /the list after ::: has no items/],
+    ['echo ::: a', 'echo ::: a\n', /as text.*write \{\}/],
+    ['-- echo ::: a', 'echo ::: a\n', /as text/],
+    ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*omit the --/],
+    ['parallel echo {} ::: a', 'parallel echo piped ::: a\n', /^$/],
+    ['--literal echo {} ::: a', "echo '{}' ::: a\n", /^$/],
+  ];
+  for (const [words, commands, notice] of cases) {
+    const argv = `exec --dry-run ${words}`.split(' ');
+    const { code, stdout, stderr } = await bed.run(argv, { stdin: 'piped' });
+    assert.deepEqual([code, stdout], [0, commands], stderr);
+    assert.match(stderr, notice);
+  }
+});
+
+test('a shell takes the items that `--dry-run` prints as text', async (t) => {
+  const bed = new TestBed(t);
+  const item = `it's  "$(echo code)" *`;
+  for (const words of [
+    ['echo', '{}'],
+    ['--shell', 'echo {}'],
+    ['--shell', 'echo "{}"'],
+    ['sh', '-c', "echo '{}'"],
+    ['sh', '-c', 'echo "{}"'],
+  ]) {
+    const { stdout } = await bed.run(['exec', '--dry-run', ...words, ':::', item]);
+    assert.equal(String(execFileSync('sh', ['-c', stdout])), `${item}\n`, stdout);
+  }
 });
