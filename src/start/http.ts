@@ -91,6 +91,7 @@ export function serveHttp(
     userOf: access.userOf,
     traceRatio: basis.traces?.ratio,
     cgroupsProblem: basis.cgroupsProblem,
+    bootstrap: options.bootstrap,
     allowedHosts: [name, ...options.httpAllowHost],
     host: options.httpHost,
     port: options.httpPort,

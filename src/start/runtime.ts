@@ -85,6 +85,7 @@ export function createRuntime(
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       isRejectedBy: (node) => transport.isRejectedBy(node),
       isLockedOut: () => transport.isLockedOut(),
+      neighbours: () => transport.neighbours(),
       leftOutAt: (node) => keyring.leftOutAt(node),
       compressor: zstdCompressor(),
       ...(!isRehearsal && { notifier: notifications.port }),

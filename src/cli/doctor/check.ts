@@ -6,7 +6,7 @@ export interface Check {
   /** The address of the other node, for checks of a link. */
   readonly peer?: string;
   readonly status: 'pass' | 'warn' | 'fail' | 'skip';
-  /** A stable name for the cause of a failed `dial` or `key` check of a peer. */
+  /** A stable name for the cause of a `dial`, `key` or `neighbour` problem of a peer. */
   readonly cause?: string;
   readonly detail: string;
   /** What to do about a warning or failure. */

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isSkeinError, tryOr } from '../../errors.ts';
-import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
+import { scanMdns, type MdnsScan } from '../../io/diagnosis/mdns-scan.ts';
 import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
@@ -27,6 +27,7 @@ import {
 } from './host-checks.ts';
 import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
+import { neighbourChecks } from './neighbour-checks.ts';
 import { peerChecks } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
 import { shareChecks } from '../../features/shares/cli/share-checks.ts';
@@ -65,24 +66,32 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
   const peers =
     init.peers.length > 0 ? init.peers.map((address) => [address]) : knownPeers(options, node);
   const path = io.env['PATH'] ?? '';
+  const scanning = options.mdns ? scanMdns(clusterName) : undefined;
   const host = await Promise.all([
     node === undefined ? freePortsCheck(options) : Promise.resolve(listeningCheck(node.addresses)),
     firewallCheck(
       hostPort(node?.addresses.find((one) => !isProxied(one)) ?? '')?.port ?? options.p2pPort.port,
       path,
     ),
-    options.mdns
-      ? scanMdns(clusterName).then((scan) =>
-          mdnsCheck(scan, node?.status.node.nodeId ?? '', peers.length > 0),
-        )
-      : Promise.resolve(skip('mdns', 'turned off')),
+    scanning?.then((scan) => mdnsCheck(scan, node?.status.node.nodeId ?? '', peers.length > 0)) ??
+      Promise.resolve(skip('mdns', 'turned off')),
     programChecks(options.tools, path, node?.probeFailures ?? {}),
   ]);
   const disk = diskCheck(dataDir);
   // A node without a key generates one, so a random key predicts what would happen to it.
   const { psk } = loadClusterKey({ key: key || formatKey(randomBytes(CLUSTER_KEY_BYTES)) });
+  const neighbours =
+    init.peers.length > 0
+      ? []
+      : await neighbourChecks({
+          reported: node?.status.neighbours ?? [],
+          bootstrap: node?.others.length === 0 ? (node.status.bootstrap ?? []) : [],
+          discovered: outsideCluster(await scanning, node),
+          checked: peers.flat(),
+          psk,
+        });
   const links =
-    peers.length === 0
+    peers.length === 0 && neighbours.length === 0
       ? [skip('dial', 'no other node is known; name one with --peer ADDR')]
       : await peerChecks({ peers, psk, clusterName, heartbeatMs: options.timing.heartbeatMs });
   return [
@@ -96,7 +105,16 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     ...isolationChecks(node?.nodes ?? [], node?.status.cgroupsProblem),
     ...(node === undefined ? [] : automationChecks(node.status)),
     ...links,
+    ...neighbours,
   ];
+}
+
+/** Returns the multiaddrs of each node that mDNS found and the running node does not list. */
+function outsideCluster(scan: MdnsScan | undefined, node: LocalNode | undefined): string[][] {
+  const members = new Set<string>(node?.nodes.map(({ nodeId }) => nodeId));
+  return [...(scan?.nodes ?? [])]
+    .filter(([nodeId]) => !members.has(nodeId))
+    .map(([, addresses]) => dialOrder(addresses, node?.addresses ?? []));
 }
 
 function readOptions({ env }: CliIo): [Check, NodeOptions] {

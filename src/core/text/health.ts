@@ -154,7 +154,7 @@ function partitioned(facts: HealthFacts): Health | undefined {
 function rejected(code: Health['code'], names: readonly string[]): Health {
   return error(code, `${whoIs(names)} rejecting this node's connections`, [
     'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
-    'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
+    'Run `skein invite` on a node with the current key. Run `skein join` on the other.',
     'To check the network and the key: skein doctor',
   ]);
 }

@@ -22,7 +22,8 @@ export function neighbourText({ address, source }: Neighbour): NeighbourText {
   const texts: Record<Neighbour['source'], NeighbourText> = {
     bootstrap: {
       summary: `The bootstrap node at ${address} has another cluster key`,
-      advice: 'To join its cluster, run `skein invite` there, and run the line that it prints here.',
+      advice:
+        'To join its cluster, run `skein invite` there, and run the line that it prints here.',
     },
     discovered: {
       summary: `A node at ${address} has another cluster key`,

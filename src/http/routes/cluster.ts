@@ -27,9 +27,10 @@ export const clusterOperations = [
     summary: 'Show the leader, the voters and how many nodes can fail',
     role: 'viewer',
     answer: view.statusSchema,
-    handle: ({ api, httpUrl, cgroupsProblem = '' }) => ({
+    handle: ({ api, httpUrl, cgroupsProblem = '', bootstrap = [] }) => ({
       ...view.presentStatus(api.status(), httpUrl()),
       ...(cgroupsProblem !== '' && { cgroupsProblem }),
+      ...(bootstrap.length > 0 && { bootstrap: [...bootstrap] }),
     }),
   }),
   operation('GET /api/v1/join', {

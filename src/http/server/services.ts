@@ -136,6 +136,8 @@ export interface HttpInit {
   readonly joinCommands?: () => readonly string[];
   /** Why this node's modules have no cgroups, or ''. */
   readonly cgroupsProblem?: string;
+  /** The node's bootstrap addresses, as multiaddrs. */
+  readonly bootstrap?: readonly string[];
   /**
    * Gives access to the cluster key.
    * @default none

@@ -352,6 +352,12 @@ export const statusSchema = z
           'Up to 8 nodes with another cluster key that this node met in the last minute. They do not affect `health`',
       }),
     httpUrl: z.string(),
+    bootstrap: z
+      .array(z.string())
+      .exactOptional()
+      .meta({
+        description: "This node's bootstrap addresses, as multiaddrs. Event streams omit them",
+      }),
     cgroupsProblem: z
       .string()
       .exactOptional()

@@ -3,9 +3,10 @@ import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { bareAddress } from './addresses.ts';
 import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS, REJECTION_KEPT_MS } from './limits.ts';
-import { SOCKET_OPEN } from './protector.ts';
+import { OTHER_PROGRAM, SOCKET_OPEN } from './protector.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
+import type { Neighbours } from './discovery/neighbours.ts';
 import { ProxyError } from '../../proxy/proxy-error.ts';
 
 export type DialResult = { readonly connection: Connection } | { readonly failure: DialFailure };
@@ -23,6 +24,7 @@ export interface DialOptions {
 export class Connector {
   readonly #node: Pick<Libp2p, 'dial'>;
   readonly #notes: TransportLog;
+  readonly #neighbours: Neighbours | undefined;
   /** The addresses whose last handshake began promptly and then timed out. */
   readonly #stuck = new Set<string>();
   /** When each recently connected peer ID and dialled address was last connected, oldest first. */
@@ -30,9 +32,10 @@ export class Connector {
   /** When each address rejected the handshake of its latest dial, oldest first. */
   readonly #rejectedAt = new Map<string, number>();
 
-  constructor(node: Pick<Libp2p, 'dial'>, notes: TransportLog) {
+  constructor(node: Pick<Libp2p, 'dial'>, notes: TransportLog, neighbours?: Neighbours) {
     this.#node = node;
     this.#notes = notes;
+    this.#neighbours = neighbours;
   }
 
   /** Records that a connection has opened or closed, so its peer had the cluster key until now. */
@@ -66,6 +69,7 @@ export class Connector {
     const startedAt = performance.now();
     let nonceMs = Infinity;
     let isSocketOpen = false;
+    let isOtherProgram = false;
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(), options.timeoutMs ?? DIAL_TIMEOUT_MS);
     try {
@@ -78,7 +82,8 @@ export class Connector {
             if (type === SOCKET_OPEN) {
               isSocketOpen = true;
               options.onSocketOpen?.();
-            } else if (type === 'upgrader:encrypt-outbound-connection')
+            } else if (type === OTHER_PROGRAM) isOtherProgram = true;
+            else if (type === 'upgrader:encrypt-outbound-connection')
               nonceMs = performance.now() - startedAt;
           },
         },
@@ -88,7 +93,7 @@ export class Connector {
       return { connection };
     } catch (error) {
       if (isSocketOpen) options.onHandshakeFailed?.();
-      const failure = dialFailure(error, nonceMs < Infinity);
+      const failure = dialFailure(error, nonceMs < Infinity && !isOtherProgram);
       this.#notes.limited(
         error instanceof ProxyError ? 'warn' : 'debug',
         'dial-failed',
@@ -153,6 +158,7 @@ export class Connector {
         failure === 'key'
           ? 'most likely its cluster key differs'
           : 'its cluster key differs, or it is too busy to respond';
+      this.#neighbours?.noteDialled(address, peer);
       this.#notes.warn(
         'key-mismatch',
         address,

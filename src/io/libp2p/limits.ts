@@ -244,3 +244,10 @@ export const PROMPT_NONCE_MS = 100;
 
 /** How long a rejected handshake is remembered if the address is not dialled again. */
 export const REJECTION_KEPT_MS = 2 * REFUSED_BACKOFF_MS;
+
+/** How long a node with another cluster key is listed. While it runs, it is redialled far sooner. */
+export const NEIGHBOUR_KEPT_MS = 60_000;
+/** The number of such nodes that the status lists. */
+export const NEIGHBOURS_MAX = 8;
+/** The number of their addresses that are remembered, for each direction of dialling. */
+export const NEIGHBOUR_ADDRESSES_MAX = 64;

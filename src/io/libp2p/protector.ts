@@ -10,7 +10,8 @@
  */
 import { preSharedKey, type ProtectorComponents } from '@libp2p/pnet';
 import type { AbortOptions, ConnectionProtector, MultiaddrConnection } from '@libp2p/interface';
-import { bareAddress } from './addresses.ts';
+import { bareAddress, isRelayed } from './addresses.ts';
+import { watchForOtherKey, watchForOtherProgram } from './handshake-start.ts';
 import { CIPHER_CHUNK_BYTES, KNOWN_PEERS_MAX } from './limits.ts';
 import { withSecondKey, type Cipher, type Ciphers } from './second-key.ts';
 
@@ -20,6 +21,8 @@ interface BoxFields extends Ciphers {
 
 /** The type of the progress event that a dial reports when its socket has connected. */
 export const SOCKET_OPEN = 'skein:socket-open';
+/** The type of the progress event that a dial reports when the response is not that of a node. */
+export const OTHER_PROGRAM = 'skein:other-program';
 
 /** @param psk The content of a swarm key file. */
 export function privateNetwork(
@@ -37,6 +40,8 @@ export function privateNetwork(
 
 /** A private network whose key can be rotated. Each key is the content of a swarm key file. */
 export class PrivateNetwork implements ConnectionProtector {
+  /** Called with the remote multiaddr when a node with another key dials this one. */
+  onOtherKey: ((address: string) => void) | undefined;
   #current: Uint8Array;
   #next: Uint8Array | undefined;
   /** The addresses whose next dial uses the next key, because their last one used the current. */
@@ -69,11 +74,24 @@ export class PrivateNetwork implements ConnectionProtector {
     if (connection.status === 'open') this.#open.add(connection);
     connection.addEventListener('close', () => this.#open.delete(connection));
     const isInbound = connection.direction === 'inbound';
+    if (isInbound) this.#watchInbound(connection);
+    else watchForOtherProgram(connection, () => options?.onProgress?.({ type: OTHER_PROGRAM }));
     const psk = isInbound ? this.#current : this.#keyToDial(connection.remoteAddr.toString());
     const protect = (): Promise<MultiaddrConnection> =>
       privateNetwork(psk)().protect(connection, options) as Promise<MultiaddrConnection>;
     const second = isInbound ? this.#next : undefined;
     return second === undefined ? protect() : withSecondKey(connection, second, protect);
+  }
+
+  #watchInbound(connection: MultiaddrConnection): void {
+    const address = connection.remoteAddr.toString();
+    if (isRelayed(address)) return;
+    const psks = this.#next === undefined ? [this.#current] : [this.#current, this.#next];
+    watchForOtherKey(connection, psks, () => {
+      this.onOtherKey?.(address);
+      // The dialer would often wait for its timeout. The delay lets `bounded` see the close.
+      setImmediate(() => connection.abort(new Error('the peer has another cluster key')));
+    });
   }
 
   /** Alternates between the keys, because the peer may already have finished the rotation. */

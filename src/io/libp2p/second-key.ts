@@ -6,9 +6,7 @@
 import type { MultiaddrConnection, StreamMessageEvent } from '@libp2p/interface';
 import type { AbstractMultiaddrConnection } from '@libp2p/utils';
 import xsalsa20 from 'xsalsa20';
-
-const NONCE_BYTES = 24;
-const HEADER = Buffer.from('\x13/multistream/1.0.0\n');
+import { cipherKeyOf, HEADER, NONCE_BYTES } from './handshake-start.ts';
 
 export interface Cipher {
   update(bytes: Uint8Array): Uint8Array;
@@ -33,7 +31,7 @@ export async function withSecondKey(
   const nonces = watchNonces(connection);
   const box = await protect();
   const ciphers = box as unknown as Ciphers;
-  const key = Buffer.from(new TextDecoder().decode(psk).split('\n')[2] ?? '', 'hex');
+  const key = cipherKeyOf(psk);
   const first = ciphers.inboundXor;
   let received = Buffer.alloc(0);
   ciphers.inboundXor = {

@@ -30,6 +30,7 @@ export async function createSolitaryTransport({
     listens: (_peer, done) => queueMicrotask(() => done(false)),
     isRejectedBy: () => false,
     isLockedOut: () => false,
+    neighbours: () => [],
     keys: {
       serve: ignore,
       peers: () => [],

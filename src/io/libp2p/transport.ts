@@ -8,6 +8,7 @@ import { peerIdFromString } from '@libp2p/peer-id';
 import { LEVEL, supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
+import type { Neighbour } from '../../core/text/neighbours.ts';
 import { SkeinError } from '../../errors.ts';
 import { parseAddress } from '../../options/values.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
@@ -43,6 +44,7 @@ import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
 import { Discovery } from './discovery/discovery.ts';
 import type { EarlySearch } from './discovery/early-search.ts';
+import { Neighbours } from './discovery/neighbours.ts';
 import { Gossip } from './gossip.ts';
 import {
   ADDRESS_CACHE_MS,
@@ -132,6 +134,8 @@ export interface Libp2pTransport extends Transport {
   isRejectedBy(peer: NodeId): boolean;
   /** Whether this node has no peers, and its handshake fails at some address that responds. */
   isLockedOut(): boolean;
+  /** Returns the nodes that were recently found to have another cluster key. */
+  neighbours(): Neighbour[];
   /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
 }
@@ -200,6 +204,15 @@ function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): 
   };
 }
 
+function watchNeighbours(node: SkeinLibp2p, network: PrivateNetwork, clock: Clock): Neighbours {
+  const neighbours = new Neighbours(clock);
+  network.onOtherKey = (address) => neighbours.noteInbound(address);
+  node.addEventListener('peer:identify', ({ detail: { peerId, connection, listenAddrs } }) =>
+    neighbours.noteJoined(peerId.toString(), [connection.remoteAddr, ...listenAddrs].map(String)),
+  );
+  return neighbours;
+}
+
 type InboundStream =
   Parameters<PeerTable['inbound']> extends [Channel, ...infer Rest] ? Rest : never;
 
@@ -228,6 +241,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #node: SkeinLibp2p;
   readonly #notes: TransportLog;
   readonly #connector: Connector;
+  readonly #neighbours: Neighbours;
   readonly #gossip: Gossip;
   readonly #clones: CloneProbe;
   readonly #admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void;
@@ -255,7 +269,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.port = listening.port;
     this.#listening = listening;
     this.#notes = new TransportLog(init.observer, init.clock);
-    this.#connector = new Connector(node, this.#notes);
+    this.#neighbours = watchNeighbours(node, network, init.clock);
+    this.#connector = new Connector(node, this.#notes, this.#neighbours);
     for (const event of ['connection:open', 'connection:close'] as const)
       node.addEventListener(event, ({ detail }) => this.#connector.noteConnection(detail));
     // The clone probe dials former addresses of this node, which may now belong to any host.
@@ -454,6 +469,10 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   isLockedOut(): boolean {
     return this.peers().length === 0 && this.#connector.hasRejections();
+  }
+
+  neighbours(): Neighbour[] {
+    return this.#neighbours.list(this.#running?.bootstrap.addresses() ?? []);
   }
 
   joinAddresses(): string[] {

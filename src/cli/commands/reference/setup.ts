@@ -48,6 +48,7 @@ export const doctorReference: readonly string[] = [
     '| `isolation` | | Only some nodes [isolate modules](docs/cluster/isolation.md#isolate-modules) |',
     '| `secrets`, `triggers` | The cluster cannot decrypt a secret | A trigger has a [problem](docs/reference/cli/status.md#trigger-problems) |',
     "| `dial` | No node responds at a peer's address | |",
+    '| `neighbour` | | A node outside the cluster has another key or cannot be reached. This covers nodes that mDNS finds, nodes that tried to connect in the last minute, and the `--bootstrap` addresses of a running node that is alone |',
     '| `cluster-name` | A peer has another cluster name | |',
     '| `round-trip`, `bandwidth`, `clock` | | The round trip exceeds the heartbeat interval, the link carries under 1 MB/s, or the clocks differ by over 2 s |',
   ].join('\n'),
