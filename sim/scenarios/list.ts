@@ -75,6 +75,7 @@ import { everyNode } from './scheduling/every-node.ts';
 import { everyNodeApart } from './merged-runs/every-node-apart.ts';
 import { secretLimitsApart } from './automation/secret-limits-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
+import { namedNodeApart } from './scheduling/named-node-apart.ts';
 import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
@@ -228,6 +229,7 @@ export const scenarios: readonly Scenario[] = [
   secretsApart,
   secretLimitsApart,
   placementApart,
+  namedNodeApart,
   loneStalls,
   stallAfterGrowth,
   slowElections,

@@ -163,6 +163,11 @@ export interface RequiresDefinition {
    * @default any
    */
   readonly arch?: string | readonly string[];
+  /**
+   * The name of the node that must run the module.
+   * @default any
+   */
+  readonly node?: string;
 }
 
 /** An exit code from 1 to 255, or an error code as `skein runs view` shows it. */

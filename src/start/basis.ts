@@ -1,6 +1,11 @@
 /** Validates a node's settings and determines everything else that it needs before it opens a port. */
 import { hostname } from 'node:os';
-import { NODE_TOOL, nodeToolVersion, ON_BACKLOG_TOOL } from '../core/cell/spec/builtin-tools.ts';
+import {
+  nameTool,
+  NODE_TOOL,
+  nodeToolVersion,
+  ON_BACKLOG_TOOL,
+} from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
@@ -183,6 +188,7 @@ export async function settle(
     tools: {
       ...probed.tools,
       [NODE_TOOL]: nodeToolVersion(identity.nodeId),
+      [nameTool(name)]: '',
       ...(elastic?.settings?.onBacklog && { [ON_BACKLOG_TOOL]: '' }),
     },
     functions: Object.keys(extras.modules ?? {}).sort(),

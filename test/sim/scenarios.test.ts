@@ -69,6 +69,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'pins-apart',
   'packages-apart',
   'placement-apart',
+  'named-node-apart',
   'power-loss-and-pauses',
   'prevote-deadlock',
   'queue-at-holder',

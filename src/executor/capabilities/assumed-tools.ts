@@ -3,7 +3,7 @@
  * exist, because nodes look for most tools only when a run requires them.
  */
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
-import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import { isNameTool, ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { standardTools } from './tools.ts';
 
@@ -17,7 +17,7 @@ export function assumedTools(
     ...nodes.flatMap(({ capabilities }) => Object.keys(capabilities.tools)),
   ]);
   const wanted = modules.flatMap(requiresOf).flatMap(({ tools }) => Object.keys(tools));
-  return new Set(wanted.filter((tool) => !known.has(tool)));
+  return new Set(wanted.filter((tool) => !known.has(tool) && !isNameTool(tool)));
 }
 
 export function withoutTools(module: ModuleSpec, left: ReadonlySet<string>): ModuleSpec {

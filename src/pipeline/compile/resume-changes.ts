@@ -12,7 +12,7 @@ import { isSourceParam } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
-import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import { isNameTool, isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { hasSameTable } from '../../core/cell/spec/lists/rows.ts';
 
@@ -96,7 +96,7 @@ export function compareModules(
 
 /** Describes the requirements that decide the platform in a cache key. */
 function platformOf({ requires: { os, arch, tools, gpu } }: ModuleSpec): string {
-  const named = Object.entries(tools).filter(([tool]) => !isOwnTool(tool));
+  const named = Object.entries(tools).filter(([tool]) => !isOwnTool(tool) || isNameTool(tool));
   return jsonText([os, arch, Object.fromEntries(named), gpu?.count ?? 0]);
 }
 

@@ -17,13 +17,14 @@ export async function probeNodes(source: NodeSource, spec: RunSpec): Promise<Lis
     searches.push(...(await source.findTools(programs.slice(at, at + WANTED_TOOLS_MAX))));
   const answers = Map.groupBy(searches, ({ nodeId }) => nodeId);
   const nodes = await source.nodes();
-  return nodes.map(({ nodeId, version, capabilities }) => {
+  return nodes.map(({ nodeId, name, version, capabilities }) => {
     const own = answers.get(nodeId) ?? [];
     const versions = own.flatMap(({ found }) =>
       found.map((tool) => [tool.name, tool.version] as const),
     );
     const tools = { ...capabilities.tools, ...Object.fromEntries(versions) };
     return {
+      ...(name !== undefined && { name }),
       version,
       capabilities: { ...capabilities, tools },
       missingTools: own.flatMap(({ missing }) => missing),

@@ -1,5 +1,6 @@
 /** `--skip-unplaceable`: takes the modules and items that no node can run out of a compiled run. */
-import { lacking, requirementOf } from '../../core/cell/spec/matching.ts';
+import { requiredNodeName } from '../../core/cell/spec/builtin-tools.ts';
+import { lacking, lackOfName, requirementOf } from '../../core/cell/spec/matching.ts';
 import type {
   Capabilities,
   Condition,
@@ -18,6 +19,7 @@ import { withBuiltinTools } from '../compile/builtin-tools.ts';
 import { compileCondition } from '../expressions/condition.ts';
 
 export interface ListedNode {
+  readonly name?: string;
   /** It is '' for an offline node of which only the platform and the slots are remembered. */
   readonly version: string;
   readonly capabilities: Capabilities;
@@ -176,7 +178,11 @@ export function lacksAmong(nodes: readonly ListedNode[]): LacksOf {
       ...requirementOf({ action, requires: { cpu, os, arch, memory: 0, labels: [], tools: {} } }),
       function: '',
     };
-    const [closest = []] = workers
+    const name = requiredNodeName(requires);
+    const candidates = workers.filter((worker) => name === undefined || worker.name === name);
+    const isUnknown = name !== undefined && workers.length > 0 && candidates.length === 0;
+    if (isUnknown) return clipped(lackOfName(name));
+    const [closest = []] = candidates
       .map(({ version, capabilities, missingTools = [] }) => {
         if (version === '') return lacking(remembered, capabilities);
         const reported = Object.entries(requires.tools).filter(([tool]) =>

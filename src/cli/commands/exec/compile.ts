@@ -170,11 +170,17 @@ function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefine
 
 /** Returns the module keys that correspond to the options. */
 function settingsOf(flags: ExecFlags): object {
-  const { cpu, memory, gpu, label, container, sandbox, timeout } = flags;
+  const { cpu, memory, gpu, label, node, container, sandbox, timeout } = flags;
   const numeric = (text: string | undefined): string | number | undefined =>
     /^\d+(?:\.\d+)?$/.test(text ?? '') ? Number(text) : text;
   return {
-    requires: { cpu: numeric(cpu), memory: numeric(memory), gpu: gpu || undefined, labels: label },
+    requires: {
+      cpu: numeric(cpu),
+      memory: numeric(memory),
+      gpu: gpu || undefined,
+      labels: label,
+      node,
+    },
     container,
     sandbox,
     timeout: timeout === undefined ? 0 : `${timeout}ms`,
@@ -200,7 +206,7 @@ function asOptionError(error: unknown): never {
     `${message}${allowed === '' ? '' : ` (${allowed})`}`
       .replace(/^module `\w+`: (?:`requires`: )?/, '')
       .replaceAll(
-        /`(?:requires\.)?(cpu|memory|gpu|label|container|packages|sandbox|timeout)s?`/g,
+        /`(?:requires\.)?(cpu|memory|gpu|label|node|container|packages|sandbox|timeout)s?`/g,
         '--$1',
       ),
   );

@@ -23,6 +23,7 @@ export const execCommand = defineCommand({
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
     ['Run a command on a node with a GPU', 'skein exec --gpu 1 -- nvidia-smi'],
+    ['Run a command on one node', 'skein exec --node tower -- df -h'],
     [
       'Send a script and its data, and download one result',
       'skein exec --in train.py --in data --out model.pt -- python3 train.py',

@@ -40,6 +40,7 @@ import type { Invocation } from './invocation.ts';
 import { namedBlob, uploading } from '../../client/remote-blobs.ts';
 import { withReaderNode } from '../../client/reader-node.ts';
 import { RunUpload } from '../../client/run-upload.ts';
+import { checkNodeName } from '../../client/named-node.ts';
 import { followAllNodes } from './all-nodes.ts';
 import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
 import { splitArguments } from './argument-list.ts';
@@ -237,6 +238,8 @@ async function jobOf(
 async function run(session: Session, job: Job): Promise<number> {
   const { io, client } = session;
   const { flags } = job;
+  if (flags.node !== undefined)
+    checkNodeName(flags.node, (await client.call('GET /api/v1/nodes')).nodes);
   await hintAtShares(io, client, job.plan.local);
   const upload = new RunUpload(io, client, flags.requestKey === undefined);
   const { spec, sent } = await compile(io, client, job, upload);

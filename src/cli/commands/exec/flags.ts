@@ -55,6 +55,10 @@ export const execOptions = {
   '--memory <size>': 'Take this much memory, such as 4GiB',
   '--gpu <n>': { help: 'Take this many GPUs', parse: wholeNumber(0, PARALLEL_MAX) },
   '--label <k[=v]>': repeatable('Run only on a node with this label (repeatable)'),
+  '--node <name>': {
+    help: 'Run only on the node with this name',
+    conflicts: ['allNodes', 'local'],
+  },
   '--container <image>': 'Run the command in a container of this image',
   '--packages <list>': repeatable(
     'Use these conda packages, separated by commas, or those of an environment.yml (repeatable)',

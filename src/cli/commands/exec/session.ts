@@ -212,7 +212,7 @@ export class Session {
 function typedCommand({ words, env }: Invocation, flags: ExecFlags, runId: string): string {
   // Standard input has no name, and may be another script or archive each time.
   if (flags.stdin === true) return runId;
-  const { shell, container, packages, secret, label } = flags;
-  const settings = { shell, container, packages, secret, label };
+  const { shell, container, packages, secret, label, node } = flags;
+  const settings = { shell, container, packages, secret, label, node };
   return JSON.stringify([words, [...env], flags.in, flags.out, settings]);
 }

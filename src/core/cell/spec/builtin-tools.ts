@@ -3,6 +3,7 @@
  * needs one is never assigned to an older node.
  */
 import type { Capabilities } from '../../../records/capabilities.ts';
+import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../lib/hash.ts';
 
 /**
@@ -107,6 +108,25 @@ export function nodeToolVersion(nodeId: string): string {
   return String(Number.parseInt(new Hasher().text(nodeId).hex().slice(0, 12), 16));
 }
 
+const NAME_TOOL_PREFIX = 'skein:name:';
+
+/**
+ * Returns the tool that a node of this name advertises, and that `requires.node` compiles to.
+ * Leaders of every release can match it, and it keeps the cached results of nodes apart.
+ */
+export function nameTool(name: string): string {
+  return `${NAME_TOOL_PREFIX}${name}`.slice(0, NAME_LENGTH_MAX);
+}
+
+export function isNameTool(tool: string): boolean {
+  return tool.startsWith(NAME_TOOL_PREFIX);
+}
+
+/** Returns the value of `requires.node`. */
+export function requiredNodeName({ tools }: Pick<Capabilities, 'tools'>): string | undefined {
+  return Object.keys(tools).find(isNameTool)?.slice(NAME_TOOL_PREFIX.length);
+}
+
 /** Describes the system that a node's programs are built for. The text is part of cache keys. */
 export function systemText({ os, arch, tools }: Capabilities): string {
   return `${os}/${arch}${Object.hasOwn(tools, MUSL_TOOL) ? '/musl' : ''}`;
@@ -151,6 +171,7 @@ export function sharesInstalls(
 
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
+  if (isNameTool(name)) return true;
   return [MUSL_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) || Object.hasOwn(ownTools, name);
 }
 

@@ -5,7 +5,14 @@ import { gpuRequestText, gpuSizesText } from '../../lib/gpus/text.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { versionFits } from '../../lib/version-range.ts';
 import { sizeText } from '../../text/size.ts';
-import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL, PACKAGES_TOOL } from './builtin-tools.ts';
+import {
+  ENGINE_TOOL,
+  isNameTool,
+  isOwnTool,
+  requiredNodeName,
+  SANDBOX_TOOL,
+  PACKAGES_TOOL,
+} from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -121,6 +128,11 @@ export function hasLabel(
   return equals === -1 || capabilities.labels[name] === label.slice(equals + 1);
 }
 
+/** Returns the entry of `lacking` for a node that does not advertise this name. */
+export function lackOfName(name: string): string {
+  return `the name ${name}`;
+}
+
 /**
  * Describes each requirement that a node does not meet even when idle. The list is empty if the
  * node can run the module.
@@ -139,7 +151,9 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     if (!hasLabel(capabilities, label)) lacks.push(`label ${label}`);
   for (const [tool, range] of Object.entries(requires.tools)) {
     const version = Object.hasOwn(capabilities.tools, tool) ? capabilities.tools[tool]! : undefined;
-    if (version === undefined && isOwnTool(tool)) isOld = true;
+    if (version === undefined && isNameTool(tool))
+      lacks.push(lackOfName(requiredNodeName(requires)!));
+    else if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');
     else if (version === undefined && tool === PACKAGES_TOOL)

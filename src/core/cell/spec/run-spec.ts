@@ -3,6 +3,7 @@
  * This check protects the state from anything that a peer may propose: the spec must be in range,
  * bounded, acyclic and unchanged by encoding.
  */
+import { requiredNodeName } from './builtin-tools.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import { filesOfParam, inputsProblem } from './files.ts';
 import { foreachProblem, itemNameProblem, runsOnEveryNode } from './foreach-spec.ts';
@@ -216,6 +217,7 @@ function unsupportedOnEveryNode(module: ModuleSpec): string | undefined {
     hedge: (module.policy?.hedgeFactor ?? 0) !== 0,
     checkpoint: module.checkpoint !== undefined,
     affinity: module.affinity !== undefined,
+    'requires.node': requiredNodeName(module.requires) !== undefined,
   };
   return Object.entries(isUsed).find(([, used]) => used)?.[0];
 }

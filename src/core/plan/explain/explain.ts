@@ -65,6 +65,8 @@ import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
 import { isQueued } from '../../cell/state/ahead/queued.ts';
 import { pinnedReason } from './pinned.ts';
+import { offlineNodes } from '../../cell/rules/joined-nodes.ts';
+import { namedNodeReason } from './named-node.ts';
 import { allowsNode } from '../../cell/spec/matching.ts';
 import { inUserTerms } from '../../cell/state/names/exec-names.ts';
 
@@ -323,9 +325,12 @@ export class Explainer {
       })
         .concat(assessSleepers(this.#state, requirement, this.#now))
         .filter(({ nodeId }) => allowsNode(requirement, nodeId));
-      const placement = placementReason(stands, this.#competition.isTruncated, () =>
-        offlineCandidates(this.#state, requirement, this.#capabilitiesOf),
-      );
+      const offlineNames = (): string[] => offlineNodes(this.#state).map(({ name }) => name);
+      const placement =
+        namedNodeReason(requirement, stands, offlineNames) ??
+        placementReason(stands, this.#competition.isTruncated, () =>
+          offlineCandidates(this.#state, requirement, this.#capabilitiesOf),
+        );
       return { stands, placement };
     });
   }

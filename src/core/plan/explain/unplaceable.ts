@@ -3,6 +3,7 @@ import { requiresOf } from '../../cell/spec/foreach-spec.ts';
 import { fits, lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';
+import { namedNodeReason } from './named-node.ts';
 import { placementReason, type NodeAssessment } from './nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
 import { workerTypeOf } from '../../../records/actions.ts';
@@ -69,6 +70,10 @@ function reasonFor(requirement: Requirement, nodes: readonly OfferedNode[]): str
               : 'room';
       return { node: name, nodeId, verdict, text: '', lacks, ahead: 0 };
     });
+  const named = namedNodeReason(requirement, stands, () =>
+    nodes.filter(({ state }) => state === 'dead').map(({ name }) => name),
+  );
+  if (named !== undefined) return named.text;
   const matching = nodes
     .filter(({ state, capabilities }) => state === 'dead' && fits(requirement, capabilities))
     .map(({ name }) => name);

@@ -4,6 +4,7 @@
  * new leader neither repeats it nor resets its count.
  */
 import { supports } from '../../../core/cell/spec/level.ts';
+import { requiredNodeName } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeFits } from '../../../core/cell/spec/matching.ts';
 import { nodeProblem } from '../../../core/cell/state/node-capacity.ts';
 import { allSleepers, isResting } from '../../../core/cell/tables/sleepers.ts';
@@ -148,7 +149,8 @@ export class Scaler implements Duty {
       context.troubles.report('wake-ignored', text, baseStalledMs(context.timing));
     // A new node cannot take what is pinned to another.
     return planWakes(backlog, offline, replica.wall).left.filter(
-      ({ requirement }) => requirement.node === undefined,
+      ({ requirement }) =>
+        requirement.node === undefined && requiredNodeName(requirement.requires) === undefined,
     );
   }
 

@@ -1,4 +1,5 @@
 /** Reads the map under `requires`, for a whole module or for one item of its list. */
+import { nameTool } from '../../../core/cell/spec/builtin-tools.ts';
 import type { Requires } from '../../../core/cell/spec/types.ts';
 import { isVersionRange } from '../../../core/lib/version-range.ts';
 import { hasExpression } from '../../expressions/syntax.ts';
@@ -94,6 +95,12 @@ export const requiresType = types.map({
     default: 'any',
     expressions: true,
   },
+  node: {
+    type: types.text(),
+    description: 'The name of the node that must run the module, as `skein node list` shows it.',
+    default: 'any',
+    expressions: true,
+  },
 });
 export const requiresKeys = types.keyNames(requiresType);
 
@@ -150,7 +157,7 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
     cpu: requires.number('cpu', { min: CPU_MIN, max: CPU_MAX }) ?? DEFAULT_REQUIRES.cpu,
     memory: requires.size('memory') ?? DEFAULT_REQUIRES.memory,
     labels: checkLabels(requires, problems),
-    tools: checkTools(requires, problems),
+    tools: { ...checkTools(requires, problems), ...checkNode(requires) },
     os: checkOneOf(requires, 'os', osNames, osAliases, problems),
     arch: checkOneOf(requires, 'arch', archNames, archAliases, problems),
     ...(gpu && { gpu }),
@@ -176,6 +183,21 @@ export function checkLabels(fields: Fields, problems: Problems, max = REQUIRES_M
     });
     return [];
   });
+}
+
+/** This allows more than `--name` does, because a default name begins with the host name. */
+const nodeNamePattern = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,79}$/u;
+
+/** Reads `node`, and returns the tool that stands for it. */
+function checkNode(fields: Fields): Record<string, string> {
+  const name = fields.text('node');
+  if (name === undefined) return {};
+  if (nodeNamePattern.test(name)) return { [nameTool(name)]: '*' };
+  fields.wrong(fields.get('node')!, 'node', 'is not the name of a node', {
+    allowed: 'one name from `skein node list`',
+    hint: 'to require a version of Node.js, write `tools: { node: ">=22" }`',
+  });
+  return {};
 }
 
 const RANGE_LENGTH_MAX = 128;

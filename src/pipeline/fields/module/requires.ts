@@ -1,3 +1,4 @@
+import { isNameTool, requiredNodeName } from '../../../core/cell/spec/builtin-tools.ts';
 import type { Requires } from '../../../core/cell/spec/types.ts';
 import { defineField } from './field.ts';
 import { itemsField } from './items/items.ts';
@@ -24,8 +25,17 @@ export const requiresField = defineField({
   toJson: ({ requires: { gpu, ...requires } }) => ({
     requires: {
       ...requires,
+      ...nodeAndTools(requires),
       memory: `${requires.memory}B`,
       ...(gpu && { gpu: { count: gpu.count, memory: `${gpu.memory}B` } }),
     },
   }),
 });
+
+/** Turns the tool that stands for `node` back into that key. */
+function nodeAndTools({ tools }: Requires): { node?: string; tools: Requires['tools'] } {
+  const node = requiredNodeName({ tools });
+  if (node === undefined) return { tools };
+  const others = Object.entries(tools).filter(([tool]) => !isNameTool(tool));
+  return { node, tools: Object.fromEntries(others) };
+}

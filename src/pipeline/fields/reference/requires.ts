@@ -19,6 +19,8 @@ export const requiresReference: readonly string[] = [
   "A label without `=` matches any value, and the label `gpu` also matches a node with a detected GPU. A tool's version range is checked against the output of `--version`. `SKEIN_CPUS` is `cpu`, rounded down to at least 1.",
   'If no node meets the requirements, the module waits, and [`skein module explain`](docs/troubleshooting.md#a-module-does-not-start) shows what is missing. Nodes look for a tool within about two seconds of a run requiring it, and keep checking during the run, so you can install it without a restart.',
   'To skip such modules instead, use [`skein run --skip-unplaceable`](docs/reference/cli/run.md#--skip-unplaceable).',
+  '### Naming a node',
+  'With `node: tower`, the module runs only on the node of that name, and waits while it is offline, drained or has not joined yet. If several nodes share the name, any of them may run it. The name is part of the cache key. The node needs Skein 0.4.0 or later, and `foreach: nodes` cannot be combined with it.',
   '### GPUs',
   'A module gets the smallest free devices that are large enough, all on one node. Write `memory: 24GB` for a card that is sold as 24 GB, since such cards report less than `24GiB`. In a matrix, a count of 0 runs an item without a GPU. [`--gpu`](docs/reference/options.md#--gpu) decides which devices a node has. No real GPU or Jetson has been tested.',
   [

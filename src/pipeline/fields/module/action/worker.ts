@@ -82,7 +82,7 @@ export function readWorker(fields: Fields, problems: Problems): WorkerAction {
   }
   const requires = fields.get('requires');
   for (const { key, keySpan } of requires?.kind === 'map' ? requires.entries : [])
-    if (['gpu', 'tools', 'os', 'arch'].includes(key))
+    if (['gpu', 'tools', 'os', 'arch', 'node'].includes(key))
       problems.add(
         keySpan,
         `${fields.label('requires')}: ${quote(key)} cannot be used with \`worker\``,

@@ -49,6 +49,9 @@ export function checkEveryNode(fields: Fields, problems: Problems): void {
   }
   for (const [key, hint] of Object.entries(refusalHints))
     if (isSet(key, fields.get(key))) refuse(key, 'cannot be used with', hint);
+  const requires = fields.get('requires');
+  if (requires?.kind === 'map' && requires.entries.some(({ key }) => key === 'node'))
+    refuse('requires', 'cannot name a node with', 'to run on one node, remove `foreach`');
 }
 
 /** A `cache` that is a map or a list declares dependency caches, which are allowed. */
