@@ -30,7 +30,7 @@ export class RestartDelay {
     this.#patienceMs = mayBeReplaced ? stalledMs : seekMs + seekStepMs;
     this.#mayRepeatEffects =
       mayBeReplaced &&
-      offlineNodes(replica.state).length > 0 &&
+      offlineNodes(replica.state).some(({ nodeId }) => nodeId !== context.self) &&
       mayStartEffects(replica.state) &&
       !mutant(context.init, 'former-members-ignored');
     // A voter that has just handed over its vote may leave the configuration before the first plan.

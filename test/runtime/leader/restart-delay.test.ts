@@ -1,11 +1,13 @@
 /** The delay before a cell's only voter schedules work after a restart. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { featureLevels } from '../../../src/core/cell/spec/level.ts';
+import { SHORT_LIVED_MS } from '../../../src/core/cell/spec/limits.ts';
 import { resolveOptions } from '../../../src/options.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
 import { RestartDelay } from '../../../src/runtime/leader/restart-delay.ts';
 import type { Replica } from '../../../src/runtime/member/replica.ts';
-import { TestCell } from '../../core/cell/support/cells.ts';
+import { module, TestCell } from '../../core/cell/support/cells.ts';
 
 test('a restarted voter waits for a standby that may have a shorter quorum timeout', () => {
   const { timing } = resolveOptions({ 'quorum-timeout': '1m' }, {});
@@ -22,6 +24,24 @@ test('a restarted voter waits for a standby that may have a shorter quorum timeo
   assert.equal(isOver(16_000, 60_000), true);
 });
 
+test('after a clean stop, the only voter waits for former members, but not for itself', () => {
+  const isOverWith = (...nodes: string[]): boolean => {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: featureLevels.tables });
+    cell.submit([module('deploy', [], { effectful: true })]);
+    for (const node of nodes) {
+      const session = cell.open(node);
+      // A node without a vote is forgotten if it stops soon after it joined.
+      cell.now += SHORT_LIVED_MS;
+      cell.apply({ type: 'sessionExpire', session, reason: 'left' });
+    }
+    const config = { voters: ['a'], standbys: [] };
+    return justStarted({ state: cell.state, config }).elect().isOver;
+  };
+  assert.equal(isOverWith('a'), true);
+  assert.equal(isOverWith('a', 'b'), false);
+});
+
 /** A node that started a second ago, with a clock that is an hour ahead of the log. */
 function justStarted(more: object = {}) {
   const { timing } = resolveOptions({}, {});
@@ -29,7 +49,15 @@ function justStarted(more: object = {}) {
   const config = { voters: ['a'], standbys: ['b'] };
   const acks: { lastAckedSentAt: number }[] = [];
   const ports = { clock: { wall: () => state.now + 3_600_000 } };
-  const context = { timing, ports, init: {}, keyWait: {}, startedAt: 0, now: () => 1000 };
+  const context = {
+    self: 'a',
+    timing,
+    ports,
+    init: {},
+    keyWait: {},
+    startedAt: 0,
+    now: () => 1000,
+  };
   const replica = { state, config, raft: { progress: () => acks }, ...more } as unknown as Replica;
   return { acks, elect: () => new RestartDelay(context as unknown as NodeContext, replica) };
 }
