@@ -16,7 +16,7 @@ const forms: Readonly<Record<string, Schema>> = {
   PORT: { ...count, maximum: 65_535 },
   DURATION: duration,
   TIME: duration,
-  SIZE: { type: 'string', pattern: String.raw`^\d+(\.\d+)? ?(%|B|[KMGT]i?B)$` },
+  SIZE: { type: 'string', pattern: String.raw`^\d+(\.\d+)? ?(%|B|[KMGT]i?B?)$` },
 };
 
 /** The loader reads every scalar as text, but an editor sees a number in `name: 7`. */

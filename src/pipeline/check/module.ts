@@ -3,7 +3,11 @@ import { extractDeferred } from '../fields/module/deferred-values.ts';
 import type { Reading, EnclosingPipeline } from '../fields/module/field.ts';
 import { isModuleName } from '../fields/module/name.ts';
 import { readOrder } from '../fields/module/order.ts';
-import { moduleVocabulary, type moduleFields } from '../fields/module/registry.ts';
+import {
+  MODULE_KEYS_SUMMARY,
+  moduleVocabulary,
+  type moduleFields,
+} from '../fields/module/registry.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import type { InputEntry } from '../text/input.ts';
 import { describe, Fields } from '../text/map-reader.ts';
@@ -31,7 +35,7 @@ export function checkModule(
         : undefined;
     problems.add(value.span, `${where} must be a map`, {
       found: describe(value),
-      allowed: moduleVocabulary.known.join(', '),
+      allowed: MODULE_KEYS_SUMMARY,
       hint,
     });
     return undefined;

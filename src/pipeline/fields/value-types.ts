@@ -121,7 +121,7 @@ export const anything: ValueType = { names: ['any'], schema: {} };
 export const scalar = anyOf(text(), number(), boolean);
 export const strings = oneOrList(text(), { maxItems: REQUIRES_MAX });
 export const duration = matching(/^\d{1,15}(\.\d{1,9})? ?(ms|s|m|h|d)$/, 'duration');
-export const size = matching(/^\d{1,15}(\.\d{1,9})? ?(B|[KMGT]B|[KMGT]iB)$/, 'size');
+export const size = matching(/^\d{1,15}(\.\d{1,9})? ?(B|[KMGT]i?B?)$/, 'size');
 export const variableName = matching(/^(?!SKEIN_)[A-Za-z_][A-Za-z0-9_]*$/);
 /** A string that consists of exactly one expression. */
 export const expression = matching(/^\s*\$\{\{.*\}\}\s*$/, 'expression');

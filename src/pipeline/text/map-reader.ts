@@ -20,6 +20,8 @@ const KEYS_BESIDE_HINT_MAX = 30;
  */
 export interface Vocabulary {
   readonly known: readonly string[];
+  /** Stands for `known` in messages, if that is too long to read. */
+  readonly summary?: string;
   readonly later?: readonly string[];
   readonly foreign?: Readonly<Record<string, string>>;
   /** Text for error messages that lists the keys which accept expressions. */
@@ -207,7 +209,8 @@ export class Fields {
     return undefined;
   }
 
-  #refuse({ key, keySpan }: InputEntry, { known, later = [], foreign = {} }: Vocabulary): void {
+  #refuse({ key, keySpan }: InputEntry, vocabulary: Vocabulary): void {
+    const { known, summary, later = [], foreign = {} } = vocabulary;
     const inWhere = this.#where === '' ? '' : ` in ${this.#where}`;
     const replacement = Object.hasOwn(foreign, key) ? foreign[key] : undefined;
     if (later.includes(key)) {
@@ -219,9 +222,10 @@ export class Fields {
       return;
     }
     const hint = replacement ?? didYouMean(suggest(key, known));
-    const listed = hint !== undefined && known.length > KEYS_BESIDE_HINT_MAX ? [] : known;
+    const wouldBuryHint = hint !== undefined && known.length > KEYS_BESIDE_HINT_MAX;
+    const allowed = summary ?? known.filter((word) => !word.startsWith('$')).join(', ');
     this.#problems.add(keySpan, `unknown key ${quote(key)}${inWhere}`, {
-      allowed: listed.filter((word) => !word.startsWith('$')).join(', '),
+      allowed: wouldBuryHint ? '' : allowed,
       hint,
     });
   }

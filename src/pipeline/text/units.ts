@@ -18,6 +18,15 @@ const sizeUnitsBytes: Readonly<Record<string, number>> = {
   MiB: 1024 ** 2,
   GiB: 1024 ** 3,
   TiB: 1024 ** 4,
+  // A single letter is binary, as for Docker, Slurm and systemd.
+  K: 1024,
+  M: 1024 ** 2,
+  G: 1024 ** 3,
+  T: 1024 ** 4,
+  Ki: 1024,
+  Mi: 1024 ** 2,
+  Gi: 1024 ** 3,
+  Ti: 1024 ** 4,
 };
 
 export const DURATION_FORM = 'a number with ms, s, m, h or d, such as 500ms, 10s, 5m or 7d';

@@ -199,6 +199,7 @@ test('parses durations and sizes', () => {
     assert.equal(parseDuration(text), undefined, text);
   const sizes = { '4MiB': 4_194_304, '2GiB': 2_147_483_648, '1KB': 1000, '1.5KiB': 1536, '7B': 7 };
   for (const [text, value] of Object.entries(sizes)) assert.equal(parseSize(text), value, text);
+  for (const text of ['4G', '4Gi', '4096M']) assert.equal(parseSize(text), 2 ** 32, text);
   for (const text of ['', '4', '4mib', 'MiB', '4 Mi B', '999999999TiB'])
     assert.equal(parseSize(text), undefined, text);
   assert.deepEqual([0, 250, 1500, 60_000, 5_400_000, 90_061_000].map(formatDuration), [

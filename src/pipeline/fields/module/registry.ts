@@ -76,8 +76,12 @@ export const moduleFields = [
 
 export const moduleKeys = keysOf(moduleFields);
 
+export const MODULE_KEYS_SUMMARY =
+  'run, needs, inputs, outputs, foreach, strategy, requires, env, timeout, retry, and others that `skein pipeline schema` lists';
+
 export const moduleVocabulary: Vocabulary = {
   known: Object.keys(moduleKeys),
+  summary: MODULE_KEYS_SUMMARY,
   later: reservedModuleKeys,
   foreign: foreignModuleKeys,
   expressions: `a module accepts expressions only in ${expressionKeysText(moduleKeys)}`,
