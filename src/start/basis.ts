@@ -180,7 +180,7 @@ export async function settle(
     }));
   for (const [probe, message] of Object.entries(probed.probeFailures ?? {})) {
     // A standard tool, such as Docker without its daemon, is a warning once a run requires it.
-    const level = probe === GPU_PROBE || options.tools.includes(probe) ? 'warn' : 'info';
+    const level = probe === GPU_PROBE || options.tools.includes(probe) ? 'warn' : 'debug';
     observer.notify({ level, event: 'probe-failed', message, data: { probe } });
   }
   const capabilities: Capabilities = {

@@ -38,7 +38,10 @@ export function shortPeer(id: string): string {
 
 /** Formats a node's name and short peer ID, such as `node1 (NodeAAAA)`. */
 export function nodeLabel(name: string, id: string): string {
-  return id === '' ? name : `${name} (${shortPeer(id)})`;
+  // A default name already ends with the last characters of the ID.
+  const suffix = /-(\w{6})$/.exec(name)?.[1];
+  const showsId = suffix !== undefined && id.endsWith(suffix);
+  return id === '' || showsId ? name : `${name} (${shortPeer(id)})`;
 }
 
 /**

@@ -1,10 +1,12 @@
 /** A progress line on stderr for slow operations. Quick operations print nothing. */
 import { line, type CliIo } from '../io.ts';
 
-/** Progress is shown only after an operation has taken this long. */
+/** A terminal shows progress only after an operation has taken this long. */
 const SILENT_MS = 700;
 /** The minimum interval between repaints on a terminal. */
 const REPAINT_MS = 200;
+/** The same for a pipe or file, where a line cannot be taken back. */
+const SILENT_PIPE_MS = 5000;
 /** The minimum interval between lines when stderr is a pipe or file. */
 const LINE_MS = 30_000;
 
@@ -13,6 +15,8 @@ export class ProgressLine {
   readonly #began: number;
   readonly #isTerminal: boolean;
   #shownAt = -Infinity;
+  /** The latest update, unless it has been shown. */
+  #skipped: (() => string) | undefined;
 
   constructor(io: CliIo) {
     this.#io = io;
@@ -25,23 +29,23 @@ export class ProgressLine {
    * @param text Called only when the line is shown.
    */
   update(text: () => string): void {
+    this.#skipped = text;
     const now = this.#io.now();
     const pauseMs = this.#isTerminal ? REPAINT_MS : LINE_MS;
-    if (now - this.#began < SILENT_MS || now - this.#shownAt < pauseMs) return;
+    const silentMs = this.#isTerminal ? SILENT_MS : SILENT_PIPE_MS;
+    if (now - this.#began < silentMs || now - this.#shownAt < pauseMs) return;
     this.#shownAt = now;
+    this.#skipped = undefined;
     const { stderr } = this.#io;
     if (!this.#isTerminal) return line(stderr, text());
     stderr.replaceLine(text());
   }
 
-  /**
-   * Clears the progress line, if one was shown.
-   * @param text A final message to print in its place, or '' for none.
-   */
-  end(text = ''): void {
+  /** Clears the progress line, if one was shown. A pipe or file gets the final state instead. */
+  end(): void {
     if (this.#shownAt === -Infinity) return;
     this.#shownAt = -Infinity;
     if (this.#isTerminal) this.#io.stderr.replaceLine('');
-    if (text !== '') line(this.#io.stderr, text);
+    else if (this.#skipped !== undefined) line(this.#io.stderr, this.#skipped());
   }
 }

@@ -51,11 +51,12 @@ export class UploadMeter {
   source(progress: SourceProgress): void {
     const { files, done, leftOut } = progress;
     this.#source = done < files ? progress : undefined;
+    this.#line.update(() => sourceText(progress));
     if (done === files && leftOut.length > 0 && !this.#hasNamedSkipped) {
       this.#hasNamedSkipped = true;
       this.#line.end();
       line(this.#io.stderr, leftOutText(leftOut));
-    } else if (done < files) this.#line.update(() => this.#text());
+    }
   }
 
   /** Shows the progress of hashing files that are uploaded later. */

@@ -35,6 +35,7 @@ test('formats durations in human-readable units', () => {
 test('node labels include a suffix of the peer ID', () => {
   assert.equal(nodeLabel('n', '12D3KooWabcdefgh12345678'), 'n (12345678)');
   assert.equal(nodeLabel('n', ''), 'n');
+  assert.equal(nodeLabel('desk-345678', '12D3KooWabcdefgh12345678'), 'desk-345678');
 });
 
 test('output formatting keeps only the final text of a line that was overwritten', () => {

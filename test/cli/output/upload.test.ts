@@ -227,9 +227,12 @@ test('upload progress shows how many source files have been scanned', () => {
   let now = 0;
   const stderr = { write: (text: string) => said.push(text) };
   const meter = new UploadMeter({ stderr, env: {}, now: () => now } as unknown as CliIo);
-  now = 1000;
+  now = 5000;
   meter.source({ files: 3011, bytes: 2048, done: 0, leftOut: [] });
   assert.deepEqual(said.join(''), 'source: scanned 0 of 3,011 files (2 KiB)\n');
+  meter.source({ files: 3011, bytes: 2048, done: 3011, leftOut: [] });
+  meter.end();
+  assert.match(said.join(''), /\nsource: scanned 3,011 of 3,011 files \(2 KiB\)\n$/);
 });
 
 test('upload progress lists skipped source files once even if completion is reported twice', () => {

@@ -51,7 +51,8 @@ export async function watchRun(
     watched.tasks[0]?.item === undefined ? 0 : ITEM_LOG_DELAY_MS,
   );
   const outages = new OutageWatch(client, (notice, isNews) => {
-    if (isNews && notice !== '') line(io.stderr, `skein: ${notice}`);
+    if (isNews)
+      line(io.stderr, `skein: ${notice === '' ? 'The cluster is reachable again.' : notice}`);
   });
   let idleChecks = 0;
   let shownKey = '';

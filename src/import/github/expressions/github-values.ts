@@ -259,7 +259,9 @@ export class GithubValues {
         written === 'github.ref' && !this.checkoutRef.includes(TAG_REF)
           ? '. On a branch it is never the tag of the commit: for that, check out the tag'
           : '';
-      this.#notes.info(node, `${quote(written)} became the ${kind}`, advice + tags);
+      // A value that is read from the checkout is the one that GitHub would give.
+      const isExact = fallback !== undefined && written !== EVENT && tags === '';
+      if (!isExact) this.#notes.info(node, `${quote(written)} became the ${kind}`, advice + tags);
     });
   }
 
