@@ -6,10 +6,10 @@ import type { ErrorCode } from './errors.ts';
 
 const hints: { readonly [code in ErrorCode]?: string } = {
   PIPELINE_INVALID:
-    'Check the file with `skein pipeline validate FILE`. `skein pipeline schema` prints a schema for editors.',
+    '`skein pipeline schema` prints a schema with which an editor checks the file as you type.',
   PARAM_INVALID:
     'Pass parameters as `-p name=value`. The pipeline file declares them under `params`.',
-  OPTION_INVALID: 'See `skein --help`, or docs/reference/options.md.',
+  OPTION_INVALID: 'Run `skein COMMAND --help` for the options and examples of a command.',
   RUN_NOT_FOUND:
     'List the runs with `skein runs list`, or expired ones with `skein runs history`. A unique prefix of the ID is enough.',
   HAND_OVER_FAILED:

@@ -6,13 +6,14 @@ import { VERSION } from '../version.ts';
 import { commandGroups } from './command-groups.ts';
 import { withDefaultCommand } from './default-command.ts';
 import { addCommand, type CommandContext } from './command.ts';
-import { printError } from './errors.ts';
+import { helpHint, printError } from './errors.ts';
 import { exitCodeOf, exitCodes, EXEC_FAILED, type ExitCode } from './exit-codes.ts';
 import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
-import { helpPageOf } from './help/help-page.ts';
+import { fullName, helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
 import { nodeOptionsSection } from './help/node-options.ts';
+import { overviewText } from './help/overview.ts';
 import { refuseRoleWords } from './help/role-words.ts';
 import { hasUnknownWord, refuseUnknownCommand } from './help/unknown-command.ts';
 import type { CliIo } from './io.ts';
@@ -45,7 +46,13 @@ const withoutConfiguredLocations: ReadonlySet<string> = new Set([
 
 /** Runs the command line and returns the exit code. Errors are printed, never thrown. */
 export async function main({ argv, io: given, startNode }: MainInit): Promise<number> {
+  if (argv.length === 1 && (argv[0] === '--help' || argv[0] === '-h')) {
+    given.stdout.write(overviewText());
+    return exitCodes.ok;
+  }
   let io = given;
+  /** The command whose help a usage error points to. */
+  let invoked = 'skein';
   try {
     const env = { ...normaliseEnvironment(given.env) };
     io = { ...given, env, givenEnv: { ...env } };
@@ -65,11 +72,14 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     program.hook('preAction', ({ args: [name = ''] }) => {
       if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
     });
+    for (const group of program.tree())
+      group.hook('preSubcommand', (_, subcommand) => void (invoked = fullName(subcommand)));
     await program.parseAsync([...withDefaultCommand(words)], { from: 'user' });
     return context.exitCode;
   } catch (error) {
-    if (!(error instanceof CommanderError)) printError(io, error);
-    const code = error instanceof CommanderError ? commanderExit(io, error) : exitCodeOf(error);
+    if (!(error instanceof CommanderError)) printError(io, error, invoked);
+    const code =
+      error instanceof CommanderError ? commanderExit(io, error, invoked) : exitCodeOf(error);
     // The other exit codes of `exec` belong to the command that it runs.
     return argv[0] === 'exec' && code !== exitCodes.ok ? EXEC_FAILED : code;
   }
@@ -162,7 +172,7 @@ function refuseKeys(argv: readonly string[]): void {
  * Maps a commander error to an exit code. Requested help is a success, and anything else is a usage
  * error.
  */
-function commanderExit(io: CliIo, error: CommanderError): ExitCode {
+function commanderExit(io: CliIo, error: CommanderError, invoked: string): ExitCode {
   if (error.exitCode === 0) return exitCodes.ok;
   if (error.code !== 'commander.help') {
     const [message = '', ...suggestion] = error.message.replace(/^error: /, '').split('\n');
@@ -176,7 +186,7 @@ function commanderExit(io: CliIo, error: CommanderError): ExitCode {
         `${message}${meant === '' ? '' : ` ${meant}`}`,
         message.startsWith("too many arguments for 'run'")
           ? 'Pass parameters as `-p name=value`, and quote values that contain spaces.'
-          : 'Run `skein --help` or `skein COMMAND --help` to list the commands and options.',
+          : helpHint(invoked),
       ),
     );
   }

@@ -83,7 +83,8 @@ test('every documented command and flag exists', async (t) => {
   const helps = new Map<string, string>();
   const help = async (words: readonly string[]): Promise<string> => {
     const key = words.join(' ');
-    if (!helps.has(key)) helps.set(key, (await bed.run([...words, '--help'])).stdout);
+    if (!helps.has(key))
+      helps.set(key, (await bed.run(key === '' ? ['help'] : [...words, '--help'])).stdout);
     return helps.get(key) ?? '';
   };
   const shown = [
@@ -111,7 +112,8 @@ test('every documented command and flag exists', async (t) => {
   });
   assert.ok(commands.length > 30);
   for (const { file, code, words } of commands) {
-    const first = words[0] === undefined || /^(?:-|\[|…|COMMAND$)/.test(words[0]) ? [] : [words[0]];
+    const first =
+      words[0] === undefined || /^(?:-|\[|…|COMMAND$|help$)/.test(words[0]) ? [] : [words[0]];
     const program = await help([]);
     if (first[0] !== undefined)
       assert.match(program, new RegExp(`^  ${first[0]}\\b`, 'm'), `${file}: ${code}`);

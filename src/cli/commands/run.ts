@@ -107,7 +107,7 @@ const runOptions = {
 type RunFlags = FlagsOf<typeof runOptions>;
 
 export const runCommand = defineCommand({
-  usage: 'run <file>',
+  usage: 'run [file]',
   summary: 'Submit a pipeline and follow the run',
   details: [
     'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
@@ -116,7 +116,7 @@ export const runCommand = defineCommand({
     '`--local` needs no cluster. The run and its logs end with the command, so Ctrl-C cancels it, and without `--out` its final artifacts are downloaded to `skein-RUN`.',
     '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
   ],
-  arguments: { file: PIPELINE_ARGUMENT },
+  arguments: { file: `${PIPELINE_ARGUMENT} (default: the current directory)` },
   reference: runReference,
   examples: [
     ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
@@ -131,7 +131,7 @@ export const runCommand = defineCommand({
     ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
   ],
   options: runOptions,
-  async run({ io, flags }, file) {
+  async run({ io, flags }, file = '.') {
     checkLogs(flags);
     if (flags.resume === undefined && flags.reuse !== undefined)
       throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');

@@ -9,6 +9,18 @@ import { suggest } from '../../pipeline/text/suggest.ts';
 import type { DocumentedCommand } from './documented-command.ts';
 import { fullName } from './help-page.ts';
 
+/** Subcommands that only read. Users mix them up, and get the first one that the group has. */
+const READING_VERBS = ['view', 'list', 'stats', 'status', 'show', 'ls', 'info', 'get'];
+const SUGGESTIONS_MAX = 2;
+
+/** What to do instead of a command that people know from other tools. */
+const replacements: ReadonlyMap<string, string> = new Map([
+  [
+    'restart',
+    'Run `skein stop`, and start the node again. Restart a service with systemctl or launchctl.',
+  ],
+]);
+
 /** A word that should name a subcommand or a file of `command`, but does not. */
 interface UnknownWord {
   readonly command: DocumentedCommand;
@@ -25,6 +37,8 @@ export function refuseUnknownCommand(
   if (unknown === undefined) return;
   const { command, word, expected } = unknown;
   if (expected === 'file') return refuseMistakenFile(command, word);
+  const replacement = command.parent === null ? replacements.get(word) : undefined;
+  if (replacement !== undefined) throw usageError(`unknown command '${word}'`, replacement);
   throw unknownCommand(command, word, nearestCommand(command, word, cwd));
 }
 
@@ -73,9 +87,18 @@ function nearestCommand(group: DocumentedCommand, word: string, cwd: string): st
   const names = group.commands.map((command) => command.name());
   const misspelt = suggest(word, names);
   if (misspelt !== undefined) return misspelt;
-  // The word may be a command of another group, as in `skein list` or `skein runs status`.
+  if (group.parent !== null && READING_VERBS.includes(word)) {
+    const synonym = READING_VERBS.find((verb) => names.includes(verb));
+    if (synonym !== undefined) return synonym;
+  }
+  // The word may be a command of another group, as in `skein validate`.
   const root = group.parent === null ? group : (group.parent as DocumentedCommand);
-  const elsewhere = root.tree().flatMap((command) => command.subcommand(word) ?? []);
+  const elsewhere = root
+    .tree()
+    // Nobody should be led to print or change the cluster key by a guess.
+    .filter((command) => command.name() !== 'key')
+    .flatMap((command) => command.subcommand(word) ?? [])
+    .slice(0, SUGGESTIONS_MAX);
   if (elsewhere.length > 0)
     return elsewhere.map((command) => `\`${fullName(command)}\``).join(' or ');
   if (/\.(?:ya?ml|json|ts)$/.test(word) && existsSync(resolve(cwd, word)))
@@ -90,8 +113,9 @@ function similarSibling(command: DocumentedCommand): DocumentedCommand | undefin
 }
 
 function unknownCommand(group: DocumentedCommand, word: string, meant?: string): SkeinError {
+  const help = group.parent === null ? 'skein help' : `${fullName(group)} --help`;
   return usageError(
     `unknown command '${word}'${meant === undefined ? '' : ` (did you mean ${meant}?)`}`,
-    `Run \`${fullName(group)} --help\` to list the commands.`,
+    `Run \`${help}\` to list the commands.`,
   );
 }

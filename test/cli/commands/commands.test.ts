@@ -482,7 +482,7 @@ test('prints the version and help text', async (t) => {
     /^\{"version":"[\d.]+","level":\d+,/,
   );
   assert.match((await bed.run(['--version'])).stdout, /^\d+\.\d+\.\d+\n$/);
-  const help = await bed.run(['--help']);
+  const help = await bed.run(['help']);
   assert.equal(help.code, 0);
   assert.match(help.stdout, /^Core commands:[^]*runs[^]*--bootstrap[^]*^Examples:/m);
   assert.match((await bed.run(['up', '--help'])).stdout, /--bootstrap <addr>[^]*^ {2}SKEIN_KEY /m);
@@ -505,7 +505,7 @@ test('a mistyped command exits with 2 and suggests a correction', async (t) => {
     ],
     [['--bootstrp', 'x'], /unknown option '--bootstrp' \(did you mean --bootstrap\?\)/],
     [['runs', 'list', '-o', 'xml'], /'xml' is invalid. Allowed choices are table/],
-    [['run'], /missing required argument 'file'/],
+    [['run'], /the directory contains none of pipeline.yaml/],
     [['runs', 'view', 'a', 'b'], /too many arguments/],
     [
       ['run', 'x.yaml', '-p', 'title=My', 'report'],

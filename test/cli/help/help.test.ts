@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { helpPageOf } from '../../../src/cli/help/help-page.ts';
 import { helpText } from '../../../src/cli/help/help-text.ts';
+import { everydayCommands } from '../../../src/cli/help/overview.ts';
 import { withDefaultCommand } from '../../../src/cli/default-command.ts';
 import { commandTree, TestBed } from '../harness.ts';
 
@@ -79,6 +80,16 @@ test('help text wraps to the available width, except for example commands', () =
       const words = (help: string): string => help.replaceAll(/[\s#]+/g, ' ');
       assert.equal(words(text), words(helpText(page, 100)), 'wrapping must not change the words');
     }
+});
+
+test('`skein --help` fits on one screen, and `skein help` lists every command', async (t) => {
+  const bed = new TestBed(t);
+  const lines = (await bed.run(['--help'])).stdout.split('\n');
+  assert.ok(lines.length <= 24 && lines.every((line) => line.length <= 80));
+  const { stdout } = await bed.run(['help']);
+  const declared = commandTree()[0]!.commands.map((command) => command.name());
+  for (const name of [...Object.keys(everydayCommands), ...declared])
+    assert.match(stdout, new RegExp(`^  ${name} `, 'm'));
 });
 
 test('--help uses the width of the terminal, and 80 columns in a pipe', async (t) => {

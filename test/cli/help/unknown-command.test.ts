@@ -34,11 +34,31 @@ test('the CLI suggests the closest match for an unknown command', async (t) => {
     ['validate', '`skein pipeline validate`'],
     ['build.yaml', '`skein run build.yaml`'],
     ['pipe', 'pipeline'],
+    ['config show', 'view'],
+    ['queue list', 'stats'],
+    ['list', '`skein runs list` or `skein module list`'],
   ] as const) {
     const { code, stderr } = await bed.run(commandLine.split(' '));
     assert.equal(code, 2, commandLine);
     assert.ok(stderr.includes(`(did you mean ${meant}?)`), stderr);
   }
+});
+
+test('a usage error points to the help of its own command', async (t) => {
+  const bed = new TestBed(t);
+  for (const [commandLine, command] of [
+    ['runs list --nonsense', 'skein runs list'],
+    ['--p2p-port abc', 'skein up'],
+    ['run a.yaml --reuse build', 'skein run'],
+  ] as const) {
+    const { stderr } = await bed.run(commandLine.split(' '));
+    assert.match(stderr, new RegExp(`^hint: .*${command} --help`, 'm'));
+  }
+});
+
+test('`skein restart` says how to restart, and does not suggest `restore`', async (t) => {
+  const { stderr } = await new TestBed(t).run(['restart']);
+  assert.match(stderr, /unknown command 'restart'\nhint: Run `skein stop`/);
 });
 
 test('does not mistake aliases, help or file names for unknown commands', async (t) => {

@@ -79,7 +79,7 @@ interface Usage {
 
 /** Finds the commands in the help text, so that a new command is tested without being listed here. */
 async function commandsOf(bed: TestBed, words: readonly string[] = []): Promise<Usage[]> {
-  const { stdout: help } = await bed.run([...words, '--help']);
+  const { stdout: help } = await bed.run(words.length === 0 ? ['help'] : [...words, '--help']);
   const listed = help.match(/^(?:\w.* c|C)ommands:\n(?: .*\n)+/gm)?.join('');
   if (listed === undefined) {
     const placeholders = help.split('\n')[0]!.match(/(?<=[<[])(?!options)\w+/g) ?? [];

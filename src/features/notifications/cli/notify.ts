@@ -19,7 +19,8 @@ const add = defineCommand({
   usage: 'add <name> [address]',
   summary: 'Add a receiver, or replace the one with this name',
   details: [
-    'The scheme selects the format: `https://HOST/PATH` for a JSON webhook, `ntfy+https://HOST/TOPIC`, `slack+https://HOST/PATH`, or `smtp://USER:PASSWORD@HOST?to=ADDRESS`. The address is stored encrypted, and only its scheme and host are shown.',
+    'The scheme selects the format: `https://HOST/PATH` for a JSON webhook, `ntfy+https://HOST/TOPIC`, `slack+https://HOST/PATH`, or `smtp://USER:PASSWORD@HOST?to=ADDRESS` (add `&starttls=false` for a server without encryption). The address is stored encrypted, and only its scheme and host are shown.',
+    'A receiver gets the failures of all runs, including those that you start by hand. Use `--pipeline` to get only those of one job.',
   ],
   arguments: {
     name: 'A name for the receiver',
@@ -29,6 +30,10 @@ const add = defineCommand({
   reference: addReference,
   examples: [
     ['Notify a phone', 'skein notify add phone ntfy+https://ntfy.example.com/alerts'],
+    [
+      'Send mail about one pipeline',
+      'skein notify add mail "smtp://mail.example.com?to=me@example.com" --pipeline nightly',
+    ],
     ['Read a secret address from standard input', 'skein notify add chat --format slack'],
   ],
   options: {
