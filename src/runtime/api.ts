@@ -18,6 +18,7 @@ import type {
   RunProgress,
 } from './api/runs.ts';
 import type {
+  ActiveRuns,
   ModuleExplanation,
   RunExplanation,
   QueueExplanation,
@@ -259,6 +260,11 @@ export interface NodeApi {
   explainRun(run: string, signal?: AbortSignal): Promise<RunExplanation>;
   /** Explains why ready modules have not started, across all runs. */
   explainQueue(signal?: AbortSignal): Promise<QueueExplanation>;
+  /**
+   * Lists the runs that are running, and says why the others wait.
+   * @param runs The IDs of the only runs to examine. By default, all are examined.
+   */
+  activeRuns?(runs?: readonly string[], signal?: AbortSignal): Promise<ActiveRuns>;
   /**
    * Returns the modules that a node is currently running.
    * @param node A node name, a peer ID or a unique prefix.

@@ -402,6 +402,10 @@ export class NodeRuntime {
           this.host.leader,
           this.#progress,
           this.#leaders,
+          (node) =>
+            node === this.context.self
+              ? this.context.troubles.list()
+              : (this.discovery.node(node)?.beacon.troubles ?? []),
         ),
         capabilitiesOf: (node) => this.discovery.node(node)?.beacon.capabilities,
       }),

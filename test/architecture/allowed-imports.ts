@@ -164,6 +164,8 @@ export const exceptions = new Set([
   'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
+  'src/web/overview/in-progress.tsx → src/core/lib/module-counts.ts',
+  'src/web/overview/runs.tsx → src/core/lib/module-counts.ts',
   'src/web/overview/examples.ts → src/pipeline/templates.ts',
   'src/web/nodes/node-status.ts → src/core/lib/node-condition.ts',
   'src/web/api/event-stream.ts → src/core/lib/backoff.ts',

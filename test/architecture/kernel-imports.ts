@@ -22,7 +22,6 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'cli/commands/runs.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/runs/view.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/setup/join.ts': ['elastic/io/power-source.ts'],
-  'cli/commands/status.ts': ['http-workers/http/schemas.ts'],
   'cli/doctor/examine.ts': ['shares/cli/share-checks.ts'],
   'core/cell/answers/advance.ts': ['notifications/core/causes.ts'],
   'core/cell/lost-history.ts': ['triggers/core/holds.ts'],

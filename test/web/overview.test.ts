@@ -7,13 +7,7 @@ import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';
 import { binsOf } from '../../src/web/overview/activity-bins.ts';
-import {
-  blockerOf,
-  causeOf,
-  openFailures,
-  paramsOf,
-  queueReason,
-} from '../../src/web/overview/run-facts.ts';
+import { causeOf, openFailures, paramsOf, queueReason } from '../../src/web/overview/run-facts.ts';
 import { groupText, waitingText } from '../../src/web/overview/queue-text.ts';
 import { when } from '../../src/web/ui/format.ts';
 
@@ -142,16 +136,4 @@ test('the description of a waiting run contains no CLI commands or ISO timestamp
       'Starts after run ab3d of the concurrency group deploy',
     ],
   );
-});
-
-test('a run is blocked if it runs nothing and no node can run its queued modules', () => {
-  const blocker = (claimed: number, stuck: boolean, runId = 'a'): string =>
-    blockerOf(
-      { runId, modules: { claimed, ready: 1 } } as RunSummaryJson,
-      {
-        groups: [{ stuck, summary: 'no node has `php`', runs: [{ runId: 'a' }] }],
-      } as unknown as QueueExplanationJson,
-    );
-  assert.equal(blocker(0, true), 'no node has php');
-  assert.deepEqual([blocker(1, true), blocker(0, false), blocker(0, true, 'b')], ['', '', '']);
 });

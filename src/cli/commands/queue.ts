@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { QueueJson } from '../../http/views/queue.ts';
+import type { ActiveRunsJson, QueueJson } from '../../http/views/queue.ts';
 import { usageError } from '../../errors.ts';
 import { placementPolicies } from '../../core/cell/spec/policy.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
@@ -14,21 +14,25 @@ import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
 import { warnIfUndone } from '../client/undone-write.ts';
+import { askActiveRuns } from '../client/active-runs.ts';
+import { drainedRows, formatRows, waitingRows, type Row } from '../output/work-rows.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const stats = defineCommand({
   usage: 'stats',
   isDefault: true,
   summary: 'Show queued work, free slots and held limits',
   details: [
-    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
+    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, why runs wait, and the drained nodes. `-o name` prints `running` or `paused`.',
   ],
   examples: [['Show the queue', 'skein queue stats']],
   options: readOptions,
   async run({ io, client, flags, print, command }) {
     if (command.args.length > 0) await refuseWords(command.parent!, command.args);
     const queue = await client.call('GET /api/v1/queue');
+    const active = isHumanReadable(flags.output) ? await askActiveRuns(client) : undefined;
     print(queue, stateOf(queue), () =>
-      describe(queue, io.now(), painter(hasColour(io, io.stdout))),
+      describe(queue, active, io.now(), painter(hasColour(io, io.stdout))),
     );
     if (queue.limitsCount > queue.limits.length && isHumanReadable(flags.output))
       line(io.stderr, `${queue.limitsCount} limits are held in total.`);
@@ -152,7 +156,7 @@ const priorityColumns: Column<QueueJson['priorities'][number]>[] = [
 
 const waitingColumns: Column<NonNullable<QueueJson['waitingRuns']>[number]>[] = [
   { head: 'RUN', cell: ({ shortId }) => shortId },
-  { head: 'NAME', cell: ({ name }) => oneLine(name) },
+  { head: 'NAME', cell: (run) => oneLine(runTitle(run)) },
   { head: 'WAITS', cell: ({ waits }) => oneLine(waits).replace(/^waits /, '') },
 ];
 
@@ -175,11 +179,17 @@ const limitColumns: Column<QueueJson['limits'][number]>[] = [
   },
 ];
 const HOLDERS_SHOWN_MAX = 3;
+const HEAD_WIDTH = 9;
 
-function describe(queue: QueueJson, now: number, paint: Paint): string {
+function describe(
+  queue: QueueJson,
+  active: ActiveRunsJson | undefined,
+  now: number,
+  paint: Paint,
+): string {
   const { modules, slots, oldest } = queue;
   const { delayed = 0, completed, failed = 0 } = modules;
-  const rows: [string, string][] = [
+  const rows: Row[] = [
     [
       'Queue',
       queue.paused === null
@@ -202,9 +212,11 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
       'Oldest',
       `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${shortSpan(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
     ]);
-  const blocks = [rows.map(([head, text]) => `${`${head}:`.padEnd(9)}${text}`).join('\n')];
-  const { waitingRuns = [] } = queue;
-  if (waitingRuns.length > 0) blocks.push(table(waitingRuns, waitingColumns, false));
+  if (active !== undefined) rows.push(...waitingRows(active, paint), ...drainedRows(active, paint));
+  const blocks = [formatRows(rows, HEAD_WIDTH)];
+  const named = new Set(active?.waiting.map(({ runs }) => runs[0]!.runId));
+  const others = (queue.waitingRuns ?? []).filter(({ runId }) => !named.has(runId));
+  if (others.length > 0) blocks.push(table(others, waitingColumns, false));
   if (queue.priorities.length > 0) blocks.push(table(queue.priorities, priorityColumns, false));
   if (queue.users !== undefined) blocks.push(table(queue.users, userColumns, false));
   if (queue.limits.length > 0) blocks.push(table(queue.limits, limitColumns, false));

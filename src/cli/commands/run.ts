@@ -60,6 +60,8 @@ import type { FlagsOf } from '../flags.ts';
 import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
 import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
 import { runReference } from './reference/run.ts';
+import { askWaits } from '../client/active-runs.ts';
+import { waitLines } from '../output/work-rows.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -160,10 +162,7 @@ async function submitAndFollow(
   const { accepted, spec, upload } = await submit(client, io, file, flags);
   for (const text of [...unplaceableLines(spec.unplaceable), ...unplaceableWarnings(spec)])
     line(io.stderr, text);
-  if (flags.detach === true) {
-    const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
-    return printDetached(io, accepted, flags.output, waits);
-  }
+  if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
   const warnOfSameWork = async (): Promise<void> => {
     if (isLocal || accepted.duplicate) return;
     const warn = warnerOf(io);
@@ -433,30 +432,20 @@ async function compileSource(
   return kept === undefined ? whole : withOrigin(whole, kept, given, options.place);
 }
 
-/**
- * Returns a description of the other run that this run is waiting for, or '' if it is not waiting.
- */
-async function waitOf(client: Client, run: string): Promise<string> {
-  const { concurrency, reason } = await client.call('GET /api/v1/runs/{run}', { run });
-  return (concurrency?.waitsFor ?? '') === '' ? '' : reason;
-}
-
-/**
- * Prints the result of a detached submission.
- * @param waits What the run is waiting for, or ''.
- */
-export function printDetached(
+/** Prints the result of a detached submission, and why the run waits if it cannot start at once. */
+export async function printDetached(
   io: CliIo,
+  client: Client,
   accepted: AcceptedJson,
   format: Format,
-  waits = '',
-): ExitCode {
+): Promise<ExitCode> {
   if (format === 'json' || format === 'yaml' || format === 'jsonl') printData(io, format, accepted);
   else line(io.stdout, accepted.runId);
-  if (isHumanReadable(format))
-    line(
-      io.stderr,
-      `${accepted.duplicate ? 'Already submitted' : 'Submitted'}${waits === '' ? '' : `; it ${oneLine(waits)}`}. Watch it: skein runs watch ${accepted.runId.split('-')[0]}`,
-    );
+  if (!isHumanReadable(format)) return exitCodes.ok;
+  const { runId, duplicate } = accepted;
+  const outcome = duplicate ? 'Already submitted' : 'Submitted';
+  line(io.stderr, `${outcome}. Watch it: skein runs watch ${runId.split('-')[0]}`);
+  const waits = await askWaits(client, [runId]);
+  for (const text of waitLines(waits.get(runId))) line(io.stderr, text);
   return exitCodes.ok;
 }

@@ -1,11 +1,33 @@
 /** Routes to inspect, pause and resume the cluster's queue. */
-import { queueExplanationSchema, queuePausedSchema, queueSchema } from '../views/queue.ts';
+import * as z from 'zod';
+import {
+  activeRunsSchema,
+  queueExplanationSchema,
+  queuePausedSchema,
+  queueSchema,
+} from '../views/queue.ts';
 import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
 import { operation } from '../server/operation.ts';
 import { declaredFields } from '../../api/view.ts';
+import { RUNS_ASKED_MAX } from '../../core/text/waits.ts';
+import { notImplemented } from '../server/problem.ts';
+import { presentSummary } from '../views/runs.ts';
 
 /** Leaders of earlier versions do not send these fields. */
 const older = { waitingRunsCount: 0, waitingRuns: [] };
+
+const activeRunsQuerySchema = z.strictObject({
+  runs: z
+    .string()
+    .refine(
+      (ids) => ids.split(',').length <= RUNS_ASKED_MAX,
+      `must have at most ${RUNS_ASKED_MAX} IDs`,
+    )
+    .optional()
+    .meta({
+      description: `Examine only these runs: at most ${RUNS_ASKED_MAX} IDs, separated by commas`,
+    }),
+});
 
 export const queueOperations = [
   operation('GET /api/v1/queue', {
@@ -24,6 +46,26 @@ export const queueOperations = [
     description: 'Covers the oldest 100 runs and groups their modules by reason.',
     answer: queueExplanationSchema,
     handle: ({ api }) => api.explainQueue(),
+  }),
+  operation('GET /api/v1/queue/runs', {
+    summary: 'Show which runs are running, and why the others wait',
+    role: 'viewer',
+    description:
+      'Counts all unfinished runs, but lists only the first few unless `runs` is set. A running run also waits if some of its modules are blocked or await an answer.',
+    query: activeRunsQuerySchema,
+    answer: activeRunsSchema,
+    async handle({ api }, { query }) {
+      if (api.activeRuns === undefined) throw notImplemented('this node does not explain its runs');
+      const active = await api.activeRuns(query.runs?.split(','));
+      return {
+        ...active,
+        running: active.running.map(presentSummary),
+        waiting: active.waiting.map((group) => ({
+          ...group,
+          runs: group.runs.map(presentSummary),
+        })),
+      };
+    },
   }),
   operation('POST /api/v1/queue:pause', {
     summary: 'Pause scheduling in the whole cluster',

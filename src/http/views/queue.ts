@@ -1,7 +1,7 @@
 /** Response schemas for the queue and for explanations of why modules are not running. */
 import * as z from 'zod';
 import type { ModuleExplanation } from '../../runtime/api.ts';
-import { modulePhase, runPhase, runSummaryShape } from './runs.ts';
+import { modulePhase, runPhase, runSummarySchema, runSummaryShape } from './runs.ts';
 import { count, itemTitle, pauseSchema, time, warningShape, execCommand } from './common.ts';
 import { cacheExplanationSchema } from './cache-explanation.ts';
 import type { View } from '../../api/view.ts';
@@ -138,6 +138,33 @@ export const queueExplanationSchema = z
   })
   .meta({ id: 'QueueExplanation' });
 
+export const activeRunsSchema = z
+  .strictObject({
+    runningCount: count,
+    running: z
+      .array(runSummarySchema)
+      .meta({ description: 'The oldest runs that have a running module' }),
+    waitingCount: count,
+    waiting: z
+      .array(
+        z.strictObject({
+          code: z.enum(reasonCodes),
+          text: z.string().meta({ description: 'Why the runs wait' }),
+          advice: z.string().meta({ description: 'What to do about the first run; may be empty' }),
+          blocked: z.boolean().meta({
+            description: 'Whether no node could take a ready module, even if all were idle',
+          }),
+          count,
+          runs: z.array(runSummarySchema),
+        }),
+      )
+      .meta({ description: 'Waiting runs by reason, starting with the blocked ones' }),
+    drained: z
+      .array(z.string())
+      .meta({ description: 'Names of the online nodes that are drained' }),
+  })
+  .meta({ id: 'ActiveRuns' });
+
 const queueShape = {
   paused: pauseSchema,
   runs: count,
@@ -250,6 +277,8 @@ export const runPausedSchema = z
   .meta({ id: 'RunPaused' });
 
 export type QueueExplanationJson = z.infer<typeof queueExplanationSchema>;
+export type ActiveRunsJson = z.infer<typeof activeRunsSchema>;
+export type WaitingGroupJson = ActiveRunsJson['waiting'][number];
 export type QueueJson = z.infer<typeof queueSchema>;
 export type ModuleExplanationJson = z.infer<typeof moduleExplanationSchema>;
 export type RunExplanationJson = z.infer<typeof runExplanationSchema>;

@@ -4,7 +4,8 @@ import type { Pause } from '../../core/cell/state/state.ts';
 import type { RunPhase } from '../../core/cell/spec/types.ts';
 import type { ExplainedGroup, Explanation, Reason } from '../../core/plan/explain/explain.ts';
 import type { CacheExplanation } from '../../core/plan/explain/cache.ts';
-import type { ModulePhaseShown } from './runs.ts';
+import type { ModulePhaseShown, RunSummary } from './runs.ts';
+import type { RunWait } from '../../core/plan/explain/run-wait.ts';
 
 /** Explains why a module is in its current phase, with details for each node. */
 export interface ModuleExplanation extends Explanation {
@@ -69,6 +70,25 @@ export interface QueueGroup {
     /** The display names of `modules`, if they differ. */
     readonly titles?: readonly string[];
   }[];
+}
+
+/** What the unfinished runs are doing. A run that is partly blocked both runs and waits. */
+export interface ActiveRuns {
+  readonly runningCount: number;
+  /** The oldest runs that have a running module. */
+  readonly running: readonly RunSummary[];
+  readonly waitingCount: number;
+  /** The most urgent reasons, starting with those of blocked runs. */
+  readonly waiting: readonly WaitingGroup[];
+  /** The names of the online nodes that are drained. */
+  readonly drained: readonly string[];
+}
+
+/** Runs that wait for the same reason. The advice is about the first of them. */
+export interface WaitingGroup extends RunWait {
+  readonly count: number;
+  /** The oldest of the runs. */
+  readonly runs: readonly RunSummary[];
 }
 
 /** A run that is paused. */

@@ -87,6 +87,8 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   readonly last: TriggerOccasion | null;
   /** When a run of the trigger last succeeded. */
   readonly succeededAt?: number;
+  /** Set if the latest runs of an active schedule failed: how many in a row, and the last one. */
+  readonly failing?: { readonly count: number; readonly runId: string };
   /** The unfinished runs, oldest first, except those of backfills. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;

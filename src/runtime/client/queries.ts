@@ -55,6 +55,7 @@ import { triggerQueries } from '../../features/triggers/runtime/queries.ts';
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import { grantedFenceMs, wantedFenceMs } from '../../core/cell/tables/fence-timeout.ts';
 import { LazyAnswer } from './views/lazy-answer.ts';
+import { activeRuns } from './views/active-runs.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -82,6 +83,9 @@ const queries = {
   queue: query(nothing, (state, _, { context }) => queueView(state, context().now ?? 0)),
   explainQueue: query(nothing, (state, _, { context, slice }) =>
     queueExplanation(state, new Explainer(state, context()), slice),
+  ),
+  activeRuns: query(listOf(text), (state, runs, { context, slice }) =>
+    activeRuns(state, runs, context(), slice),
   ),
 
   activity: query(nothing, (state, _, { context, slice }) => {

@@ -4,6 +4,7 @@ import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { NodeApi, Paused, QueueView, WriteOptions } from '../api.ts';
 import { type ClusterClient, type Resource, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
+import { waitingForLeader } from '../client/views/active-runs.ts';
 
 export function queueApi(client: ClusterClient) {
   const queue: NodeApi['queue'] = (options) =>
@@ -32,6 +33,17 @@ export function queueApi(client: ClusterClient) {
     pauseQueue: (reason = '', options = {}) =>
       setPaused(true, reason.slice(0, TEXT_LENGTH_MAX), options),
     resumeQueue: (options = {}) => setPaused(false, '', options),
+
+    async activeRuns(runs = [], signal) {
+      try {
+        const { answer, led } = await client.readFromLeader('activeRuns', runs, signal);
+        return led ? answer : waitingForLeader(answer);
+      } catch (error) {
+        // An older leader does not support this query, so answer from the local state.
+        if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+        return client.read('activeRuns', runs, { signal });
+      }
+    },
 
     async explainQueue(signal) {
       try {

@@ -2,10 +2,10 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { isNotice } from '../../core/lib/node-condition.ts';
-import { groupedCount } from '../../core/text/count.ts';
+import { groupedCount, isOrAre } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import { shortSize } from '../../core/text/size.ts';
-import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { ActiveRunsJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { write, rebuild, rerun } from '../api/writes.tsx';
@@ -15,14 +15,23 @@ import { ago, when } from '../ui/format.ts';
 import { StatusIcon, type Status } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { DAY_MS } from './figures.tsx';
-import { causeOf, openFailures, needsOfflineNode } from './run-facts.ts';
+import { causeOf, openFailures } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
+import type { AnswerOf } from '../api/api.ts';
+import { useQuery } from '../api/use-query.ts';
+import { neighbourText } from '../../core/text/neighbours.ts';
+import { failingText } from '../../core/text/waits.ts';
 
 const SHOWN = 5;
+const POLL_MS = 5000;
+/** The leader examines every unfinished run, so a long queue is polled less often. */
+const REST_FACTOR = 50;
 /** A disk with less than this fraction free is reported, because modules may soon fail. */
 const DISK_FREE_MIN = 0.05;
 const DISMISSED_KEY = 'skein.dismissedFailures';
 const DISMISSED_MAX = 200;
+
+type Triggers = AnswerOf<'GET', 'triggers'>['triggers'];
 
 interface Problem {
   readonly key: string;
@@ -56,18 +65,22 @@ function dismiss(runId: string): void {
 
 export function NeedsAttention({
   runs,
-  waits,
+  triggers,
 }: {
   runs: readonly RunSummaryJson[];
-  waits: QueueExplanationJson | undefined;
+  triggers: Triggers;
 }) {
+  const active = useQuery('queue/runs', {}, { everyMs: POLL_MS, restFactor: REST_FACTOR }).value;
+  const ofSchedules = new Set(triggers.map(({ failing }) => failing?.runId));
   const problems = [
     ...pausedQueue(),
     ...triggerProblems(),
     ...conditions(),
     ...fullDisks(),
-    ...stuckModules(waits),
-    ...failures(runs),
+    ...blockedRuns(active),
+    ...neighbours(),
+    ...failingSchedules(triggers),
+    ...failures(runs).filter(({ key }) => !ofSchedules.has(key)),
   ];
   if (problems.length === 0) return null;
   return (
@@ -130,7 +143,7 @@ function triggerProblems(): Problem[] {
       </>
     ),
     actions: (
-      <Button class="small" to={`/schedules?trigger=${encodeURIComponent(trigger)}`}>
+      <Button class="small" to={`/triggers?trigger=${encodeURIComponent(trigger)}`}>
         View trigger
       </Button>
     ),
@@ -203,31 +216,62 @@ function fullDisks(): Problem[] {
     }));
 }
 
-function stuckModules(waits: QueueExplanationJson | undefined): Problem[] {
-  return (waits?.groups ?? [])
-    .filter(({ stuck }) => stuck === true)
-    .map(({ summary, count, reasons = [], runsCount, runs: [first] }) => ({
-      key: summary,
+function blockedRuns(active: ActiveRunsJson | undefined): Problem[] {
+  return (active?.waiting ?? [])
+    .filter(({ blocked }) => blocked)
+    .map(({ text, count, runs: [first] }) => ({
+      key: text,
       text: (
         <>
-          <RunLink run={first!} query={`?module=${encodeURIComponent(first!.modules[0]!)}`} />{' '}
-          {runsCount > 1 && `and ${groupedCount(runsCount - 1, 'more run')} `}
+          <RunLink run={first!} /> {count > 1 && `and ${groupedCount(count - 1, 'more run')} `}
           <span class="soft">
-            {groupedCount(count, 'module')} cannot run on any node:{' '}
-            <InlineCodeText text={summary} />
+            {isOrAre(count)} blocked: <InlineCodeText text={text} />
           </span>
         </>
       ),
-      actions: needsOfflineNode({ reasons }) ? (
+      actions: (
         <Button class="small" to="/machines">
           View nodes
         </Button>
-      ) : (
-        <Button class="small" to="/machines?add=yes">
-          Add a node
-        </Button>
       ),
     }));
+}
+
+function neighbours(): Problem[] {
+  return (status.value?.neighbours ?? []).map(neighbourText).map(({ summary, advice }) => ({
+    key: summary,
+    text: <InlineCodeText text={`${summary}. ${advice}`} />,
+    actions: (
+      <Button class="small" to="/machines?add=yes">
+        Add a node
+      </Button>
+    ),
+  }));
+}
+
+function failingSchedules(triggers: Triggers): Problem[] {
+  return triggers.flatMap(({ name, failing }): Problem | [] => {
+    if (failing === undefined || dismissed.value.includes(failing.runId)) return [];
+    return {
+      key: failing.runId,
+      state: 'failed',
+      text: (
+        <>
+          <b>{name}</b>: {failingText(failing)}
+        </>
+      ),
+      actions: (
+        <>
+          <Button class="small" to={`/runs/${failing.runId}`}>
+            View run
+          </Button>
+          <Button class="small quiet" onClick={() => dismiss(failing.runId)}>
+            Dismiss
+          </Button>
+        </>
+      ),
+    };
+  });
 }
 
 function failures(runs: readonly RunSummaryJson[]): Problem[] {
@@ -253,7 +297,7 @@ function failures(runs: readonly RunSummaryJson[]): Problem[] {
                 : rerun(run.runId, { failedOnly: true })
             }
           >
-            {run.rebuildRef ? 'Run latest commit' : 'Re-run failed'}
+            {run.rebuildRef ? 'Run latest commit' : 'Rerun failed'}
           </Button>
           <Button class="small quiet" onClick={() => dismiss(run.runId)}>
             Dismiss

@@ -1,7 +1,7 @@
 /** The overview's list of runs in progress. */
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { roughDuration, shortDuration } from '../../core/text/duration.ts';
-import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { QueueExplanationJson, WaitingGroupJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -9,8 +9,10 @@ import { Bar, countsOf, Link } from '../ui/components.tsx';
 import { when } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
-import { causeOf, elapsedMs, queueReason } from './run-facts.ts';
+import { causeOf, elapsedMs, isIdle, queueReason, waitNote } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
+import { useWaits } from '../api/use-waits.ts';
+import { finishedCount } from '../../core/lib/module-counts.ts';
 
 const SHOWN = 8;
 /** Each estimate of the time left costs a request to the leader, so only this many runs get one. */
@@ -31,6 +33,7 @@ export function InProgress({
     .toSorted((a, b) => Math.sign(b.modules.claimed) - Math.sign(a.modules.claimed))
     .slice(0, SHOWN);
   const listed = runs.filter((run) => shown.includes(run));
+  const reasons = useWaits(listed.filter(isIdle));
   const estimated = listed.filter(({ modules }) => modules.claimed > 0).slice(0, ESTIMATED_MAX);
   return (
     <Card
@@ -50,10 +53,11 @@ export function InProgress({
       ) : (
         <ul class="list active-runs" aria-label="In progress">
           {listed.map((run) => {
-            const progress = progressText(run, queueReason(run, waits));
+            const wait = reasons.get(run.runId);
+            const progress = progressText(run, waitNote(wait), queueReason(run, waits));
             return (
               <li key={run.runId}>
-                <StatusIcon state={statusOf(run)} />
+                <StatusIcon state={statusOf(run, wait)} />
                 <div>
                   <RunLink run={run} />
                   <span class="sub clip">
@@ -73,7 +77,7 @@ export function InProgress({
                   </span>
                 </div>
                 <div class="num">
-                  {estimated.includes(run) ? <Estimate run={run} /> : timeText(run)}
+                  {estimated.includes(run) ? <Estimate run={run} /> : timeText(run, wait)}
                   <span class="sub">Started {when(run.submittedAt, now.value)}</span>
                 </div>
               </li>
@@ -88,26 +92,26 @@ export function InProgress({
   );
 }
 
-function progressText(run: RunSummaryJson, reason: string): string {
-  const { total, succeeded, skipped, failed, claimed, ready } = run.modules;
+function progressText(run: RunSummaryJson, note: string, reason: string): string {
+  const { total, failed, claimed, ready } = run.modules;
   const [approval] = run.approvals ?? [];
   return [
-    `${grouped(succeeded + skipped)} of ${grouped(total)} done`,
+    `${grouped(finishedCount(run.modules))} of ${grouped(total)} done`,
     failed > 0 && `${grouped(failed)} failed`,
     claimed > 0 && `${grouped(claimed)} running`,
-    approval ? `${approval.module} needs approval` : causeOf(run),
-    ready > 0 && `${grouped(ready)} queued${reason}`,
+    approval ? `${approval.module} needs approval` : note || causeOf(run),
+    ready > 0 && note === '' && `${grouped(ready)} queued${reason}`,
   ]
     .filter(Boolean)
     .join(' · ');
 }
 
-function timeText(run: RunSummaryJson): string {
+function timeText(run: RunSummaryJson, wait?: WaitingGroupJson): string {
   const since = run.approvals?.[0]?.since;
   if (since) return `Waiting ${roughDuration(now.value - Date.parse(since))}`;
   return run.phase === 'running'
     ? shortDuration(elapsedMs(run, now.value))
-    : statuses[statusOf(run)][2];
+    : statuses[statusOf(run, wait)][2];
 }
 
 function Estimate({ run }: { run: RunSummaryJson }) {

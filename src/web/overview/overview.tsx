@@ -60,7 +60,7 @@ export function Overview() {
   const problems = (
     <>
       <HealthBanner major blocked={blocked} />
-      <NeedsAttention runs={known} waits={waits} />
+      <NeedsAttention runs={known} triggers={triggers ?? []} />
     </>
   );
   if (newest.length === 0 && (triggers?.length ?? 0) === 0)

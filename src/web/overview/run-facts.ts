@@ -1,5 +1,5 @@
 /** Derives from run summaries what the overview and the list of runs show. */
-import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { QueueExplanationJson, WaitingGroupJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 
@@ -62,16 +62,14 @@ export function queueReason(
   return new Set(texts).size === 1 ? texts[0]! : '';
 }
 
-/** Returns why no node can run the queued modules of a run that is doing nothing else, or ''. */
-export function blockerOf(
-  { runId, modules }: Pick<RunSummaryJson, 'runId' | 'modules'>,
-  waits: QueueExplanationJson | undefined,
-): string {
-  if (modules.claimed > 0 || modules.ready === 0) return '';
-  const group = waits?.groups.find(
-    ({ stuck, runs }) => stuck === true && runs.some((run) => run.runId === runId),
-  );
-  return group?.summary.replaceAll('`', '') ?? '';
+/** Whether a run is unfinished, but runs no module. */
+export function isIdle({ finishedAt, modules }: RunSummaryJson): boolean {
+  return finishedAt === null && modules.claimed === 0;
+}
+
+/** Returns why a run waits, or ''. An open wait has buttons here, so its command is not shown. */
+export function waitNote(wait: WaitingGroupJson | undefined): string {
+  return wait === undefined || wait.code === 'wait' ? '' : wait.text.replaceAll('`', '');
 }
 
 type Group = QueueExplanationJson['groups'][number];

@@ -3,6 +3,7 @@ import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import type { Status } from '../ui/icon.tsx';
 import { runTitle } from '../../core/text/run-title.ts';
+import type { WaitingGroupJson } from '../../http/views/queue.ts';
 
 export function RunLink({
   run,
@@ -21,6 +22,8 @@ export function RunLink({
   );
 }
 
-export function statusOf(run: RunSummaryJson): Status {
-  return run.approvals === undefined ? stateOfRun(run) : 'approval';
+export function statusOf(run: RunSummaryJson, wait?: WaitingGroupJson): Status {
+  if (run.phase === 'paused') return 'paused';
+  if (run.approvals !== undefined) return 'approval';
+  return wait?.blocked === true ? 'blocked' : stateOfRun(run);
 }

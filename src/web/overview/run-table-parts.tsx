@@ -89,8 +89,6 @@ export function RunTable(props: { hasModules?: boolean; children: ComponentChild
 export function RunRow(props: {
   run: Run;
   state: Status;
-  /** Replaces the usual word for `state`. */
-  word?: string | undefined;
   /** The line below the run's name, such as the cause of its failure. */
   note: string;
   params: Parameters<typeof Params>[0]['params'];
@@ -100,14 +98,14 @@ export function RunRow(props: {
   /** The run's link and tags. */
   children: ComponentChildren;
 }) {
-  const { run, state, word = statuses[state][2], note, params, paramsTitle, modules } = props;
+  const { run, state, note, params, paramsTitle, modules } = props;
   const started = when(run.submittedAt, now.value);
   return (
     <tr>
       <td class="of-status">
         <span class="row">
           <StatusIcon state={state} label="" />
-          <span>{word}</span>
+          <span>{statuses[state][2]}</span>
         </span>
       </td>
       <td class="of-name">

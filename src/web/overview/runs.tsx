@@ -3,7 +3,7 @@ import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { type Fields } from '../api/api.ts';
-import { useQuery } from '../api/use-query.ts';
+import { useWaits } from '../api/use-waits.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Bar, countsOf } from '../ui/components.tsx';
@@ -11,7 +11,7 @@ import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filter
 import { statuses } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
-import { blockerOf, causeOf, commitText, paramsOf } from './run-facts.ts';
+import { causeOf, commitText, isIdle, paramsOf, waitNote } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
 import {
   isFiltered,
@@ -23,9 +23,10 @@ import {
   triggerKinds,
 } from './run-table-parts.tsx';
 import { useRunList } from './use-run-list.tsx';
+import type { WaitingGroupJson } from '../../http/views/queue.ts';
+import { finishedCount } from '../../core/lib/module-counts.ts';
 
 const PIPELINES_MAX = 200;
-const WAITS_EVERY_MS = 5000;
 
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
 
@@ -128,13 +129,12 @@ function Filters({
 }
 
 function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
-  const isAnyIdle = runs.some(({ modules }) => modules.ready > 0 && modules.claimed === 0);
-  const waits = useQuery('queue/explain', isAnyIdle && {}, { everyMs: WAITS_EVERY_MS }).value;
+  const waits = useWaits(runs.filter(isIdle));
   return (
     <>
       <RunTable hasModules>
         {runs.map((run) => (
-          <Row key={run.runId} run={run} blocker={blockerOf(run, waits)} />
+          <Row key={run.runId} run={run} wait={waits.get(run.runId)} />
         ))}
       </RunTable>
       <footer class="card-foot">
@@ -146,23 +146,19 @@ function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
   );
 }
 
-function Row({ run, blocker }: { run: RunSummaryJson; blocker: string }) {
-  const { succeeded, skipped, total } = run.modules;
-  const state = statusOf(run);
-  const isBlocked = blocker !== '' && (state === 'running' || state === 'ready');
+function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | undefined }) {
   return (
     <RunRow
       run={run}
-      state={isBlocked ? 'warning' : state}
-      word={isBlocked ? 'Blocked' : undefined}
-      note={isBlocked ? blocker : causeOf(run) || commitText(run)}
+      state={statusOf(run, wait)}
+      note={waitNote(wait) || causeOf(run) || commitText(run)}
       params={paramsOf(run)}
       paramsTitle={run.paramSummary}
       modules={
         <span class="row">
           <Bar counts={countsOf(run)} class="short" />
           <span class="soft small">
-            {grouped(succeeded + skipped)}/{grouped(total)}
+            {grouped(finishedCount(run.modules))}/{grouped(run.modules.total)}
           </span>
         </span>
       }

@@ -16,6 +16,7 @@ import type { RunModel } from './run-model.ts';
 import { shownParams } from './run-params.ts';
 import { changes } from './run-store.ts';
 import { runTitle } from '../../core/text/run-title.ts';
+import { useWaits } from '../api/use-waits.ts';
 
 const PARAMS_SHOWN = 4;
 const ESTIMATE_EVERY_MS = 3000;
@@ -36,13 +37,17 @@ export function RunHeader({
   const { counts, size } = model;
   const { finishedAt, submittedAt } = run;
   const isAsking = model.openWaits.some(({ kind }) => kind === 'approval');
+  const isIdle = finishedAt === null && counts.running === 0;
+  const wait = useWaits(isIdle ? [run] : []).get(run.runId);
+  const state = wait?.blocked === true ? 'blocked' : stateOfRun(run);
+  const finished = counts.done + counts.failed + counts.cancelled + counts.skipped;
   const isToday = when(submittedAt, now.value) === clock(submittedAt);
   const tookMs = (finishedAt === null ? now.value : Date.parse(finishedAt)) - model.submittedAt;
   return (
     <header class="run-head">
       <div class="page-head">
         <RunTitle run={run} />
-        <Badge state={run.paused === null ? (isAsking ? 'approval' : stateOfRun(run)) : 'paused'} />
+        <Badge state={run.paused === null ? (isAsking ? 'approval' : state) : 'paused'} />
         <RunActions run={run} cleansUp={cleansUp} />
       </div>
       <dl class="facts">
@@ -63,7 +68,7 @@ export function RunHeader({
             {run.phase === 'running' && !isAsking ? <Estimate run={run.runId} /> : null}
             <Fact name="Progress">
               <Bar class="short" counts={counts} />
-              {grouped(counts.done + counts.skipped)} of {grouped(size)} done
+              {grouped(finished)} of {grouped(size)} done
             </Fact>
           </>
         ) : (

@@ -223,6 +223,7 @@ export const statuses = {
   skipped: ['skipped', 'idle', 'Skipped'],
   cancelled: ['cancelled', 'idle', 'Cancelled'],
   paused: ['pause', 'warn', 'Paused'],
+  blocked: ['warning', 'warn', 'Blocked'],
   online: ['online', 'ok', 'Online'],
   offline: ['offline', 'bad', 'Offline'],
   asleep: ['moon', 'idle', 'Asleep'],

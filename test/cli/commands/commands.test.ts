@@ -51,7 +51,7 @@ test("the -o option prints a command's output in a machine-readable format", asy
   );
   assert.match(
     (await bed.run(['runs', 'list', '-o', 'wide'])).stdout,
-    new RegExp(`SUBMITTED +ID +REASON +STARTED +BY +PARAMS\n[^]*${runId}`),
+    new RegExp(`SUBMITTED +ID +STARTED +BY +PARAMS +REASON\n[^]*${runId}`),
   );
 });
 
@@ -356,24 +356,27 @@ test('`skein status` shows a pending merge and why it is blocked', async (t) => 
   ]);
 });
 
-test('`skein status` shows the leader, the voters and how many nodes can fail', async (t) => {
+test('`skein status --verbose` shows the leader, the voters and how many nodes can fail', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();
-  const { code, stdout } = await bed.run(['status']);
+  const { code, stdout } = await bed.run(['status', '--verbose']);
   assert.equal(code, 0);
   assert.equal(
     stdout,
     [
+      'Running:   nothing',
+      '',
+      'Nodes:     3 with 1/12 slots in use',
+      'Runs:      0 active, 0 finished',
+      'Tolerance: any one may be lost\n           with five machines any two may be lost',
+      `API:       ${listener.url}`,
+      '',
       'Cluster:   skein, cell 5bd1e7c0',
       'This node: node1 (NodeAAAA), member, version 0.1.0',
       'Leader:    node1 (NodeAAAA), term 3',
       'Voters:    node1 (NodeAAAA), node2 (NodeBBBB), node3 (NodeCCCC)',
       'Standbys:  none',
-      'Tolerance: any one may be lost\n           with five machines any two may be lost',
-      'Nodes:     3 with 1/12 slots in use',
-      'Runs:      0 active, 0 finished',
       'Log:       41 of 41 committed entries applied',
-      `API:       ${listener.url}`,
       '',
     ].join('\n'),
   );
@@ -386,7 +389,7 @@ test('`skein status` shows the leader, the voters and how many nodes can fail', 
     leaderId: '',
     voters: api.cluster.voters.map((voter, i) => ({ ...voter, alive: i === 0 })),
   };
-  const lost = await bed.run(['status']);
+  const lost = await bed.run(['status', '--verbose']);
   assert.equal(lost.code, 3);
   assert.match(
     lost.stdout,
@@ -400,11 +403,14 @@ test('`skein status` shows no term or log indexes on a node without a log', asyn
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.cluster = { ...api.cluster, term: 0, commitIndex: 0, appliedIndex: 0 };
-  const { stdout } = await bed.run(['status']);
+  const { stdout } = await bed.run(['status', '--verbose']);
   assert.match(stdout, /^Leader: {4}node1 \(NodeAAAA\)$/m);
   assert.match(stdout, /^Log: {7}no entries applied yet$/m);
   api.cluster = { ...api.cluster, node: { ...api.cluster.node, phase: 'worker' } };
-  assert.match((await bed.run(['status'])).stdout, /^Log: {7}not replicated to workers$/m);
+  assert.match(
+    (await bed.run(['status', '--verbose'])).stdout,
+    /^Log: {7}not replicated to workers$/m,
+  );
 });
 
 test('pipeline validate shows the first rows of a table', async (t) => {

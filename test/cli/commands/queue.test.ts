@@ -24,7 +24,7 @@ test('`runs pause` and `runs resume` handle repeated calls and finished runs', a
   );
   assert.match(
     (await bed.run(['ps', '-o', 'wide'])).stdout,
-    /PRIORITY .*REASON .*\n7f01 .* paused .* 5 .*disk is full/,
+    /PRIORITY .*REASON\n7f01 .* paused .* 5 .*disk is full/,
   );
   assert.equal((await bed.run(['runs', 'resume', '7f01', '-o', 'name'])).stdout, `${runId}\n`);
   assert.equal(

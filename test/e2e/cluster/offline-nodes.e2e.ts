@@ -61,7 +61,7 @@ scenario('an offline node is listed until it is removed', options, async (cluste
       await offlineOn(await cluster.launch('worker', { args: ['--no-vote'] }), lost.name);
       const { code, stdout } = await skein('status', '--check');
       assert.equal(code, 1);
-      assert.match(stdout, new RegExp(`^Health: +${lost.name} is offline`));
+      assert.match(stdout, new RegExp(`^Health: +${lost.name} is offline`, 'm'));
       assert.doesNotMatch(stdout, /add a second node/);
       assert.match(
         (await skein('node', 'list')).stdout,

@@ -95,7 +95,7 @@ scenario(
         const unfit = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
         const stuck = await cluster.submit(node, { ledger, modules: unfit }, 'cancelled');
         await tab.reload();
-        await tab.getByText(/1 module cannot run on any node/).waitFor();
+        await tab.getByText(/is blocked: requires label gpu/).waitFor();
         for (const id of [full, stuck]) await node.ask('POST', `/api/v1/runs/${id}:cancel`);
       },
     );
@@ -252,8 +252,7 @@ scenario(
         writeFileSync(sign, '');
         for (const page of tabs) await page.getByText(/^1 of 2\b/).waitFor();
         await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-        for (const page of tabs)
-          await page.getByRole('button', { name: 'Rerun failed' }).waitFor();
+        for (const page of tabs) await page.getByRole('button', { name: 'Rerun failed' }).waitFor();
         await tabs[0]!.context().close();
       },
     );

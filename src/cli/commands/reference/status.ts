@@ -2,6 +2,10 @@
 
 export const statusReference: readonly string[] = [
   'For `--check`, a paused queue and a drained node count only once they hold up a trigger. In JSON, the state is `health.code`.',
+  '## Waiting and blocked runs',
+  'A run is *blocked* if no node could take one of its ready modules even when idle: no online node meets its requirements, the matching nodes are drained, do not respond or have a full disk, or there is no leader. `--check-blocked` fails on such a run, and also if it cannot find out.',
+  'A run only *waits* if the cause is a busy node, a pause, an approval, a concurrency group, a limit, a retry delay, or a node that is asleep or outside its hours. `skein run --detach`, `skein ps`, `skein queue`, `skein runs view` and the web UI give the same reason. Programs can read it from `GET /api/v1/queue/runs`.',
+  'A schedule whose last run failed is listed until a run of its trigger succeeds, or you pause it. It fails neither check.',
   '## Copies of files',
   [
     '| `Files` shows | Meaning |',

@@ -11,6 +11,9 @@ import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { gitColumns, gitOptions } from './git.ts';
+import { askWaits } from '../../client/active-runs.ts';
+import { runTitle } from '../../../core/text/run-title.ts';
+import type { WaitingGroupJson } from '../../../http/views/queue.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
@@ -52,13 +55,18 @@ export const list = defineCommand({
     const since = flags.since && new Date(flags.since(io.now())).toISOString();
     const query = { limit, phase, status, name, since, branch, tag, commit };
     const whole = await client.call('GET /api/v1/runs', { query });
+    const unfinished = whole.runs.filter((run) => run.finishedAt === null).map((run) => run.runId);
+    const waits = await askWaits(client, isHumanReadable(flags.output) ? unfinished : []);
     printList({
       whole,
       rows: whole.runs,
-      columns: runColumns(whole.runs, io.now(), flags.output === 'wide'),
+      columns: runColumns(whole.runs, waits, io.now(), flags.output === 'wide'),
       name: (run) => run.runId,
       empty: 'No runs.',
     });
+    const blocked = [...waits.values()].find((wait) => wait.blocked);
+    if (blocked !== undefined)
+      line(io.stderr, `Run ${blocked.runs[0]!.shortId} is blocked. ${oneLine(blocked.advice)}`);
     if (whole.nextCursor !== null && isHumanReadable(flags.output))
       line(io.stderr, `${whole.count} runs in total; use --limit to show more.`);
   },
@@ -66,13 +74,13 @@ export const list = defineCommand({
 
 function runColumns(
   runs: readonly RunSummaryJson[],
+  waits: ReadonlyMap<string, WaitingGroupJson>,
   now: number,
   wide: boolean,
 ): Column<RunSummaryJson>[] {
-  const waits = runs.some(isWaiting);
   return [
     { head: 'RUN', cell: (run) => run.shortId },
-    { head: 'NAME', cell: (run) => oneLine(run.name) },
+    { head: 'NAME', cell: (run) => oneLine(runTitle(run)) },
     { head: 'PHASE', cell: (run) => run.phase },
     {
       head: 'MODULES',
@@ -86,11 +94,6 @@ function runColumns(
     { head: 'PRIORITY', cell: (run) => String(run.priority), wide: true },
     { head: 'SUBMITTED', cell: (run) => run.submittedAt ?? '', wide: true },
     { head: 'ID', cell: (run) => run.runId, wide: true },
-    {
-      head: 'REASON',
-      cell: (run) => oneLine(run.paused?.reason ?? run.reason),
-      wide: !waits,
-    },
     { head: 'STARTED', cell: (run) => localTime(run.startedAt).slice(0, wide ? undefined : -3) },
     {
       head: 'BY',
@@ -103,10 +106,15 @@ function runColumns(
       cell: (run) => shortLine(run.paramSummary ?? '', wide ? Infinity : PARAMS_WIDTH),
       wide: runs.every((run) => run.paramSummary === undefined),
     },
+    {
+      head: 'REASON',
+      cell: (run) => oneLine(waits.get(run.runId)?.text ?? run.paused?.reason ?? run.reason),
+      wide: waits.size === 0 && !runs.some(isWaiting),
+    },
   ];
 }
 
-/** Whether the run is waiting for another run in its concurrency group. */
+/** Whether the run is waiting for another run in its concurrency group. Older nodes say only this. */
 function isWaiting({ concurrency }: RunSummaryJson): boolean {
   return (concurrency?.waitsFor ?? '') !== '';
 }

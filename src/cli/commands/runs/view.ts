@@ -19,6 +19,8 @@ import { defineCommand, type Session } from '../../command.ts';
 import { readOptions } from '../../options.ts';
 import { findExpiredRun, gapLines } from '../../../features/history/cli/client.ts';
 import { describeExpired } from '../../../features/history/cli/history.ts';
+import { askWaits } from '../../client/active-runs.ts';
+import { waitLines } from '../../output/work-rows.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
@@ -169,6 +171,11 @@ async function viewRun(
       flags.output === 'wide',
     ),
   );
+  if (people && found.finishedAt === null) {
+    const waits = await askWaits(client, [found.runId]);
+    const lines = waitLines(waits.get(found.runId));
+    if (lines.length > 0) line(io.stdout, `\n${lines.join('\n')}`);
+  }
   return reportUnavailable(io, found.moduleList) ? exitCodes.runFailed : exitCodes.ok;
 }
 

@@ -69,6 +69,7 @@ import { offlineNodes } from '../../cell/rules/joined-nodes.ts';
 import { namedNodeReason } from './named-node.ts';
 import { allowsNode } from '../../cell/spec/matching.ts';
 import { inUserTerms } from '../../cell/state/names/exec-names.ts';
+import { titledNote } from '../../cell/state/names/titled-note.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -173,7 +174,7 @@ export class Explainer {
   }
 
   module(module: ModuleRecord): Explanation {
-    const reasons = this.#reasons(module);
+    const reasons = this.reasons(module);
     const isUnopenedWait =
       !isFinal(module.phase) && specOf(module).wait !== undefined && !isOpen(module);
     return {
@@ -192,7 +193,7 @@ export class Explainer {
    * verdicts.
    */
   summary(module: ModuleRecord): string {
-    return inOneLine(this.#reasons(module));
+    return inOneLine(this.reasons(module));
   }
 
   /** Whether the module was cancelled but is still running. */
@@ -200,7 +201,13 @@ export class Explainer {
     return isStopping(this.#state, module, this.#outlook);
   }
 
-  #reasons(module: ModuleRecord): readonly Reason[] {
+  /** Returns each node's verdict on the requirement of a module. */
+  assessments(module: ModuleRecord): readonly NodeAssessment[] {
+    return this.#view(module).stands;
+  }
+
+  /** Returns at least one reason, starting with the one that must be resolved first. */
+  reasons(module: ModuleRecord): readonly Reason[] {
     const { phase } = module;
     if (isFinal(phase)) return [{ code: 'ended', text: this.#ended(module) }];
     if (isQueued(module)) return [{ code: 'soon', text: this.#queued(module) }];
@@ -367,7 +374,7 @@ export class Explainer {
 
   #ended(module: ModuleRecord): string {
     const { phase, nodeId, outcome } = module;
-    const note = inUserTerms(module.run, shownNote(module.note));
+    const note = titledNote(module.run, module.note);
     const memory = memoryText(outcome ?? {});
     const how =
       phase === 'succeeded' && nodeId !== ''
@@ -409,7 +416,7 @@ function failureText({ run, outcome, note }: ModuleRecord): string {
   );
 }
 
-function inOneLine(reasons: readonly Reason[]): string {
+export function inOneLine(reasons: readonly Reason[]): string {
   return reasons.map(({ text }) => text).join('; ');
 }
 

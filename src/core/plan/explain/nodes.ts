@@ -60,6 +60,8 @@ export interface SessionStatus {
   readonly gpuHolders?: readonly GpuHolder[] | undefined;
   /** Why the node's options keep it from taking work, as a clause without a subject. */
   readonly closed?: string | undefined;
+  /** Whether the node reports the condition `disk-full`. */
+  readonly hasFullDisk?: boolean;
 }
 
 export interface NodeExplanation {
@@ -87,6 +89,8 @@ export interface NodeAssessment extends NodeExplanation {
   readonly ahead: number;
   /** Set if the node is closed on purpose. Its `text` then completes a sentence about it. */
   readonly isDeliberate?: true;
+  /** Set if the node has closed itself to protect its disk. */
+  readonly hasFullDisk?: true;
   /** The first resource that a full node is short of. */
   readonly shortage?: keyof typeof shortages;
 }
@@ -137,9 +141,12 @@ function verdictOf(
   session: SessionRecord,
   requirement: Requirement,
   lacks: readonly string[],
-  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running' | 'gpuHolders' | 'closed'>,
+  soft: Pick<
+    SessionStatus,
+    'slots' | 'silentMs' | 'running' | 'gpuHolders' | 'closed' | 'hasFullDisk'
+  >,
   { priority, competition }: Rank,
-): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate' | 'shortage'> & {
+): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate' | 'hasFullDisk' | 'shortage'> & {
   readonly ahead?: number;
 } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
@@ -155,6 +162,8 @@ function verdictOf(
       verdict: 'silent',
       text: `not responding (last seen ${formatSpan(soft.silentMs)} ago)`,
     };
+  if (soft.hasFullDisk === true && soft.slots === 0)
+    return { verdict: 'closed', text: 'has a full disk', isDeliberate: true, hasFullDisk: true };
   if (soft.closed) return { verdict: 'closed', text: soft.closed, isDeliberate: true };
   const stopping = soft.slots < capabilities.slots ? stoppingCount(state, soft) : 0;
   const taken = `cpu is held by ${formatCount(stopping, 'cancelled module')} during the \`grace\` period`;

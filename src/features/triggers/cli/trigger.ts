@@ -210,7 +210,7 @@ const run = defineCommand({
       trigger,
       body: { params, ref: flags.ref },
     });
-    if (flags.detach === true) return printDetached(io, accepted, flags.output);
+    if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
     return followRun(client, io, accepted.runId, followOptionsOf(flags));
   },
 });

@@ -106,11 +106,29 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
     lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
     last: view(history[0]),
     ...(succeededAt !== undefined && { succeededAt }),
+    ...(value.on.schedule.length > 0 && pause === undefined && failingView(state, row, history)),
     liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
     ...(value.on.repository && { repository: repositoryView(state, row) }),
     ...problemView(state, row.id),
   };
+}
+
+/** Counts the failures since the last success. A manual run or a rerun counts like a scheduled one. */
+function failingView(
+  state: CellState,
+  row: Row,
+  history: readonly Occasion[],
+): Pick<TriggerSummary, 'failing'> {
+  const failed: string[] = [];
+  for (const entry of history) {
+    const isOfSchedule = entry.kind === 'schedule' || entry.kind === 'manual';
+    if (!isOfSchedule || entry.backfill === true) continue;
+    const { run, result } = occasionView(state, row, entry);
+    if (result === 'succeeded') break;
+    if (result === 'failed') failed.push(run);
+  }
+  return failed.length === 0 ? {} : { failing: { count: failed.length, runId: failed[0]! } };
 }
 
 function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccasion {

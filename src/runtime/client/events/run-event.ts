@@ -14,6 +14,7 @@ import { waitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
 import { isQueued, isUnstarted } from '../../../core/cell/state/ahead/queued.ts';
 import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
+import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -147,7 +148,7 @@ function saidOfModule(
     attempt: event.attempt,
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
-    note: inUserTerms(record?.run, shownNote(event.note)),
+    note: record === undefined ? shownNote(event.note) : titledNote(record.run, event.note),
     printed:
       outcome !== undefined &&
       (outcome.tail !== '' || (outcome.log ?? outcome.packedLog) !== undefined),

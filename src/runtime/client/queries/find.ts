@@ -12,7 +12,7 @@ import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/stat
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
-import { moduleByName } from './module-index.ts';
+import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
 
 /** Declares a query whose argument is a run. */

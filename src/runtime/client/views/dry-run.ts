@@ -16,7 +16,7 @@ import { reused, reusedOutcome } from '../../../core/cell/rules/reuse.ts';
 import { resumeProblem } from '../../../core/cell/secrets/builds.ts';
 import { secretsProblem } from '../../../core/cell/secrets/lookup.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
-import { sentence, shownNote } from '../../../core/cell/spec/sentences.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
 import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
 import { specOf, findRun } from '../../../core/cell/state/accessors.ts';
@@ -49,6 +49,7 @@ import {
   type PackageOutlook,
   type PackageSources,
 } from '../../pins/predicted-packages.ts';
+import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -274,8 +275,8 @@ function unresolved(module: ModuleRecord): Verdict {
   return { action: 'unknown', reason: `it depends on its ${kinds}, which a node must resolve` };
 }
 
-function ended({ phase, note }: ModuleRecord): Verdict {
-  return { action: phase === 'failed' ? 'fail' : 'skip', reason: shownNote(note) };
+function ended({ run, phase, note }: ModuleRecord): Verdict {
+  return { action: phase === 'failed' ? 'fail' : 'skip', reason: titledNote(run, note) };
 }
 
 /** Says why a module executes without a look at the cache. */

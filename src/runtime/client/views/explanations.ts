@@ -114,7 +114,7 @@ export function withGossip<
   return { ...explained, nodes: [...nodes, ...strangers] };
 }
 
-const leaderless: Reason = {
+export const leaderless: Reason = {
   code: 'no-leader',
   text: 'there is no leader, so no modules are being scheduled',
 };

@@ -11,6 +11,10 @@ import type { ProgressBoard } from '../../progress/board.ts';
 import type { QueryContext } from '../queries/query.ts';
 import type { Leaders } from './activity.ts';
 import type { Replica } from '../../member/replica.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { NodeCondition } from '../../../core/lib/node-condition.ts';
+
+type ConditionsOf = (node: NodeId) => readonly NodeCondition[];
 
 /**
  * The progress shown for a module that has ended and is waiting for its artifacts to be replicated.
@@ -27,6 +31,7 @@ export function queryContext(
   leader: Leader | undefined,
   progress: ProgressBoard,
   leaders: Leaders,
+  conditionsOf: ConditionsOf,
 ): ReturnType<QueryContext> {
   const time =
     replica === undefined
@@ -46,7 +51,7 @@ export function queryContext(
   );
   return {
     ...time,
-    outlook: outlookOf(leader.sessions, context.now()),
+    outlook: outlookOf(leader.sessions, context.now(), conditionsOf),
     placements: leader.planning.placements(),
     progress: (fence) =>
       awaitingCopies.has(fence)
@@ -60,11 +65,16 @@ export function queryContext(
  * Returns the leader's live status of each session.
  * @param now The monotonic time in milliseconds.
  */
-function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
+function outlookOf(
+  sessions: LeaderSessions,
+  now: number,
+  conditionsOf: ConditionsOf,
+): SessionStatus[] {
   return Array.from(
     sessions.all(),
     ({
       id,
+      node,
       slots,
       released,
       downSince,
@@ -86,6 +96,7 @@ function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
         fetching,
         gpuHolders,
         closed: elastic?.closed,
+        hasFullDisk: slots === 0 && conditionsOf(node).some(({ code }) => code === 'disk-full'),
         fetchedAgoMs: new Map(Array.from(fetchedAt, ([fence, at]) => [fence, now - at])),
       };
     },

@@ -18,13 +18,13 @@ import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
 import { nodeName, runSummary, shownNode, shownPhase } from './views.ts';
-import { shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
 import { approversField } from '../../waits/views.ts';
 import { pinnedPackages } from '../../../core/cell/images/package-pins.ts';
 import { ShownRun } from './shown-run.ts';
-import { inUserTerms, shownErrorOf } from '../../../core/cell/state/names/exec-names.ts';
+import { shownErrorOf } from '../../../core/cell/state/names/exec-names.ts';
+import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -126,7 +126,7 @@ export function* runTable(
         exitCode: outcome?.exitCode ?? null,
         error: shownErrorOf(module),
         tail: outcome?.tail ?? '',
-        note: inUserTerms(module.run, shownNote(module.note)),
+        note: titledNote(module.run, module.note),
       });
     if (slice.spent(ROW_STEPS)) yield undefined;
   }

@@ -26,7 +26,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import type { LogRef, ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
-import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
+import { shownReason } from '../../../core/cell/spec/sentences.ts';
 import { passthroughFieldsOf } from '../../../records/module.ts';
 import { priorityOf } from '../../../core/plan/explain/competition.ts';
 import { groupReason } from '../../../core/plan/explain/reasons.ts';
@@ -73,6 +73,7 @@ import {
   isGeneratedRun,
   shownErrorOf,
 } from '../../../core/cell/state/names/exec-names.ts';
+import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -342,7 +343,7 @@ export function moduleView(
   const { outcome } = module;
   const open = phase === 'waiting' || phase === 'ready' || module.phase === 'expanded';
   const nodeId = shownNode(module);
-  const note = inUserTerms(run, shownNote(module.note));
+  const note = titledNote(run, module.note);
   return {
     name: moduleName(module),
     item: module.item === -1 ? null : { of: spec.name, index: module.item, name: itemName(module) },

@@ -20,6 +20,7 @@ import { FakeContext } from '../../../runtime/fake-context.ts';
 import { withNote } from '../../../../src/runtime/worker/preparation/publish.ts';
 import { ordinaryModule } from '../../../../src/core/cell/spec/policy.ts';
 import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
+import { explain } from '../../../../src/core/plan/explain/explain.ts';
 
 const rows = { rows: { param: 't' }, ...over(list({ id: 'a' }, { id: 'b' })) };
 const trim = module('trim', [], {
@@ -48,6 +49,7 @@ test('skips a row, even a running one, if the rebuild of its input fails', () =>
     cell.lose(run, TRIM_A);
     cell.done(run, TRIM_A, 'b', failed());
     assert.equal(cell.restored().module(run, ALIGN_A).note, 'needs trim[0], which failed');
+    assert.equal(explain(cell.state, run, ALIGN_A), 'needs trim (a), which failed');
     cell.done(run, ALIGN_B, 'b', succeeded());
     assert.equal(cell.phase(run), 'succeeded');
   }

@@ -22,7 +22,7 @@ import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { SkeinError } from '../../../../src/errors.ts';
 import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrade.ts';
 import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
-import { moduleByName } from '../../../../src/runtime/client/queries/module-index.ts';
+import { moduleByName } from '../../../../src/core/cell/state/names/module-index.ts';
 import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
 import { claimBytes } from '../../../../src/runtime/leader/claim-size.ts';

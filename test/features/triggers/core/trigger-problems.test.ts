@@ -17,6 +17,7 @@ import type { TriggerSettings } from '../../../../src/records/automation/trigger
 import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
 import { failed, module, spec, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn } from '../../../core/cell/support/halves.ts';
+import { listTriggers } from '../../../../src/features/triggers/runtime/views.ts';
 
 const HOUR = 3_600_000;
 const name = 'job';
@@ -125,6 +126,22 @@ test('a missed time is a problem until a later run succeeds', () => {
   assert.equal(bench.codes, '');
   for (let runs = 0; runs < 30; runs++) bench.finish(bench.fire(), failed());
   assert.equal(bench.codes, '', 'it returned when the success left the history');
+});
+
+test('a schedule is failing until one of its runs succeeds, unless it is paused', () => {
+  const bench = new Bench({ schedule });
+  const failures = (): number | undefined => listTriggers(bench.cell.state)[0]!.failing?.count;
+  bench.finish(bench.fire());
+  bench.finish(bench.fire(), failed());
+  bench.finish(bench.fire(), failed());
+  const next = bench.fire(1, 0, 'manual');
+  assert.equal(failures(), 2);
+  bench.finish(next);
+  assert.equal(failures(), undefined);
+  bench.finish(bench.fire(), failed());
+  assert.equal(failures(), 1);
+  bench.change('pause');
+  assert.equal(failures(), undefined);
 });
 
 test('a dismissal or a pause ends a missed time, but not the next one', () => {

@@ -76,6 +76,23 @@ test('a run paused on one node appears paused everywhere, and can be resumed on 
   await assert.rejects(within(cluster, apis[0]!.pause('nothing')), code('RUN_NOT_FOUND'));
 });
 
+test('a run is blocked by full disks, and then by the loss of the quorum', async () => {
+  const cluster = steadyCluster({ seed: 'blocked', nodes: 3 });
+  const follower = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
+  const api = apiOf(follower);
+  const wait = async () => (await within(cluster, api.activeRuns!())).waiting[0]!;
+  await within(cluster, api.pauseQueue());
+  await submit(cluster, spec([work('a', 10)]));
+  for (const node of cluster.nodes) node.diskRoom = { free: 0, total: 1e12 };
+  cluster.run(15_000);
+  await within(cluster, api.resumeQueue());
+  const { blocked, text } = await wait();
+  assert.deepEqual([blocked, text.match(/has a full disk/g)?.length], [true, 3]);
+  for (const node of cluster.nodes) if (node !== follower) cluster.crashNode(node, 'process');
+  assert.ok(cluster.runUntil(() => !api.status().quorum, 30_000));
+  assert.equal((await wait()).code, 'no-leader');
+});
+
 test('a module in a cancelled run reports its remaining grace period', async () => {
   const cluster = steadyCluster({ seed: 'grace', nodes: 3 });
   const api = apiOf(cluster.nodes[1]!);

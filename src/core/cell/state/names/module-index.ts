@@ -1,7 +1,7 @@
 /** Finds modules by exact names in constant time, because a client may ask for each item of a run. */
-import type { RunSpec } from '../../../core/cell/spec/types.ts';
-import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
-import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { RunSpec } from '../../spec/types.ts';
+import type { ModuleRecord, RunRecord } from '../state.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 
 const positionsBySpec = new WeakMap<RunSpec, ReadonlyMap<string, number>>();
 

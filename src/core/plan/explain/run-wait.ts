@@ -1,0 +1,155 @@
+/**
+ * Gives the one reason why a run waits, and what to do about it. The command line and the web UI
+ * show these words unchanged.
+ */
+import { isForWorkers, moduleName } from '../../cell/state/accessors.ts';
+import { isQueued, isRunning } from '../../cell/state/ahead/queued.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../cell/state/state.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { shellQuote } from '../../text/shell-quote.ts';
+import { inOneLine, type Explainer } from './explain.ts';
+import type { NodeAssessment } from './nodes.ts';
+import type { Reason, ReasonCode } from './reason-code.ts';
+import { runWaitText } from './waits.ts';
+import { groupReason, pauseReasons } from './reasons.ts';
+
+/** Why a run waits. */
+export interface RunWait {
+  /** The code of the reason that must be resolved first. */
+  readonly code: ReasonCode;
+  /** All reasons, in one line without a full stop. */
+  readonly text: string;
+  /** What to do next, ending in a command. It is '' if waiting is enough, or if `text` says it. */
+  readonly advice: string;
+  /** Whether no node could take a ready module of the run, even if all nodes were idle. */
+  readonly blocked: boolean;
+}
+
+/** A run that runs modules has a `wait` only if other modules are blocked or await an answer. */
+interface RunActivity {
+  readonly isRunning: boolean;
+  readonly wait: RunWait | undefined;
+}
+
+/** What visiting and explaining one module cost of the `Slice` work budget. */
+const VISITED_STEPS = 2;
+const EXPLAINED_STEPS = 200;
+
+/** @param now The time of the explainer, in Unix milliseconds. */
+export function* runActivity(
+  state: CellState,
+  run: RunRecord,
+  explainer: Explainer,
+  now: number,
+  slice: Slice,
+): Generator<undefined, RunActivity> {
+  let hasRunning = false;
+  let chosen: RunWait | undefined;
+  // Whether a module is blocked depends only on its requirement, so one module stands for the rest.
+  const explained = new Set<string>();
+  for (const module of run.modules) {
+    if (slice.spent(VISITED_STEPS)) yield undefined;
+    if (isRunFinal(run.phase)) return { isRunning: false, wait: undefined };
+    hasRunning ||= isRunning(module);
+    if (module.phase !== 'ready' && !isQueued(module)) continue;
+    if (chosen?.blocked === true || explained.has(module.requirement.key)) continue;
+    if (module.phase === 'ready') explained.add(module.requirement.key);
+    const wait = moduleWait(module, explainer);
+    if (chosen === undefined || wait.blocked) chosen = wait;
+    slice.spent(EXPLAINED_STEPS);
+  }
+  if (chosen?.blocked === true) return { isRunning: hasRunning, wait: chosen };
+  if (hasRunning) return { isRunning: true, wait: openWait(run) };
+  const wait = heldRun(state, run, now) ?? openWait(run) ?? chosen ?? firstWaiting(run, explainer);
+  return { isRunning: false, wait };
+}
+
+function heldRun(state: CellState, run: RunRecord, now: number): RunWait | undefined {
+  const reasons = [...pauseReasons(state, run, now), ...groupReason(state, run)];
+  if (reasons.length === 0) return undefined;
+  const { code } = reasons[0]!;
+  return { code, text: inOneLine(reasons), advice: runAdvice(code, run), blocked: false };
+}
+
+function openWait(run: RunRecord): RunWait | undefined {
+  const text = runWaitText(run);
+  return text === '' ? undefined : { code: 'wait', text, advice: '', blocked: false };
+}
+
+/** Explains a run that has no ready module, for example while a condition is evaluated. */
+function firstWaiting(run: RunRecord, explainer: Explainer): RunWait {
+  const module = run.modules.find(({ phase }) => phase === 'waiting');
+  if (module === undefined)
+    return { code: 'soon', text: 'about to continue', advice: '', blocked: false };
+  return { ...moduleWait(module, explainer), blocked: false };
+}
+
+function moduleWait(module: ModuleRecord, explainer: Explainer): RunWait {
+  const reasons = explainer.reasons(module);
+  const nodes = isForWorkers(module) ? [] : explainer.assessments(module);
+  const advice = reasons.map(({ code }) => moduleAdvice(code, module, nodes));
+  return {
+    code: reasons[0]!.code,
+    text: inOneLine(reasons),
+    advice: advice.find((text) => text !== '') ?? '',
+    blocked: reasons.some((reason) => isBlocking(reason, nodes)),
+  };
+}
+
+function isBlocking({ code }: Reason, nodes: readonly NodeAssessment[]): boolean {
+  if (code === 'unfit' || code === 'no-nodes' || code === 'drained') return true;
+  if (code !== 'closed' && code !== 'silent') return false;
+  // A node that is starting, asleep or outside its hours will take work without anybody's help.
+  return !nodes.some(({ verdict, hasFullDisk }) => verdict === 'closed' && hasFullDisk !== true);
+}
+
+function runAdvice(code: ReasonCode, { shortId }: RunRecord): string {
+  switch (code) {
+    case 'queue-paused':
+      return 'Resume it: skein queue resume';
+    case 'run-paused':
+      return `Resume it: skein runs resume ${shortId}`;
+    case 'group':
+    case 'limit':
+    case 'full':
+      return 'See what is ahead of it: skein ps --status running';
+    case 'no-nodes':
+      return 'Check the nodes: skein node list';
+    default:
+      return '';
+  }
+}
+
+function moduleAdvice(
+  code: ReasonCode,
+  module: ModuleRecord,
+  nodes: readonly NodeAssessment[],
+): string {
+  const target = `${module.run.shortId} ${shellQuote(moduleName(module))}`;
+  const details = `See the details: skein module explain ${target}`;
+  switch (code) {
+    case 'unfit':
+      return `Start a ${isForWorkers(module) ? 'worker' : 'node'} that matches, or cancel the run. ${details}`;
+    case 'drained': {
+      const drained = nodes.find(({ verdict }) => verdict === 'drained');
+      return drained ? `Undrain a node: skein node undrain ${shellQuote(drained.node)}` : details;
+    }
+    case 'closed':
+      return nodes.some(({ hasFullDisk }) => hasFullDisk)
+        ? 'Free some disk space on that node: skein blob gc'
+        : details;
+    case 'retry':
+      return `See why it failed: skein logs ${target}`;
+    case 'silent':
+    case 'inputs':
+    case 'holder':
+      return details;
+    default:
+      return runAdvice(code, module.run);
+  }
+}
