@@ -106,7 +106,6 @@ export class Delivery implements Duty {
     lane.key = key;
     if (mutant(this.#context.init, 'notified-before-sending'))
       this.#leadership.propose({ type: 'notified', key, result: 'delivered', error: '' });
-    const { state } = this.#replica;
     const notification = {
       ...withoutInternals(state, shown(state, owed.occurrence)),
       id: parseKey(key).id,
