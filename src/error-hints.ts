@@ -11,7 +11,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Pass parameters as `-p name=value`. The pipeline file declares them under `params`.',
   OPTION_INVALID: 'Run `skein COMMAND --help` for the options and examples of a command.',
   RUN_NOT_FOUND:
-    'List the runs with `skein runs list`, or expired ones with `skein runs history`. A unique prefix of the ID is enough.',
+    'List the runs with `skein runs list`, or expired ones with `skein runs history`. A unique prefix of the ID is enough, and commands also accept the name of a pipeline or trigger that has a retained run.',
   HAND_OVER_FAILED:
     'Check the disk space of the other nodes, then start this node again with the same data directory.',
   NODE_ONLINE: 'Stop the node, wait until `skein node list` shows it as offline, and try again.',

@@ -13,7 +13,7 @@ export const errorCodes = {
     'A TypeScript or Python module could not be bundled, or its bundle could not be stored.',
   FILES_NEEDED: 'A submission with `local` lacks files that its pipeline needs.',
   // Requests
-  RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
+  RUN_NOT_FOUND: 'No run has this ID or name, or it matches more than one run.',
   NODE_NOT_FOUND: 'No node has this name or peer ID.',
   HAND_OVER_FAILED: 'A temporary node left with artifacts that no other node has.',
   NODE_ONLINE: 'The node is online; only offline nodes can be removed.',

@@ -2,6 +2,7 @@
 import type { StartNode } from '../start/running-node.ts';
 import type { Client } from './client/client.ts';
 import { clientFor } from './client/connect.ts';
+import { withNamedRun, type NameRule } from './client/named-run.ts';
 import { writer, type Write } from './client/write.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { optionOf, type ArgumentsOf, type FlagsOf, type OptionRows } from './flags.ts';
@@ -46,6 +47,11 @@ interface Row<Usage, O, Run> extends CommandDoc {
   readonly choices?: readonly string[];
   /** Set if the command runs when its parent is given no known subcommand. */
   readonly isDefault?: true;
+  /**
+   * Which run a pipeline's or trigger's name stands for, if the first argument is `run`.
+   * @default 'only' for a command with `--request-key`, and otherwise 'newest'
+   */
+  readonly namedRun?: NameRule;
   readonly options?: O | undefined;
   readonly run?: Run | undefined;
   readonly subcommands?: readonly CommandRow[];
@@ -80,9 +86,19 @@ export function addCommand(
   for (const subcommand of subcommands) addCommand(command, subcommand, context);
   if (run === undefined) return;
   command.action(async () => {
-    const code = await run(sessionOf(command, context), ...command.processedArgs);
+    const session = sessionOf(command, context);
+    const values: unknown[] = command.processedArgs;
+    const [first, ...rest] = values;
+    const takesRun = command.registeredArguments[0]?.name() === 'run' && typeof first === 'string';
+    const code = takesRun
+      ? await withNamedRun(session, first, nameRuleOf(row), (id) => run(session, id, ...rest))
+      : await run(session, ...values);
     context.exitCode = code ?? exitCodes.ok;
   });
+}
+
+function nameRuleOf({ namedRun, options = {} }: CommandRow): NameRule {
+  return namedRun ?? ('--request-key <key>' in options ? 'only' : 'newest');
 }
 
 function sessionOf(command: DocumentedCommand, { io, startNode }: CommandContext): FullSession {

@@ -2,6 +2,7 @@
 import { leftoverActions } from '../core/cell/spec/shares/result-identity.ts';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError } from '../errors.ts';
+import { parseDay } from './days.ts';
 import { parseTimeout } from '../options/values.ts';
 import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
 import { formats } from './output/output.ts';
@@ -133,15 +134,19 @@ export function requestKey(value: string): string {
 const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:Z|[+-]\d\d:\d\d)?)?$/;
 
 /**
- * Parses a point in time: a duration ago, or a date in the local time zone.
+ * Parses a point in time: a duration ago, or a date or a word such as `yesterday` in the local time zone.
  * @returns A function that maps the current time to that point, both in Unix milliseconds.
  */
 export function pointInTime(value: string): (now: number) => number {
   const agoMs = parseDuration(value.trim());
   if (agoMs !== undefined) return (now) => Math.max(0, now - agoMs);
+  const day = parseDay(value);
+  if (day !== undefined) return (now) => day(now).start;
   const at = DATE.test(value) ? Date.parse(value.length === 10 ? `${value}T00:00` : value) : NaN;
   if (Number.isNaN(at))
-    throw new InvalidArgumentError(`it must be ${DURATION_FORM}, or a date such as 2026-03-01`);
+    throw new InvalidArgumentError(
+      `it must be ${DURATION_FORM}, today, yesterday, or a date such as 2026-03-01`,
+    );
   return () => at;
 }
 
@@ -153,6 +158,9 @@ export function futureTime(value: string): (now: number) => number {
 
 /** Parses the end of a period like `pointInTime`, except that a date includes its whole day. */
 export function endOfPeriod(value: string): (now: number) => number {
+  const day = parseDay(value);
+  if (day !== undefined) return (now) => day(now).end;
+  // A date such as 31 April counts on into the next month.
   const dayEnd = /^\d{4}-\d\d-\d\d$/.test(value) ? Date.parse(`${value}T23:59:59.999`) : NaN;
   return Number.isNaN(dayEnd) ? pointInTime(value) : () => dayEnd;
 }

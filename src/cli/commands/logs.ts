@@ -39,6 +39,10 @@ export const logsCommand = defineCommand({
   reference: logsReference,
   examples: [
     ['Follow all modules of the most recent run', 'skein logs latest -f'],
+    [
+      "Print the output of yesterday's run of a pipeline or trigger",
+      'skein logs nightly@yesterday',
+    ],
     ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
     ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
     ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
@@ -54,8 +58,13 @@ function checkUsage(run: string | undefined, module: string | undefined, flags: 
   const refuse = (message: string, example: string): never => {
     throw usageError(message, `Run: skein logs ${example}`);
   };
-  if (grep === undefined && (since ?? ignoreCase ?? fixedStrings ?? limit) !== undefined)
-    refuse('--since, --limit, -i and -F require --grep', 'RUN --grep PATTERN');
+  if (grep === undefined && since !== undefined)
+    refuse(
+      '--since requires --grep; to choose a run by its day, write NAME@DAY',
+      'nightly@yesterday',
+    );
+  if (grep === undefined && (ignoreCase ?? fixedStrings ?? limit) !== undefined)
+    refuse('--limit, -i and -F require --grep', 'RUN --grep PATTERN');
   if (name !== undefined && since === undefined)
     refuse('--name requires --since', '--grep PATTERN --since 2d --name PIPELINE');
   if (grep !== undefined && (run === undefined) === (since === undefined))

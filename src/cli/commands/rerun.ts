@@ -140,8 +140,9 @@ async function newParams(
   flags: ParamFlags,
 ): Promise<Readonly<Record<string, Json>> | undefined> {
   if (flags.param === undefined && flags.paramsFile === undefined) return undefined;
-  const given = await givenParams(flags, io);
+  // The run is looked up first, because standard input can be read only once.
   const { text } = await client.call('GET /api/v1/runs/{run}/pipeline', { run });
+  const given = await givenParams(flags, io);
   if (text === null) return given;
   const { uploadParamFiles: sentFiles } = await import('./rerun-files.ts');
   return sentFiles(io, client, text, given);

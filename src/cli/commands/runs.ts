@@ -22,6 +22,7 @@ import { list } from './runs/list.ts';
 import { keep, kept, release } from './runs/keep.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
+import { withNamedRun } from '../client/named-run.ts';
 import type { Client } from '../client/client.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { defineCommand, type CommandRow } from '../command.ts';
@@ -40,6 +41,7 @@ import { warnIfUndone } from '../client/undone-write.ts';
 
 const cancel = defineCommand({
   usage: 'cancel <run>',
+  namedRun: 'unfinished',
   summary: 'Cancel a run',
   details: [
     'Running modules are stopped. Clean-up modules, whose condition is `always()` or `cancelled()`, still run. Cancel the run a second time to stop them too.',
@@ -65,6 +67,7 @@ const cancel = defineCommand({
 
 const pause = defineCommand({
   usage: 'pause <run>',
+  namedRun: 'unfinished',
   summary: 'Pause a run',
   details: [
     'No new modules of the run are started. Modules that are already running continue, and their results count.',
@@ -90,6 +93,7 @@ const pause = defineCommand({
 
 const resume = defineCommand({
   usage: 'resume <run>',
+  namedRun: 'unfinished',
   summary: 'Resume a paused run',
   examples: [['Resume a run', 'skein runs resume 7f01']],
   options: writeOptions,
@@ -121,16 +125,18 @@ const remove = defineCommand({
   ],
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
   options: { '--expired': 'Accept expired runs too, and delete their summaries', ...writeOptions },
-  async run({ client, write, flags, print }, names) {
+  async run({ io, client, write, flags, print }, names) {
     const key = flags.requestKey;
     // Resolve all names first, because `latest` or an ID prefix may match a different run after a
     // removal.
     const found = new Map<string, Removable>();
     for (const name of names) {
-      const summary = await findRemovable(client, name, {
-        hasKey: key !== undefined,
-        acceptsExpired: flags.expired === true,
-      });
+      const summary = await withNamedRun({ io, client, flags }, name, 'only', (run) =>
+        findRemovable(client, run, {
+          hasKey: key !== undefined,
+          acceptsExpired: flags.expired === true,
+        }),
+      );
       found.set(summary.runId, summary);
     }
     for (const [at, before] of [...found.values()].entries()) {
@@ -234,6 +240,7 @@ export const psCommand: CommandRow = {
 
 export const cancelCommand: CommandRow = {
   usage: 'cancel <run>',
+  namedRun: 'unfinished',
   summary: 'Cancel a run (shortcut for `runs cancel`)',
   examples: [['Cancel the most recent run', 'skein cancel latest']],
   options: cancel.options,

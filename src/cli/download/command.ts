@@ -55,8 +55,11 @@ export const download = defineCommand({
     'The files of a `skein exec` run get the paths that `skein exec` gives them, and its standard output is saved as `skein-RUN/stdout`.',
   ],
   examples: [
+    [
+      "Download yesterday's results of nightly, as `skein run --out` would",
+      'skein runs download nightly@yesterday --final --out results',
+    ],
     ['Download all artifacts of the most recent run', 'skein runs download latest --out artifacts'],
-    ['Download what `skein run --out` would', 'skein runs download 7f01 --final --out results'],
     ['Download the artifacts of one module', 'skein runs download 7f01 --module build'],
   ],
   options,
@@ -166,6 +169,11 @@ async function downloadAll(
     line(
       io.stdout,
       `Downloaded ${formatCount(wanted.length, 'file')} (${shortSize(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
+    );
+  if (wanted.length > 0 && io.stderr.isTTY)
+    line(
+      io.stderr,
+      'They are in MODULE/OUTPUT/. For the layout of `skein run --out`, add --final.',
     );
   return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`)
     ? exitCodes.runFailed

@@ -13,7 +13,7 @@ import type { Client } from '../client/client.ts';
 import { setDirectoryAttributes, saveAll, targetOf, type DownloadContext } from './download.ts';
 import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
-import { oneLine } from '../output/format.ts';
+import { oneLine, titleOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting, type Replaced } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
@@ -131,7 +131,7 @@ export async function downloadResults(
   }
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
-    line(io.stderr, `Could not download the artifacts of ${oneLine(module.name)}:`);
+    line(io.stderr, `Could not download the artifacts of ${oneLine(titleOf(module))}:`);
     printError(io, error);
     code = exitCodeOf(error);
   };

@@ -19,7 +19,7 @@ export const auditCommand = defineCommand({
     '--by <name>': 'Show only the changes of this token or user',
     '--action <action>': 'Show only this action, such as `runs.cancel` or `tokens`',
     '--since <time>': {
-      help: 'Show only changes since a duration ago or a date',
+      help: 'Show only changes since a duration ago, today, yesterday or a date',
       parse: pointInTime,
     },
     '--limit <count>': {

@@ -34,7 +34,7 @@ export const moduleLogOptions = {
 export const logsOptions = {
   ...moduleLogOptions,
   '--since <time>': {
-    help: 'Make --grep search all runs submitted since then: a duration such as 2d, or a date such as 2026-03-01',
+    help: 'Make --grep search all runs submitted since then: a duration such as 2d, today, yesterday, or a date such as 2026-03-01',
     parse: pointInTime,
   },
   '--name <name>': 'Filter the runs of --since by pipeline name; `*` matches any characters',

@@ -33,10 +33,12 @@ import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
+import { withNamedRun } from '../../client/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
+  readonly requestKey?: string | undefined;
   readonly rerun?: readonly string[] | undefined;
   readonly reuse?: readonly string[];
 }
@@ -54,7 +56,9 @@ export class Resumption {
 
   /** @throws SkeinError RUN_NOT_FOUND, RUN_LIVE, RUN_SPEC_GONE */
   static async of(io: CliIo, client: Client, run: string, flags: ResumeFlags): Promise<Resumption> {
-    const view = await availableRun(client, run, { query: { consistency: 'strong' } });
+    const view = await withNamedRun({ io, client, flags }, run, 'only', (id) =>
+      availableRun(client, id, { query: { consistency: 'strong' } }),
+    );
     if (view.finishedAt === null)
       throw new SkeinError('RUN_LIVE', `--resume: run ${view.shortId} has not finished yet`, {
         hint: `Wait for it or cancel it first. To continue a paused run, use \`skein runs resume ${view.shortId}\`.`,

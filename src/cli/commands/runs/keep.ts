@@ -29,6 +29,7 @@ export const keep = defineCommand({
 
 export const release = defineCommand({
   usage: 'release <run>',
+  namedRun: 'kept',
   summary: 'Release a kept run',
   details: ['The usual retention applies again, so an old run is removed at once.'],
   examples: [['Release a run', 'skein runs release 7f01']],

@@ -40,18 +40,19 @@ export const list = defineCommand({
     },
     '--name <name>': 'Filter by pipeline name; `*` matches any characters',
     '--since <time>': {
-      help: 'Filter by submission time: a duration such as 7d or 2h, or a date such as 2026-03-01',
+      help: 'Filter by submission time: a duration such as 7d or 2h, today, yesterday, or a date such as 2026-03-01',
       parse: pointInTime,
     },
     '--phase <phase>': { help: 'Filter by phase', choices: phases },
     ...gitOptions,
     '--status <status>': {
-      help: 'Filter by status',
-      choices: ['pending', 'running', 'completed', 'failed'],
+      help: 'Filter by a group of phases: pending is queued, running includes paused, failed includes cancelled, and completed is the same as succeeded',
+      choices: ['pending', 'running', 'succeeded', 'completed', 'failed'],
     },
   },
   async run({ io, client, flags, printList }) {
-    const { limit, phase, status, name, branch, tag, commit } = flags;
+    const { limit, phase, name, branch, tag, commit } = flags;
+    const status = flags.status === 'succeeded' ? 'completed' : flags.status;
     const since = flags.since && new Date(flags.since(io.now())).toISOString();
     const query = { limit, phase, status, name, since, branch, tag, commit };
     const whole = await client.call('GET /api/v1/runs', { query });

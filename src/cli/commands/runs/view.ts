@@ -15,6 +15,7 @@ import { explainedBlocks, policyLine, summaryBlock, usageBlock } from '../../out
 import { table, type Column } from '../../output/table.ts';
 import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
+import { artifactBlocks } from './artifact-list.ts';
 import { defineCommand, type Session } from '../../command.ts';
 import { readOptions } from '../../options.ts';
 import { findExpiredRun, gapLines } from '../../../features/history/cli/client.ts';
@@ -35,10 +36,11 @@ const options = {
 
 export const view = defineCommand({
   usage: 'view <run>',
-  summary: 'Show a run and its modules',
+  summary: 'Show a run with its modules and artifacts',
   details: ['For an expired run, it shows the summary from the history, and exits with 2.'],
   examples: [
     ['Show the most recent run', 'skein runs view latest'],
+    ["Show yesterday's run of a pipeline or trigger", 'skein runs view nightly@yesterday'],
     ['Print the pipeline file of a run', 'skein runs view 7f01 --pipeline'],
   ],
   options,
@@ -206,6 +208,7 @@ function describeRun(
       !wide && areAllFailuresShown(run) ? columns.map(withoutErrorMessages) : columns,
       wide,
     ),
+    ...artifactBlocks(run, wide),
     ...failureBlocks(run, paint),
     ...(explained === undefined ? [] : explainedBlocks(explained)),
     ...usageBlock(run.moduleList),

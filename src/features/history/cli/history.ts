@@ -51,11 +51,11 @@ export const history = defineCommand({
     '--run <id>': 'Filter by run ID; a prefix is enough',
     '--find <text>': 'Filter by text in names, parameters (`key=value`) or the cause of failure',
     '--since <time>': {
-      help: 'List runs submitted since: a duration such as 90d, or a date such as 2026-03-01',
+      help: 'List runs submitted since: a duration such as 90d, today, yesterday, or a date such as 2026-03-01',
       parse: pointInTime,
     },
     '--until <time>': {
-      help: 'List runs submitted until this time, or until the end of this date',
+      help: 'List runs submitted until this time, or until the end of a day such as yesterday',
       parse: endOfPeriod,
     },
   },

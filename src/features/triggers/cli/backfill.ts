@@ -11,6 +11,7 @@ import type { Client } from '../../../cli/client/client.ts';
 import { defineCommand, type Session } from '../../../cli/command.ts';
 import { exitCodes, type ExitCode } from '../../../cli/exit-codes.ts';
 import { line } from '../../../cli/io.ts';
+import { parseDay } from '../../../cli/days.ts';
 import { pointInTime, wholeNumber, writeOptions } from '../../../cli/options.ts';
 import { localTime, oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
@@ -23,12 +24,12 @@ const DAY = /^\d{4}-\d\d-\d\d/;
 
 const options = {
   '--from <time>': {
-    help: 'Begin at this local date or time, such as 2026-03-01, or this long ago, such as 7d',
+    help: 'Begin at this local date or time, such as 2026-03-01 or yesterday, or this long ago, such as 7d',
     parse: calendarTime,
   },
   '--to <time>': {
     help: 'End with this time, or with the whole of this date; the default is now',
-    parse: (value: string) => calendarTime(value.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59')),
+    parse: calendarEnd,
   },
   '--parallel <n>': {
     help: 'Keep at most this many runs unfinished at once; the default is 1',
@@ -188,6 +189,13 @@ function calendarTime(value: string): (now: number) => number {
   const [day] = DAY.exec(value) ?? [];
   if (day === undefined || new Date(day).toISOString().startsWith(day)) return time;
   throw new InvalidArgumentError(`there is no date ${day}`);
+}
+
+/** Like `calendarTime`, except that a day stands for its last whole second. */
+function calendarEnd(value: string): (now: number) => number {
+  const day = parseDay(value);
+  if (day === undefined) return calendarTime(value);
+  return (now) => Math.floor(day(now).end / 1000) * 1000;
 }
 
 const STATUS_TEXTS: Readonly<Record<TimeStatus, string>> = {
