@@ -210,7 +210,7 @@ function summarise(
   const row = (name: string, text: string): void =>
     void process.stdout.write(`   ${name.padEnd(22)}${text}\n`);
   process.stdout.write(`\n${colour('bold', 'Pipeline Summary')}\n`);
-  row('Status', final.phase === 'succeeded' ? 'Success' : final.phase);
+  row('Status', final.phase === 'succeeded' ? 'Succeeded' : final.phase);
   row('Modules', `${final.modules.succeeded} of ${final.modules.total} succeeded`);
   row('Leader killed', `${killed.name} (SIGKILL)`);
   row(

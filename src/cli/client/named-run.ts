@@ -4,6 +4,7 @@
  */
 import { formatCount } from '../../core/text/count.ts';
 import { firstLines } from '../../core/text/list.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../http/limits.ts';
@@ -188,8 +189,9 @@ async function listRuns(
   return runs.sort((a, b) => timeOf(b.submittedAt) - timeOf(a.submittedAt));
 }
 
-function describe({ shortId, name, phase, submittedAt }: RunSummaryJson): string {
-  return `${shortId} (${oneLine(name)}, ${phase}, submitted ${localTime(submittedAt)})`;
+function describe(run: RunSummaryJson): string {
+  const { shortId, phase, submittedAt } = run;
+  return `${shortId} (${oneLine(runTitle(run))}, ${phase}, submitted ${localTime(submittedAt)})`;
 }
 
 function noRunOnDay({ text, name, day }: Reference, runs: readonly RunSummaryJson[]): SkeinError {

@@ -23,7 +23,7 @@ const stats = defineCommand({
   isDefault: true,
   summary: 'Show queued work, free slots and held limits',
   details: [
-    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, why runs wait, and the drained nodes. `-o name` prints `running` or `paused`.',
+    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Succeeded and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, why runs wait, and the drained nodes. `-o name` prints `running` or `paused`.',
   ],
   examples: [['Show the queue', 'skein queue stats']],
   options: readOptions,
@@ -205,7 +205,7 @@ function describe(
       `${modules.claimed} running, ${modules.ready} ready${delayed === 0 ? '' : ` (${delayed} delayed)`}, ${modules.waiting} waiting for dependencies`,
     ],
   ];
-  if (completed !== undefined) rows.push(['Ended', `${completed} completed, ${failed} failed`]);
+  if (completed !== undefined) rows.push(['Ended', `${completed} succeeded, ${failed} failed`]);
   rows.push(['Slots', `${slots.free} of ${slots.total} free`]);
   if (oldest !== null)
     rows.push([

@@ -38,7 +38,7 @@ export const rerun = defineCommand({
     ['Retry only the modules that did not succeed', 'skein runs rerun 7f01 --failed'],
     [
       'Run one `foreach` item and its dependents again',
-      'skein runs rerun 7f01 --module "encode[3]"',
+      'skein runs rerun 7f01 --module "encode (intro.mov)"',
     ],
     ['Run again with a different parameter', 'skein runs rerun 7f01 -p crf=18'],
   ],

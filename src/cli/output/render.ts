@@ -192,7 +192,7 @@ export function usageBlock(
 }
 
 const words: { readonly [phase in RunJson['phase']]: string } = {
-  succeeded: 'Success',
+  succeeded: 'Succeeded',
   failed: 'Failed',
   cancelled: 'Cancelled',
   running: 'Running',

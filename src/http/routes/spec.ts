@@ -17,6 +17,7 @@ import {
   presentModuleDefinition,
   runPipelineSchema,
 } from '../views/specs.ts';
+import { withMatrixNames } from '../views/matrix-names.ts';
 import { operation } from '../server/operation.ts';
 
 export const specOperations = [
@@ -55,7 +56,7 @@ export const specOperations = [
     summary: "Get a module's command, environment variables and inputs",
     role: 'viewer',
     answer: moduleDefinitionSchema,
-    handle: async ({ api }, { params: { run, module: name } }) => {
+    handle: async ({ api, blobs }, { params: { run, module: name }, reply }) => {
       const { runId } = await api.summary(run);
       const [spec, view] = await Promise.all([
         api.spec(runId),
@@ -71,7 +72,11 @@ export const specOperations = [
       // Hide the internal input that carries the pipeline's source files.
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
       const hidden = spec.occasion?.build?.role === 'problem' && { command: '', written: '' };
-      return { ...told, ...hidden, module: view.name, inputs };
+      // The command is still worth showing if the pipeline file is on no reachable node.
+      const text =
+        found.foreach && (await textOfRun(spec, blobs, abortOf(reply)).catch(() => undefined));
+      const shown = text === undefined ? told : withMatrixNames(told, text);
+      return { ...shown, ...hidden, module: view.name, inputs };
     },
   }),
 ];

@@ -134,6 +134,10 @@ export const activitySchema = z
         run: z.string(),
         name: z.string(),
         module: z.string(),
+        title: z
+          .string()
+          .exactOptional()
+          .meta({ description: 'The name under which an item is shown' }),
         state: executionState,
         ...span,
       }),
@@ -352,12 +356,9 @@ export const statusSchema = z
           'Up to 8 nodes with another cluster key that this node met in the last minute. They do not affect `health`',
       }),
     httpUrl: z.string(),
-    bootstrap: z
-      .array(z.string())
-      .exactOptional()
-      .meta({
-        description: "This node's bootstrap addresses, as multiaddrs. Event streams omit them",
-      }),
+    bootstrap: z.array(z.string()).exactOptional().meta({
+      description: "This node's bootstrap addresses, as multiaddrs. Event streams omit them",
+    }),
     cgroupsProblem: z
       .string()
       .exactOptional()

@@ -302,6 +302,8 @@ export interface Activity {
     readonly run: string;
     readonly name: string;
     readonly module: string;
+    /** The name under which an item is shown. */
+    readonly title?: string;
     readonly state: ExecutionEndShown;
     readonly from: number;
     readonly to: number;

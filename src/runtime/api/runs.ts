@@ -504,6 +504,8 @@ export interface ResultRow {
   readonly module: string;
   /** The module's name, or an item's name such as `train[3]`. */
   readonly name: string;
+  /** The name under which an item is shown, such as `train (0.1, 8)`. */
+  readonly title?: string;
   readonly phase: ModulePhaseShown;
   readonly durationMs: number;
   /** The combination of a matrix. Any other item is under the key `item`. */

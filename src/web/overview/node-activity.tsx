@@ -117,7 +117,9 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
                 execution && go(`/runs/${execution.run}`, { module: execution.module })
               }
             >
-              {execution && <title>{`${execution.name}: ${execution.module}`}</title>}
+              {execution && (
+                <title>{`${execution.name}: ${execution.title ?? execution.module}`}</title>
+              )}
             </rect>
           );
         })}

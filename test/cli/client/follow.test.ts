@@ -8,7 +8,7 @@ import test from 'node:test';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { TestBed, fourModulesYaml, parseLines } from '../harness.ts';
 
-const summary = '\nPipeline Summary\n   Status: Success\n   Duration: 00:00:08\n   Modules: 4\n';
+const summary = '\nPipeline Summary\n   Status: Succeeded\n   Duration: 00:00:08\n   Modules: 4\n';
 
 /** The four modules of the example: waves of 2, 4 and 2 seconds. */
 function playWaves(api: FakeNode, runId: string): void {
@@ -175,7 +175,7 @@ test('on a terminal, the live status is redrawn in place below the finished modu
   api.finish(runId, 'succeeded');
   const { code, stdout } = await watching.done;
   assert.equal(code, 0);
-  assert.match(stdout, /Status: Success/);
+  assert.match(stdout, /Status: Succeeded/);
   assert.doesNotMatch(stdout, /started on/);
 });
 

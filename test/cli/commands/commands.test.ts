@@ -83,7 +83,7 @@ test('`runs view` accepts an ID prefix, and shows the modules and the summary', 
   );
   assert.match(
     stdout,
-    /Pipeline Summary\n {3}Status: Success\n {3}Duration: 00:00:04\n {3}Modules: 4\n$/,
+    /Pipeline Summary\n {3}Status: Succeeded\n {3}Duration: 00:00:04\n {3}Modules: 4\n$/,
   );
   const json = JSON.parse((await bed.run(['runs', 'view', '7f01', '-o', 'json'])).stdout) as {
     moduleList: unknown[];

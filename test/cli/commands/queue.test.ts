@@ -156,7 +156,7 @@ test('the queue can be inspected, paused and resumed', async (t) => {
       'Queue:   paused for 60s (new disks)',
       'Runs:    2 active, 1 of them paused: 7f02',
       'Modules: 1 running, 4 ready (2 delayed), 3 waiting for dependencies',
-      'Ended:   7 completed, 1 failed',
+      'Ended:   7 succeeded, 1 failed',
       'Slots:   11 of 12 free',
       'Oldest:  encode of run 7f01 has been ready for 60s: skein module explain 7f01 encode',
       '',

@@ -17,6 +17,9 @@ import { getAvailable, reportUnavailable } from '../../client/available.ts';
 import { defineCommand } from '../../command.ts';
 import { connectionOptions, outputAs } from '../../options.ts';
 
+/** People see an item under its title. CSV keeps names such as `train[3]`, which programs read. */
+const titleColumn: ResultColumn = { head: 'module', cell: ({ name, title }) => title ?? name };
+
 export const results = defineCommand({
   usage: 'results <run> [module]',
   summary: 'Print the output values of a sweep as a table',
@@ -70,7 +73,7 @@ export const results = defineCommand({
       printList(io, output, {
         whole: { ...all, rows },
         rows,
-        columns,
+        columns: columns.with(0, titleColumn),
         name: ({ name }) => name,
         empty: 'No results.',
       });
@@ -87,7 +90,7 @@ export const results = defineCommand({
 });
 
 function rowsOfModule(rows: readonly ResultRow[], name: string): readonly ResultRow[] {
-  const found = rows.filter(({ module }) => module === name);
+  const found = rows.filter((row) => row.module === name || row.name === name);
   if (found.length > 0) return found;
   throw new SkeinError('MODULE_NOT_FOUND', `The run has no results of a module named ${name}`, {
     hint: 'List its modules with `skein runs view`.',

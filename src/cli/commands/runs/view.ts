@@ -1,6 +1,8 @@
 /** `skein runs view`. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { declaredParams } from '../../../core/cell/spec/source.ts';
+import { hasGeneratedParams } from '../../../core/text/generated-runs.ts';
+import { runTitle } from '../../../core/text/run-title.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { RunExplanationJson } from '../../../http/views/queue.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
@@ -58,7 +60,7 @@ function startLines(run: RunJson, wide: boolean): string[] {
       : `started ${localTime(run.startedAt)}`;
   const { trigger } = run;
   const given = { ...declaredParams(run.params), ...run.spelledParams };
-  const params = Object.keys(given).sort();
+  const params = hasGeneratedParams(run) ? [] : Object.keys(given).sort();
   const width = wide ? Infinity : PARAM_VALUE_WIDTH;
   return [
     run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
@@ -192,7 +194,7 @@ function describeRun(
   const now = io.now();
   const policy = policyLine(run, now, paint);
   const head = [
-    `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
+    `run ${run.shortId} ${oneLine(runTitle(run, Infinity))} (${run.runId})`,
     ...(policy === '' ? [] : [policy]),
     ...startLines(run, wide),
     ...(run.git === undefined ? [] : [gitLine(run.git)]),

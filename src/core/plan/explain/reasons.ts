@@ -8,10 +8,11 @@ import {
   waitsWithGroup,
   yieldProblem,
 } from '../../cell/state/remote-executions.ts';
-import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
+import { liveClaims, specOf } from '../../cell/state/accessors.ts';
 import { conditionText, isMet } from '../../cell/state/conditions.ts';
 import { isNeverRebuilt } from '../../cell/state/copies.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
+import { moduleTitle } from '../../cell/state/item-names.ts';
 import { aheadOf } from '../../cell/state/groups.ts';
 import { runPolicy, isOwnKey } from '../../cell/spec/policy.ts';
 import { publicIdOf } from '../../cell/state/lineage.ts';
@@ -112,7 +113,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
   const names = open
     .sort((a, b) => rank(a) - rank(b) || a.index - b.index)
     .map((need) => {
-      const name = moduleName(need);
+      const name = moduleTitle(need);
       if (isOpen(need)) return `${name} (${specOf(need).wait!.kind})`;
       if (need.phase === 'expanded') return `${name} (${itemsText(need)})`;
       if (state.awaitingCopies.has(need.fence))
@@ -169,7 +170,7 @@ function inputsText(state: CellState, module: ModuleRecord): string {
   if (arrivalOf(state, module) !== 'arrived') return uploadText(state, module);
   const texts = new Set<string>();
   for (const source of absentSources(state, module)) {
-    const name = moduleName(source);
+    const name = moduleTitle(source);
     const gone = source.holders.map((node) => nodeName(state, node));
     const after = isNeverRebuilt(source)
       ? 'this module will run without them'

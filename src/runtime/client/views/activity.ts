@@ -3,6 +3,7 @@
  * are aggregated into busy time.
  */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
+import { titleField } from '../../../core/cell/state/item-names.ts';
 import {
   executionsOf,
   type ExecutionTimes,
@@ -46,7 +47,12 @@ export function* activity(
     const node = nodeName(state, nodeId);
     if (to - claimedAt >= STEP_MS && bars.length < BARS_MAX) {
       const { shortId, spec } = module.run;
-      const what = { run: shortId, name: spec.name, module: moduleName(module) };
+      const what = {
+        run: shortId,
+        name: spec.name,
+        module: moduleName(module),
+        ...titleField(module),
+      };
       bars.push({ node, ...what, state: end, from: Math.max(since, claimedAt), to });
       return;
     }

@@ -1,7 +1,7 @@
 /** Builds the results of a run: each item of a sweep with the values that it reported. */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { isFiles, itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
-import { itemName } from '../../../core/cell/state/item-names.ts';
+import { itemName, prepareShownNames, titleField } from '../../../core/cell/state/item-names.ts';
 import type { Expansion, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { fieldsOfItems } from '../../../core/cell/spec/foreach-spec.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -43,6 +43,7 @@ export function* lazyRunResults(
   const shown = new ShownRun(live, packs);
   const { run } = shown;
   yield* shown.fillLists(spec ?? run.spec, slice);
+  yield* prepareShownNames(run, slice);
   const values = new Map<number, readonly ValueItem[]>();
   const fieldsAt = (index: number): Fields => {
     const { item, template } = run.modules[index]!;
@@ -126,6 +127,7 @@ function rowOf(module: ModuleRecord, item: Fields, source: ValueItem | undefined
   return {
     module: specOf(module).name,
     name: moduleName(module),
+    ...titleField(module),
     phase: shownPhase(module.phase, module),
     durationMs: outcome?.durationMs ?? 0,
     item,

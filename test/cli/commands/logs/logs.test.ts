@@ -271,7 +271,7 @@ test('an unreadable log does not fail `runs watch` or hide other logs', async (t
   assert.match(all.stderr, /^error BLOB_NOT_FOUND: the log of split: no node has it\n/);
   const run = await cli.run(['runs', 'watch', runId, '--logs']);
   assert.equal(run.code, 0);
-  assert.match(run.stdout, /encode \| fine\n[^]*Status: Success/);
+  assert.match(run.stdout, /encode \| fine\n[^]*Status: Succeeded/);
   assert.match(run.stderr, /BLOB_NOT_FOUND: the log of split: no node has it/);
 });
 

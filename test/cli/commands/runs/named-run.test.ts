@@ -117,3 +117,53 @@ test('`--status` accepts both succeeded and completed', async (t) => {
   for (const status of ['succeeded', 'completed'])
     assert.equal((await skein(`ps --status ${status} -o name`)).stdout, `${runId}\n`);
 });
+
+const SWEEP = `
+name: sweep
+on: { schedule: [{ cron: "0 3 29 2 *" }] }
+modules:
+  gate: { wait: approval }
+  train:
+    needs: [gate]
+    strategy: { matrix: { lr: [1], batch: [8] } }
+    run: echo "rate \${{ matrix.lr }}" | tee model.txt
+    outputs: { model: model.txt }
+`;
+
+test('commands accept the names of runs and items that a real node shows [full]', async (t) => {
+  const bed = new TestBed(t);
+  const { httpPort } = await startNode(t, bed.env);
+  const skein = async (command: string, expected = 0): Promise<string> => {
+    const words = command.split(' ').map((word) => (word === 'ITEM' ? 'train (1, 8)' : word));
+    const { code, stdout, stderr } = await bed.run(words, { now: Date.now });
+    assert.equal(code, expected, `${command}: ${stdout}${stderr}`);
+    return stderr + stdout;
+  };
+  writeFileSync(join(bed.home, 'sweep.yaml'), SWEEP);
+  await skein('trigger add sweep.yaml --name nightly');
+  await skein('trigger run nightly --detach');
+  for (const command of [
+    'runs pause nightly',
+    'runs resume nightly',
+    'runs approve nightly gate',
+    'runs watch nightly',
+    'runs wait nightly',
+    'runs view nightly',
+    'runs summary nightly ITEM',
+    'runs keep nightly',
+    'runs release nightly',
+    'runs download nightly --final --module ITEM --out saved',
+    'module list sweep',
+    'module explain sweep ITEM',
+    'logs nightly ITEM --grep rate',
+    'run sweep.yaml --resume nightly --dry-run',
+  ])
+    assert.match(await skein(command), /^Using run \w+ \(sweep, /m, command);
+  assert.equal(readFileSync(join(bed.home, 'saved', 'model.txt'), 'utf8'), 'rate 1\n');
+  assert.match(await skein('runs results nightly ITEM'), /^train \(1, 8\) +1 +8 /m);
+  const spec = await fetch(`http://127.0.0.1:${httpPort}/api/v1/runs/latest/modules/train/spec`);
+  assert.match(await spec.text(), /rate \$\{\{ matrix\.lr \}\}/);
+  await skein('runs rerun sweep --module ITEM --detach');
+  for (const command of ['rerun sweep', 'keep sweep', 'reject sweep gate', 'signal sweep go'])
+    assert.match(await skein(`runs ${command}`, 2), /sweep has 2 runs/);
+});

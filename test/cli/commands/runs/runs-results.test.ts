@@ -46,10 +46,10 @@ test('the `runs results` table has a column for each matrix key, as written in t
     code: 0,
     stderr: '',
     stdout: [
-      'module     python   depth   loss   outputs.phase   phase       seconds',
-      'train[2]   3.11     2       10     -               succeeded   1.5',
-      'train[0]   3.10     0       9      late            succeeded   1.5',
-      'train[1]   3.9      1       nan    -               succeeded   1.5',
+      'module            python   depth   loss   outputs.phase   phase       seconds',
+      'train (3.11, 2)   3.11     2       10     -               succeeded   1.5',
+      'train (3.10, 0)   3.10     0       9      late            succeeded   1.5',
+      'train (3.9, 1)    3.9      1       nan    -               succeeded   1.5',
       '',
     ].join('\n'),
   });
@@ -58,6 +58,10 @@ test('the `runs results` table has a column for each matrix key, as written in t
     'module,seed,phase,seconds\r\nsetup,7,succeeded,1.5\r\n',
   );
   assert.match((await results('--sort', 'los')).stderr, /no column los; the columns are module, /);
+  assert.match(
+    (await results('train[1]', '-o', 'csv')).stdout,
+    /seconds\r\ntrain\[1\],3.9,.*\r\n$/,
+  );
   assert.equal((await results('trian')).code, 2);
 });
 
