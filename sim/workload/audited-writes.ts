@@ -45,7 +45,7 @@ export class AuditedWrites {
     const value = encodeValue('tokens', { role: 'viewer', sha256, by: by.name });
     if (random.chance(0.5)) return { type: 'put', ...row, value };
     if (random.chance(0.5)) return { type: 'delete', ...row };
-    return { type: 'pauseQueue', on: random.chance(0.5), reason: '', write, audit };
+    return { type: 'pauseQueue', on: random.chance(0.5), reason: 'repair', write, audit };
   }
 
   #send({ incarnation }: SimNode, request: AuditedRequest): void {

@@ -78,3 +78,18 @@ export const change = struct({
   isAdmin: flag,
 });
 export type Change = Infer<typeof change>;
+
+/** What the cell adds to a change when it records it. A text is '' if it does not apply. */
+const auditDetails = struct({
+  /** The name of the run's pipeline, or of the node or trigger whose ID is the target. */
+  name: label,
+  /** The module or event that was answered. */
+  wait: label,
+  /** The reason that the user gave. */
+  reason: label,
+});
+export type AuditDetails = Infer<typeof auditDetails>;
+
+/** A change as snapshots and merges have it. */
+export const recordedChange = struct({ ...change.fields, details: added(7, auditDetails) });
+export type RecordedChange = Infer<typeof recordedChange>;

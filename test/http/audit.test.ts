@@ -10,7 +10,9 @@ import { splitName } from '../../src/api/target.ts';
 import { summaryModule } from '../../src/core/cell/spec/summary-spec.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { auditEntries } from '../../src/core/cell/state/audit.ts';
-import { isAudited } from '../../src/http/auth/audit-hook.ts';
+import { auditSentence, isAuditAction } from '../../src/core/text/audit.ts';
+import type { AuditJson } from '../../src/http/routes/access.ts';
+import { actionOf, isAudited } from '../../src/http/auth/audit-hook.ts';
 import { operations } from '../../src/http/operations.ts';
 import { follower } from '../../src/features/repositories/io/follow.ts';
 import { ClusterAccess } from '../../src/runtime/client/cluster-access.ts';
@@ -225,4 +227,80 @@ test('in a cell below level 6, the entry follows the change, once', async () => 
   }
   assert.deepEqual(entriesOf(leader), [`runs.cancel ${runId}`]);
   assert.equal(cluster.violation, undefined);
+});
+
+test('every audited route has a sentence in src/core/text/audit.ts', () => {
+  const declared = operations.map((operation) => ({ ...splitName(operation.name), operation }));
+  const actions = declared.filter(isAudited).map(actionOf);
+  assert.deepEqual(
+    actions.filter((action) => !isAuditAction(action)),
+    [],
+  );
+});
+
+/** Starts a run that waits, and returns a reader of the sentences in which its ID is `ID`. */
+async function auditedRunOn(cluster: Cluster) {
+  const node = leaderOf(cluster);
+  const call = serve(cluster, node);
+  const post = (path: string, payload: object = {}) =>
+    call(OWNER, `POST /api/v1/${path}`, { payload });
+  const spec = specOf(waitFor('yes', 'approval'), waitFor('go', 'event'));
+  const { runId } = (await post('runs', { spec })).json<{ runId: string }>();
+  const [shortId] = runId.split('-');
+  cluster.run(1000);
+  const entries = async () =>
+    (await call(OWNER, 'GET /api/v1/audit')).json<AuditJson>().entries.toReversed();
+  const sentences = async () =>
+    (await entries()).map((entry) => auditSentence(entry).replace(`run ${shortId}`, 'run ID'));
+  return { node, call, post, spec, entries, sentences };
+}
+
+test('entries keep names and reasons after their targets are deleted', async () => {
+  const cluster = steadyCluster({ seed: 'audit-names', nodes: 1 });
+  const { call, post, spec, entries, sentences } = await auditedRunOn(cluster);
+  await post('runs/latest/modules/yes:approve');
+  await post('runs/latest:pause', { reason: 'disk swap' });
+  await post('runs/latest:cancel', { reason: 'x'.repeat(300) });
+  await call(OWNER, 'DELETE /api/v1/runs/latest');
+  assert.ok((await entries()).every(({ runDeleted }) => runDeleted));
+  const on = { schedule: [], overlap: 'default', catchUpMs: 0 };
+  const { id } = (await post('triggers', { name: 'nightly', spec, on })).json<{ id: string }>();
+  await post(`triggers/${id}:pause`, { reason: 'holiday' });
+  await call(OWNER, `DELETE /api/v1/triggers/${id}`);
+  await post('queue:pause', { reason: 'power cut' });
+  assert.deepEqual(await sentences(), [
+    'started run ID (p)',
+    'approved module yes of run ID (p)',
+    'paused run ID (p): disk swap',
+    `cancelled run ID (p): ${'x'.repeat(199)}…`,
+    'deleted run ID (p)',
+    'saved trigger nightly',
+    'paused trigger nightly: holiday',
+    'removed trigger nightly',
+    'paused the queue: power cut',
+  ]);
+});
+
+test('a cell of level 6 stores no details, and names the runs that it still has', async () => {
+  const cluster = steadyCluster({ seed: 'audit-level-6', nodes: 1, level: 6 });
+  const { node, post, sentences } = await auditedRunOn(cluster);
+  await post('runs/latest/modules/yes:approve');
+  assert.deepEqual(await sentences(), ['started run ID (p)', 'approved a module of run ID (p)']);
+  assert.ok(auditEntries(node.replica!.state.audit).every((entry) => !('details' in entry)));
+});
+
+test('sentences cover attempts, exec runs, unknown actions and entries without names', () => {
+  const target = `ad5d-${'0'.repeat(32)}`;
+  for (const [entry, sentence] of [
+    [{ action: 'key.rotate.failed' }, 'failed to rotate the cluster key'],
+    [{ action: 'node.stop.started' }, 'started to stop node desk'],
+    [{ action: 'runs.cancel', target }, 'cancelled run ad5d'],
+    [
+      { action: 'runs.keep', target, name: 'exec', command: 'gzip {}' },
+      'kept run ad5d (exec: gzip {})',
+    ],
+    [{ action: 'runs.signal', target, wait: '{target} $&' }, 'sent event {target} $& to run ad5d'],
+    [{ action: 'lamps.dim', target: 'hall' }, 'performed lamps.dim on hall'],
+  ] as const)
+    assert.equal(auditSentence({ target: '', node: 'desk', ...entry }), sentence);
 });

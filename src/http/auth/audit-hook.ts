@@ -77,7 +77,7 @@ function changeOf(request: FastifyRequest, { nonce }: RequestAudit, named?: stri
   const declared = declaredOf(request);
   const { operation } = declared;
   const { actor: by } = callerOf(request);
-  const action = operation.action ?? actionOf(declared);
+  const action = actionOf(declared);
   const key = operation.isWrite && request.headers['idempotency-key'];
   const isLeftOut = operation.readsBody === true || operation.isBodySecret === true;
   const body = isLeftOut || operation.body === 'bytes' ? null : request.body;
@@ -89,8 +89,9 @@ function changeOf(request: FastifyRequest, { nonce }: RequestAudit, named?: stri
 
 const methodVerbs: Readonly<Record<string, string>> = { POST: 'create', GET: 'read' };
 
-/** Names an operation after its path: `POST /api/v1/runs/{run}:cancel` is `runs.cancel`. */
-function actionOf({ method, path }: DeclaredOperation): string {
+/** By default, the path names the action: `POST /api/v1/runs/{run}:cancel` is `runs.cancel`. */
+export function actionOf({ method, path, operation }: DeclaredOperation): string {
+  if (operation.action !== undefined) return operation.action;
   const [resource = '', verb = methodVerbs[method] ?? method.toLowerCase()] = path.split(':');
   const words = resource.replace(/^\/(?:api\/v1\/)?/, '').split('/');
   return [...words.filter((word) => !word.startsWith('{')), verb].join('.');

@@ -81,6 +81,10 @@ const auditQuerySchema = z.strictObject({
   action: filterText.meta({ description: 'An action such as `runs.cancel`, or one of its words' }),
 });
 
+function detail(description: string): z.ZodExactOptional<z.ZodString> {
+  return z.string().exactOptional().meta({ description });
+}
+
 const auditSchema = z
   .strictObject({
     count,
@@ -93,6 +97,14 @@ const auditSchema = z
             'Ends with `.failed` after an error, or `.started` if the outcome is unknown',
         }),
         target: z.string(),
+        name: detail("The name of the run's pipeline, or of the node or trigger with this ID"),
+        command: detail('The command of a run of `skein exec`, while the run is retained'),
+        wait: detail('The module that was approved or rejected, or the event that was sent'),
+        reason: detail('Why the user paused, cancelled or kept the target'),
+        runDeleted: z
+          .boolean()
+          .exactOptional()
+          .meta({ description: 'True if the target is a run that a user has deleted' }),
         address: z.string().meta({ description: 'The client address, or `local` for the socket' }),
         node: z.string().meta({ description: 'The node that received the request' }),
       }),
@@ -154,8 +166,8 @@ export const accessOperations = [
     handle: async ({ clusterAccess }, { query: { since, ...filter } }) => {
       const from = since === undefined ? {} : { since: Date.parse(since) };
       const changes = await accessOf(clusterAccess).audit({ ...filter, ...from });
-      const entries = changes.map(({ by, ...change }) =>
-        declaredFields(auditSchema.shape.entries.element, { ...change, ...by, by: by.name }),
+      const entries = changes.map(({ by: { name: by, address, node }, ...change }) =>
+        declaredFields(auditSchema.shape.entries.element, { ...change, by, address, node }),
       );
       return { count: entries.length, entries };
     },

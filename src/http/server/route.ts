@@ -2,6 +2,7 @@
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
+import type { AuditAction } from '../../core/text/audit.ts';
 import { splitName, type PathParams } from '../../api/target.ts';
 import type { WriteOptions } from '../../runtime/api.ts';
 import { SkeinError } from '../../errors.ts';
@@ -38,10 +39,10 @@ export interface Operation {
   /** Set if not even a digest of the body may reach the audit log. */
   readonly isBodySecret?: true;
   /**
-   * The name of the action in the audit log.
+   * The name of the action in the audit log. Every action has a sentence in `core/text/audit.ts`.
    * @default derived from the path
    */
-  readonly action?: string;
+  readonly action?: AuditAction;
   /** Details that the summary and the schemas do not cover, in Markdown. */
   readonly description?: string;
   readonly query?: z.ZodObject;

@@ -1,8 +1,11 @@
 /** Answers the queries for tokens and for the audit log. */
+import { hasRunId, targetName } from '../../core/cell/state/names/audit-details.ts';
+import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
+import { findRun } from '../../core/cell/state/accessors.ts';
 import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { tokenValueOf } from '../../core/cell/tokens/rows.ts';
-import type { TokenValue } from '../../records/access.ts';
+import type { AuditDetails, TokenValue } from '../../records/access.ts';
 import { withoutSuperseded } from '../audit/attempts.ts';
 
 export interface Token extends TokenValue {
@@ -11,6 +14,14 @@ export interface Token extends TokenValue {
   readonly id: string;
   /** When the token was created, in Unix milliseconds. */
   readonly createdAt: number;
+}
+
+/** An audit entry with what is known about its target. An older leader adds nothing. */
+export interface AuditView extends Omit<AuditEntry, 'details'>, Partial<AuditDetails> {
+  /** The command of a retained run of `skein exec`. It is not recorded, so it goes with the run. */
+  readonly command?: string;
+  /** Set if the target is a run that a user has deleted. */
+  readonly runDeleted?: true;
 }
 
 export interface AuditFilter {
@@ -53,12 +64,50 @@ export function listTokensForOlderNode(state: CellState, sha256: string | null):
 }
 
 /** Answers the query `audit`, newest first. */
-export function listAudit(state: CellState, filter: Partial<AuditFilter>): AuditEntry[] {
+export function listAudit(state: CellState, filter: Partial<AuditFilter>): AuditView[] {
   const { limit, since, by, action } = filter;
   const matches = (entry: AuditEntry): boolean =>
     (typeof since !== 'number' || entry.at >= since) &&
     (typeof by !== 'string' || entry.by.name === by) &&
     (typeof action !== 'string' || `.${entry.action}.`.includes(`.${action}.`));
-  const found = withoutSuperseded(auditEntries(state.audit)).filter(matches).toReversed();
-  return typeof limit === 'number' ? found.slice(0, limit) : found;
+  const all = withoutSuperseded(auditEntries(state.audit));
+  const found = all.filter(matches).toReversed();
+  const runs = auditedRuns(all);
+  const page = typeof limit === 'number' ? found.slice(0, limit) : found;
+  return page.map((entry) => auditView(state, entry, runs));
+}
+
+/** What the audit log itself says about runs, by their IDs. */
+interface AuditedRuns {
+  readonly names: ReadonlyMap<string, string>;
+  readonly deleted: ReadonlySet<string>;
+}
+
+function auditedRuns(entries: readonly AuditEntry[]): AuditedRuns {
+  const names = new Map<string, string>();
+  const deleted = new Set<string>();
+  for (const { action, target, details } of entries.filter(hasRunId)) {
+    if (details?.name) names.set(target, details.name);
+    if (action === 'runs.delete') deleted.add(target);
+  }
+  return { names, deleted };
+}
+
+function auditView(
+  state: CellState,
+  { details, ...entry }: AuditEntry,
+  runs: AuditedRuns,
+): AuditView {
+  const name = details?.name || targetName(state, entry) || runs.names.get(entry.target);
+  const run = hasRunId(entry) ? findRun(state, entry.target) : undefined;
+  const command = run && execCommandOf(run.spec);
+  const isDeleted = run === undefined && runs.deleted.has(entry.target);
+  return {
+    ...entry,
+    ...(name && { name }),
+    ...(command && { command }),
+    ...(details?.wait && { wait: details.wait }),
+    ...(details?.reason && { reason: details.reason }),
+    ...(isDeleted && { runDeleted: true }),
+  };
 }

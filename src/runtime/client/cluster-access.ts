@@ -3,13 +3,12 @@
  * tokens, never the tokens themselves.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import type { AuditEntry } from '../../core/cell/state/audit.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { Change } from '../../records/access.ts';
 import { AuditOutbox } from '../audit/outbox.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import type { AuditFilter, Token } from './access-queries.ts';
+import type { AuditFilter, AuditView, Token } from './access-queries.ts';
 import { ClusterClient, STRONG } from './cluster-client.ts';
 import { writeId } from './write-ids.ts';
 import type { WriteOptions } from '../api/requests.ts';
@@ -111,7 +110,7 @@ export class ClusterAccess {
   }
 
   /** Lists audit entries, newest first. Without a quorum, it reads this node's last state. */
-  audit(filter: AuditFilter): Promise<AuditEntry[]> {
+  audit(filter: AuditFilter): Promise<AuditView[]> {
     return this.#client.read('audit', filter, this.hasQuorum ? STRONG : {});
   }
 

@@ -26,8 +26,8 @@ export interface OpenRun {
 export const openRun = signal<OpenRun | undefined>(undefined);
 /** A counter that triggers redraws. It increases after the model changes, at a throttled rate. */
 export const changes = signal(0);
-/** The error that prevented the run from loading, or '' if there is none. */
-export const problem = signal('');
+/** The error that prevented the run from loading, if any. */
+export const problem = signal<ApiError | undefined>(undefined);
 
 /** Loads a run and keeps it up to date. Returns a function that stops the updates. */
 export function watchRun(run: string): () => void {
@@ -53,12 +53,12 @@ export function watchRun(run: string): () => void {
         const { model, isStale } = live.endFetch(table);
         isOutdated ||= isStale;
         openRun.value = { table, model };
-        problem.value = '';
+        problem.value = undefined;
         if (table.run.finishedAt === null) follow(table);
       } catch (error) {
         if (error instanceof ApiError && error.status < 500) {
           if (ended.signal.aborted) return;
-          problem.value = error.message;
+          problem.value = error;
           // A node that is rejoining its cluster may not know a run that it had before.
           if (openRun.value === undefined) return;
         }
@@ -89,7 +89,7 @@ export function watchRun(run: string): () => void {
     });
   };
   openRun.value = undefined;
-  problem.value = '';
+  problem.value = undefined;
   void load();
   const endClock = effect(() => {
     void now.value;

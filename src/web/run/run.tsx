@@ -1,5 +1,6 @@
 /** Loads a run and the code of its page at the same time, or shows the summary of an expired run. */
 import { useLayoutEffect } from 'preact/hooks';
+import type { ApiError } from '../api/api.ts';
 import { Link } from '../ui/components.tsx';
 import { Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
@@ -12,17 +13,14 @@ export function Run({ id }: { id: string }) {
   // A layout effect starts the request before the first paint, so that loading and painting
   // overlap.
   useLayoutEffect(() => watchRun(id), [id]);
-  if (problem.value !== '')
+  const error = problem.value;
+  if (error !== undefined)
     return (
       <ExpiredPart>
         {({ ExpiredRun }) => (
           <ExpiredRun id={id}>
             <PageHeader title="Run" />
-            <Empty icon="search" title={problem.value}>
-              <Link class="link" to="/runs">
-                Show all runs
-              </Link>
-            </Empty>
+            <NoRun id={id} error={error} />
           </ExpiredRun>
         )}
       </ExpiredPart>
@@ -40,5 +38,21 @@ export function Run({ id }: { id: string }) {
         </RunPage>
       )}
     </PagePart>
+  );
+}
+
+function NoRun({ id, error }: { id: string; error: ApiError }) {
+  // A prefix can also match several runs, which only the node's message explains.
+  const isGone = error.code === 'RUN_NOT_FOUND' && id.includes('-');
+  return (
+    <Empty
+      icon="search"
+      title={isGone ? `Run ${id.split('-')[0]} was not found` : 'This run cannot be shown'}
+    >
+      <p>{isGone ? 'It may have been deleted, or belong to another cluster.' : error.message}</p>
+      <Link class="link" to="/runs">
+        Show all runs
+      </Link>
+    </Empty>
   );
 }

@@ -1,6 +1,8 @@
 /** The Audit log page: who changed what, newest first. */
 import { useSignal } from '@preact/signals';
+import { auditedRun, auditSentenceParts } from '../../core/text/audit.ts';
 import { groupedCount } from '../../core/text/count.ts';
+import { capitalized } from '../../core/text/phrase.ts';
 import type { AuditJson } from '../../http/routes/access.ts';
 import { get, nodeNow, nonEmpty } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
@@ -18,7 +20,6 @@ type Entry = AuditJson['entries'][number];
 
 const ROWS_FIRST = 100;
 const ROWS_MAX = 3200;
-const RUN_ID = /^([a-z0-9]+)-[0-9a-f]{32}$/;
 
 export function AuditLog() {
   return (
@@ -66,7 +67,7 @@ function Entries() {
           name="action"
           label="Action"
           any="All actions"
-          options={optionsOf('action', actions)}
+          options={optionsOf('action', actions).map(([value]) => [value, [actionLabel(value)]])}
         />
         <Choice name="since" label="Time range" any="Any time" options={[...periods]} />
       </div>
@@ -106,15 +107,22 @@ function Entries() {
   );
 }
 
+/** Turns `triggers.cancelBackfill` into "Triggers: cancel backfill". */
+function actionLabel(action: string): string {
+  const words = action
+    .replace(/\.put$/, '.set')
+    .replace('.', ': ')
+    .replaceAll(/[.-]|(?=[A-Z])/g, ' ');
+  return capitalized(words.toLowerCase());
+}
+
 function Table({ entries }: { entries: readonly Entry[] }) {
   return (
     <table class="table dense changes" aria-label="Changes">
       <thead>
         <tr>
           <th>Time</th>
-          <th>User</th>
-          <th>Action</th>
-          <th>Target</th>
+          <th>Change</th>
           <th>From</th>
         </tr>
       </thead>
@@ -127,25 +135,25 @@ function Table({ entries }: { entries: readonly Entry[] }) {
   );
 }
 
-function Row({ entry: { at, by, action, target, address, node } }: { entry: Entry }) {
-  const [, shortId] = RUN_ID.exec(target) ?? [];
+function Row({ entry }: { entry: Entry }) {
+  const { at, by, action, address, node, runDeleted = false } = entry;
+  const [before, target, after] = auditSentenceParts(entry);
+  const hasPage = auditedRun(entry) !== undefined && !runDeleted;
   return (
     <tr>
       <td title={at ?? ''}>{dayAndTime(at, now.peek())}</td>
-      <td>
-        <b dir="auto">{by}</b>
-      </td>
-      <td>
-        <code>{action}</code>
-      </td>
-      <td>
-        {shortId === undefined ? (
-          <bdi>{target}</bdi>
-        ) : (
-          <Link class="link" to={`/runs/${target}`}>
-            {shortId}
-          </Link>
-        )}
+      <td class="of-change" title={`${action} ${entry.target}`}>
+        <b dir="auto">{by}</b> {before}
+        <bdi>
+          {hasPage ? (
+            <Link class="link" to={`/runs/${entry.target}`}>
+              {target}
+            </Link>
+          ) : (
+            target
+          )}
+        </bdi>
+        {after} {runDeleted && action !== 'runs.delete' && <span class="tag">Deleted</span>}
       </td>
       <td class="muted">{[address, node].filter(Boolean).join(' via ')}</td>
     </tr>

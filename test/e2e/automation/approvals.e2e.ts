@@ -51,5 +51,5 @@ scenario('an approval survives the loss of the leader', { size: 3 }, async (clus
   const late = await node.ask('POST', `${path}:reject`, {});
   assert.equal(late.status, 409);
   assert.match(JSON.stringify(late.body), /already approved by \S+@n\d/);
-  assert.match(await skein(0, 'audit'), /runs\.approve/);
+  assert.match(await skein(0, 'audit'), /approved module \S+ of run /);
 });

@@ -129,7 +129,7 @@ scenario('secrets', {}, async (cluster, step) => {
       cli('n1', ['secret', 'set', 'TOKEN'], 0, `${value}\n`);
       cli('n1', ['secret', 'set', 'LARGE'], 0, randomBytes(16 * 1024).toString('hex'));
       assert.deepEqual(await namesOn('n0'), ['GONE ok', 'LARGE ok', 'TOKEN ok']);
-      assert.match(cli('n0', ['audit']), /secrets\.set +TOKEN/);
+      assert.match(cli('n0', ['audit']), /set secret TOKEN/);
     },
   );
 

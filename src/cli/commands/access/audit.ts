@@ -1,5 +1,7 @@
 /** `skein audit`: lists who changed what. */
 import { AUDIT_ENTRIES_MAX } from '../../../core/cell/spec/limits.ts';
+import { auditSentence } from '../../../core/text/audit.ts';
+import { localTime } from '../../output/format.ts';
 import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
 import { auditReference } from '../reference/access.ts';
@@ -14,6 +16,7 @@ export const auditCommand = defineCommand({
   examples: [
     ['List the latest changes', 'skein audit'],
     ['Find out who cancelled runs today', 'skein audit --action cancel --since 24h'],
+    ["Add each change's action, full ID and client address", 'skein audit -o wide'],
   ],
   options: {
     '--by <name>': 'Show only the changes of this token or user',
@@ -37,11 +40,12 @@ export const auditCommand = defineCommand({
       whole,
       rows: whole.entries,
       columns: [
-        { head: 'TIME', cell: ({ at }) => at?.replace(/\.\d+/, '') ?? '' },
+        { head: 'TIME', cell: ({ at }) => localTime(at) },
         { head: 'BY', cell: ({ by }) => by },
-        { head: 'ACTION', cell: (entry) => entry.action },
-        { head: 'TARGET', cell: ({ target }) => target },
-        { head: 'ADDRESS', cell: ({ address }) => address },
+        { head: 'CHANGE', cell: auditSentence },
+        { head: 'ACTION', cell: ({ action }) => action, wide: true },
+        { head: 'TARGET', cell: ({ target }) => target, wide: true },
+        { head: 'ADDRESS', cell: ({ address }) => address, wide: true },
         { head: 'NODE', cell: ({ node }) => node, wide: true },
       ],
       name: ({ target }) => target,

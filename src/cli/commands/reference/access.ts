@@ -25,6 +25,7 @@ export const createReference: readonly string[] = [
 
 export const auditReference: readonly string[] = [
   "Each entry has the time, the caller, an action such as `runs.cancel` or `tokens.create`, its target, the client's address and the node that received the request. The log covers all successful API requests that change something, except file uploads. It records neither reads, refused writes, request bodies nor calls through the library.",
+  "An entry also keeps the name of a run's pipeline, and the first 200 characters of the reason for pausing, cancelling or keeping. Both stay after the run is deleted. The command of a `skein exec` run is shown only while the run is retained.",
   'The log is cluster-wide, and survives restarts and merges. Only a new node without runs or tokens discards its log when it joins a cluster. To keep more entries, export them regularly with `skein audit --limit 10000 -o jsonl`.',
   'A change and its entry commit together, so a crash or a 503 never leaves one without the other. A request that is resent with its request key has one entry, and one that writes nothing has none.',
   '## Actions outside the replicated log',

@@ -289,6 +289,8 @@ export const featureLevels = {
   repositories: 6,
   /** The cluster has a fence timeout. */
   fenceTimeout: 7,
+  /** Audit entries keep the name of their target and the user's reason. */
+  auditDetails: 7,
   /** The message `pollVoter`. */
   voterPolls: 7,
   /** The `blob` channel can move to a TLS stream beside libp2p. */

@@ -2,13 +2,18 @@
  * The audit log: the latest changes that clients made. It is not a replicated table, because a
  * table keeps a tombstone for every row that it drops. A merge takes the union of both logs.
  */
-import { change, type Change } from '../../../records/access.ts';
+import {
+  change,
+  recordedChange,
+  type Change,
+  type RecordedChange,
+} from '../../../records/access.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { AUDIT_ENTRIES_MAX } from '../spec/limits.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { recordCodecOf } from '../spec/record-encoding.ts';
 
-export interface AuditEntry extends Change {
+export interface AuditEntry extends RecordedChange {
   /** The log time at which the change was recorded, in ms. */
   readonly at: number;
 }
@@ -22,7 +27,8 @@ export interface AuditLog {
   readonly other: Map<string, AuditEntry>;
 }
 
-const codec = recordCodecOf(change, 'audit entry');
+const codec = recordCodecOf(recordedChange, 'audit entry');
+const isValidEntry: (value: RecordedChange) => boolean = fitOf(recordedChange);
 export const isValidChange: (value: Change) => boolean = fitOf(change);
 
 export function emptyAuditLog(): AuditLog {
@@ -69,7 +75,7 @@ export function readAuditEntries(outer: EncodedReader): AuditEntry[] {
     const at = reader.count();
     const read = codec.read(reader);
     reader.end();
-    if (!isValidChange(read)) throw damaged('an audit entry is invalid');
+    if (!isValidEntry(read)) throw damaged('an audit entry is invalid');
     return { ...read, at };
   });
 }

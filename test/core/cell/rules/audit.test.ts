@@ -6,9 +6,12 @@ import {
   addAuditEntry,
   auditEntries,
   emptyAuditLog,
+  encodeAuditLog,
   mergeAuditLog,
+  readAuditEntries,
   type AuditEntry,
 } from '../../../../src/core/cell/state/audit.ts';
+import { EncodedReader } from '../../../../src/core/lib/encoded-value.ts';
 
 function entry(at: number, isAdmin = false): AuditEntry {
   const by = { name: 'ci', address: 'local', node: 'anser' };
@@ -33,4 +36,11 @@ test('a merge keeps the newest entries of both audit logs without duplicates', (
   const times = auditEntries(log).map(({ at }) => at);
   assert.equal(times.length, AUDIT_ENTRIES_MAX);
   assert.deepEqual(times.slice(0, 4), [4, 6, 7, 8]);
+});
+
+test('snapshots and merges keep the details of an entry', () => {
+  const log = emptyAuditLog();
+  const entries = [entry(1), { ...entry(2), details: { name: 'sales', wait: '', reason: 'late' } }];
+  mergeAuditLog(log, entries);
+  assert.deepEqual(readAuditEntries(new EncodedReader(encodeAuditLog(log), 'log')), entries);
 });
