@@ -24,6 +24,7 @@ const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
 const AllRunsPart = lazy(() => import('./history/all-runs.tsx'));
 const PipelinePart = lazy(() => import('./history/pipeline-page.tsx'));
+const PipelinesPart = lazy(() => import('./overview/pipelines-page.tsx'));
 const TriggersPart = lazy(() => import('./schedules/schedules.tsx'));
 const SettingsPart = lazy(() => import('./settings/settings.tsx'));
 const AuditPart = lazy(() => import('./settings/audit.tsx'));
@@ -65,7 +66,9 @@ function View() {
         {({ PipelinePage }) => <PipelinePage key={id} name={decodeURIComponent(id)} />}
       </PipelinePart>
     );
-  if (room === 'runs' || room === 'pipelines') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
+  if (room === 'pipelines')
+    return <PipelinesPart>{({ PipelinesPage }) => <PipelinesPage />}</PipelinesPart>;
+  if (room === 'runs') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
   if (room === 'triggers' || room === 'schedules')
     return <TriggersPart>{({ TriggersPage }) => <TriggersPage />}</TriggersPart>;

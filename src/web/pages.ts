@@ -2,6 +2,7 @@
 export const mainPages = [
   ['/', 'Overview', 'overview'],
   ['/runs', 'Runs', 'runs'],
+  ['/pipelines', 'Pipelines', 'pipeline'],
   ['/triggers', 'Triggers', 'calendar'],
   ['/machines', 'Nodes', 'nodes'],
   ['/queue', 'Queue', 'queue'],

@@ -14,10 +14,20 @@ function withModules(...names: string[]): Pick<HistoryRunJson, 'moduleList' | 'm
   return { moduleList, modulesOmitted: 0 };
 }
 
+/** Every run waits this long, which must not count towards its duration. */
+const QUEUED_SECONDS = 32;
+
 function run(phase: HistoryRunJson['phase'], startSeconds: number, seconds?: number) {
   const at = (time: number): string => new Date(time * 1000).toISOString();
   const finishedAt = seconds === undefined ? null : at(startSeconds + seconds);
-  return { runId: `at-${startSeconds}`, phase, submittedAt: at(startSeconds), finishedAt };
+  const submittedAt = at(startSeconds - QUEUED_SECONDS);
+  return {
+    runId: `at-${startSeconds}`,
+    phase,
+    submittedAt,
+    startedAt: at(startSeconds),
+    finishedAt,
+  };
 }
 
 test('the grid follows the newest run, and keeps removed modules in their place', () => {

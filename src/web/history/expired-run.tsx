@@ -5,8 +5,8 @@ import { shortDuration } from '../../core/text/duration.ts';
 import type { HistoryRunJson } from '../../features/history/http/views.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
-import { elapsedMs, failureText } from '../overview/run-facts.ts';
-import { OriginFacts, RunTitle } from '../run/run-header.tsx';
+import { failureText } from '../overview/run-facts.ts';
+import { DurationFact, OriginFacts, RunTitle } from '../run/run-header.tsx';
 import { stateOf } from '../run/run-model.ts';
 import { Badge, Fact, Params, stateOfRun } from '../ui/components.tsx';
 import { when } from '../ui/format.ts';
@@ -47,7 +47,7 @@ export function ExpiredRun({ id, children }: { id: string; children: ComponentCh
           <Fact name="Started">
             <time title={run.submittedAt ?? ''}>{when(run.submittedAt, now.value)}</time>
           </Fact>
-          <Fact name="Duration">{shortDuration(elapsedMs(run, now.value))}</Fact>
+          <DurationFact run={run} />
         </dl>
       </header>
       <Banner state="info" title="This run has expired">

@@ -1,8 +1,11 @@
 /** Derives the grid, the figures and the duration chart of a pipeline from its runs' summaries. */
 import type { HistoryRunJson } from '../../features/history/http/views.ts';
-import { elapsedMs } from '../overview/run-facts.ts';
+import { elapsedMs, type RunTimes } from '../overview/run-facts.ts';
 
 export type ModuleResult = HistoryRunJson['moduleList'][number];
+
+/** All runs of `skein exec` have this name, although their commands are unrelated. */
+export const EXEC_NAME = 'exec';
 
 /** The grid has at most this many rows. Modules that have failed are kept first. */
 export const GRID_ROWS_MAX = 100;
@@ -48,7 +51,7 @@ function mergedOrder(lists: readonly (readonly string[])[]): string[] {
   return names;
 }
 
-type Result = Pick<HistoryRunJson, 'runId' | 'phase' | 'submittedAt' | 'finishedAt'>;
+type Result = Pick<HistoryRunJson, 'runId' | 'phase' | keyof RunTimes>;
 
 export interface Figures<R> {
   readonly succeeded: number;

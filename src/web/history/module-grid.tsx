@@ -91,11 +91,11 @@ function RunHead(props: { run: HistoryRunJson; age: number; isEdge: boolean; lon
       )}
       <a href={`/runs/${run.runId}`} title={text} tabIndex={age === 0 ? 0 : -1} onClick={follow}>
         <span class="hidden-label">{text}</span>
-        <svg class="history" width="14" height={BAR_HEIGHT} aria-hidden="true">
+        <svg class="history" width="100%" height={BAR_HEIGHT} aria-hidden="true">
           <rect
             class={tone === 'warn' ? 'idle' : tone}
             y={BAR_HEIGHT - height}
-            width="14"
+            width="100%"
             height={height}
             rx="2"
           />

@@ -9,7 +9,7 @@ import { now } from '../api/cluster.ts';
 import { query } from '../route.ts';
 import { TriggerProblems } from '../schedules/trigger-problems.tsx';
 import { Button } from '../ui/button.tsx';
-import { Link, RunsCrumb } from '../ui/components.tsx';
+import { Crumb, Link } from '../ui/components.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Choice, optionsOf } from '../ui/filters.tsx';
 import { ago, percentText } from '../ui/format.ts';
@@ -17,7 +17,7 @@ import { Icon } from '../ui/icon.tsx';
 import { Card, Page } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { DurationChart } from './duration-chart.tsx';
-import { figuresOf } from './history-model.ts';
+import { EXEC_NAME, figuresOf } from './history-model.ts';
 import { HistoryFilters, HistoryTable, HistoryWarnings, NoRuns } from './history-table.tsx';
 import { ModuleGrid } from './module-grid.tsx';
 import { useRunHistory, useTriggersOf } from './use-history.ts';
@@ -25,10 +25,36 @@ import { useRunHistory, useTriggersOf } from './use-history.ts';
 /** The figures and the chart cover this many of the newest runs that match the filters. */
 const TREND_RUNS_MAX = 250;
 const TREND_EVERY_MS = 30_000;
+/** A grid with at most this many runs shares its row with the chart. */
+const NARROW_GRID_RUNS_MAX = 16;
 
 const RunNowPart = lazy(() => import('./run-now.tsx'));
 
 export function PipelinePage({ name }: { name: string }) {
+  return name === EXEC_NAME ? <ExecRuns /> : <Pipeline name={name} />;
+}
+
+/** Lists the runs of `skein exec`. They have no common figures, and no pipeline to start. */
+function ExecRuns() {
+  const history = useRunHistory({ pipeline: EXEC_NAME });
+  const page = history.value;
+  return (
+    <Page class="run-list pipeline-page">
+      <header class="page-head">
+        <Crumb to="/pipelines">Pipelines</Crumb>
+        <h1>{EXEC_NAME}</h1>
+      </header>
+      <p class="soft">
+        Each run of <code>skein exec</code> has its own command. Open a run to see or repeat it.
+      </p>
+      <HistoryFilters />
+      <HistoryWarnings history={history} />
+      {page?.runs.length ? <HistoryTable page={page} hasNames /> : <NoRuns history={history} />}
+    </Page>
+  );
+}
+
+function Pipeline({ name }: { name: string }) {
   const isStarting = useSignal(false);
   const history = useRunHistory({ pipeline: name });
   const page = history.value;
@@ -49,7 +75,7 @@ export function PipelinePage({ name }: { name: string }) {
   return (
     <Page class="run-list pipeline-page">
       <header class="page-head">
-        <RunsCrumb />
+        <Crumb to="/pipelines">Pipelines</Crumb>
         <h1>
           <bdi>{name}</bdi>
         </h1>
@@ -80,12 +106,17 @@ export function PipelinePage({ name }: { name: string }) {
       ) : (
         <>
           <Summary runs={trend} />
-          <Card title="Modules" note={`${groupedCount(runs.length, 'run')}, newest on the right`}>
-            <ModuleGrid runs={runs} />
-          </Card>
-          <Card title="Duration" note={`Last ${groupedCount(trend.length, 'run')}`}>
-            <DurationChart runs={trend} />
-          </Card>
+          <div class={runs.length <= NARROW_GRID_RUNS_MAX ? 'columns even' : 'stack'}>
+            <Card title="Modules" note={`${groupedCount(runs.length, 'run')}, newest on the right`}>
+              <ModuleGrid runs={runs} />
+            </Card>
+            <Card
+              title="Duration"
+              note={`Last ${groupedCount(trend.length, 'run')}, without the queue`}
+            >
+              <DurationChart runs={trend} />
+            </Card>
+          </div>
           <HistoryTable page={page!} />
         </>
       )}

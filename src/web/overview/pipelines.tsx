@@ -3,35 +3,50 @@ import { groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
 import type { RunGroupJson } from '../../http/views/run-lists.ts';
 import { now } from '../api/cluster.ts';
+import { EXEC_NAME, figuresOf } from '../history/history-model.ts';
 import { pipelinePath } from '../pages.ts';
 import { follow } from '../route.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import { ago, percentText } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { elapsedMs } from './run-facts.ts';
+import { useRunList } from './use-run-list.tsx';
 
 const HEIGHT = 36;
 /** Short runs get a bar of this height, so that they stay visible. */
 const HEIGHT_MIN = 4;
+const PIPELINES_MAX = 200;
+const REFRESH_PAUSE_MS = 2000;
+
+/** Loads the retained runs, grouped by pipeline. */
+export function usePipelines(): ReturnType<typeof useRunList> {
+  return useRunList({ group: 'name', limit: PIPELINES_MAX }, { pauseMs: REFRESH_PAUSE_MS });
+}
 
 export function Pipelines({ groups }: { groups: readonly RunGroupJson[] }) {
   return (
     <ul class="pipelines" aria-label="Pipelines">
-      {groups.map(({ name, count, succeeded, failed, succeededMs, runs }) => (
-        <li key={name} class="card card-body">
-          <Link to={pipelinePath(name)} class="run-link">
-            <b class="clip">{name}</b>
+      {groups.map((group) => (
+        <li key={group.name} class="card card-body">
+          <Link to={pipelinePath(group.name)} class="run-link">
+            <b class="clip">{group.name}</b>
           </Link>
-          <span class="sub">
-            {groupedCount(count, 'run')}
-            {failed > 0 && ` · ${percentText(failed, succeeded + failed)} failed`}
-            {succeeded > 0 && ` · ${shortDuration(succeededMs / succeeded)} on average`}
-          </span>
-          <Bars name={name} runs={runs.toReversed()} />
+          <span class="sub">{summaryText(group)}</span>
+          <Bars name={group.name} runs={group.runs.toReversed()} />
         </li>
       ))}
     </ul>
   );
+}
+
+function summaryText({ name, count, succeeded, failed, runs }: RunGroupJson): string {
+  const total = groupedCount(count, 'run');
+  if (name === EXEC_NAME) return total;
+  const { medianMs } = figuresOf(runs);
+  const parts = [total];
+  if (failed > 0) parts.push(`${percentText(failed, succeeded + failed)} failed`);
+  if (medianMs !== undefined) parts.push(`usually ${shortDuration(medianMs)}`);
+  return parts.join(' · ');
 }
 
 function moveFocus(event: KeyboardEvent): void {

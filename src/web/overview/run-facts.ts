@@ -1,15 +1,26 @@
 /** Derives from run summaries what the overview and the list of runs show. */
 import type { QueueExplanationJson, WaitingGroupJson } from '../../http/views/queue.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 
-type Times = Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>;
+export type RunTimes = Pick<RunSummaryJson, 'submittedAt' | 'startedAt' | 'finishedAt'>;
 
-/** Returns a run's duration from its submission, because that is how long the user waits. */
-export function elapsedMs({ submittedAt, finishedAt }: Times, now: number): number {
-  const start = Date.parse(submittedAt ?? '');
+/** Returns a run's duration from the start of its first module, which leaves out the queue. */
+export function elapsedMs({ startedAt, finishedAt }: RunTimes, now: number): number {
+  if (startedAt === null) return 0;
+  const start = Date.parse(startedAt);
   if (finishedAt !== null) return Math.max(0, Date.parse(finishedAt) - start);
   return Math.max(0, Math.floor((now - start) / 1000) * 1000);
+}
+
+export function durationText(run: RunTimes, now: number): string {
+  return run.startedAt === null ? '–' : shortDuration(elapsedMs(run, now));
+}
+
+/** Returns how long a finished run waited for its first module to start. */
+export function queuedMs({ submittedAt, startedAt, finishedAt }: RunTimes): number {
+  return Date.parse(startedAt ?? finishedAt ?? '') - Date.parse(submittedAt ?? '');
 }
 
 /** Returns the ref and the commit, such as `main 0e53ee8`, or '' if there is none. */

@@ -1,6 +1,5 @@
 /** The parts that the tables of retained and of expired runs share. */
 import type { ComponentChildren } from 'preact';
-import { shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
@@ -8,11 +7,11 @@ import { Button } from '../ui/button.tsx';
 import { Link, Params } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, statuses, StatusIcon, type IconName, type Status } from '../ui/icon.tsx';
-import { elapsedMs } from './run-facts.ts';
+import { durationText, type RunTimes } from './run-facts.ts';
 
 type Run = Pick<
   RunSummaryJson,
-  'name' | 'phase' | 'rerunOf' | 'trigger' | 'git' | 'startedBy' | 'submittedAt' | 'finishedAt'
+  'name' | 'phase' | 'rerunOf' | 'trigger' | 'git' | 'startedBy' | keyof RunTimes
 >;
 
 export const PAGE_SIZE = 50;
@@ -127,7 +126,7 @@ export function RunRow(props: {
         {started === clock(run.submittedAt) && <span class="muted">Today </span>}
         {started}
       </td>
-      <td class="num of-duration">{shortDuration(elapsedMs(run, now.value))}</td>
+      <td class="num of-duration">{durationText(run, now.value)}</td>
     </tr>
   );
 }

@@ -1,17 +1,18 @@
 /** The Runs page: a table of all runs, with filters that are kept in the URL. */
+import { useSignal } from '@preact/signals';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { type Fields } from '../api/api.ts';
 import { useWaits } from '../api/use-waits.ts';
-import { query, setQuery } from '../route.ts';
+import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Bar, countsOf } from '../ui/components.tsx';
 import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { statuses } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
-import { Pipelines } from './pipelines.tsx';
 import { causeOf, commitText, isIdle, paramsOf, waitNote } from './run-facts.ts';
+import { Pipelines, usePipelines } from './pipelines.tsx';
 import { RunLink, statusOf } from './run-link.tsx';
 import {
   isFiltered,
@@ -26,8 +27,7 @@ import { useRunList } from './use-run-list.tsx';
 import type { WaitingGroupJson } from '../../http/views/queue.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
 
-const PIPELINES_MAX = 200;
-
+const foldedFilters = ['find', 'name', 'trigger', 'since'];
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
 
 export function Runs() {
@@ -43,8 +43,10 @@ export function Runs() {
   const fields = { ...filter, cursor, limit: PAGE_SIZE } as Fields<'GET', 'runs'>;
   const periodMs = periods.get(query('since'))?.[1] ?? 0;
   const { list, error } = useRunList(fields, { periodMs });
-  const groups =
-    useRunList({ group: 'name', limit: PIPELINES_MAX }, { pauseMs: 2000 }).list?.groups ?? [];
+  const groups = usePipelines().list?.groups ?? [];
+  // A phone shows only the status filter, until the user opens the others.
+  const isUnfolded = useSignal(false);
+  const foldedInUse = foldedFilters.filter((key) => query(key) !== '').length;
   const hasHistory = query('pipelines') === 'all';
   const charted = groups.filter((group) => hasHistory || group.name === name);
   const includeExpired = (
@@ -52,12 +54,20 @@ export function Runs() {
   );
   const clear = <Button onClick={() => setFilter(noFilter)}>Clear filters</Button>;
   return (
-    <Page class="run-list">
+    <Page class={isUnfolded.value ? 'run-list' : 'run-list folded'}>
       <PageHeader title="Runs">
-        {includeExpired}
-        <Button onClick={() => setQuery({ pipelines: hasHistory ? '' : 'all' })}>
-          {hasHistory ? 'Hide pipelines' : 'Show pipelines'}
-        </Button>
+        <div class="row run-search">
+          <SearchField label="Search runs" hint="Name, ID, branch, commit, key=value" />
+          {includeExpired}
+        </div>
+        <button
+          type="button"
+          class="button filter-toggle"
+          aria-expanded={isUnfolded.value}
+          onClick={() => (isUnfolded.value = !isUnfolded.value)}
+        >
+          Filters{foldedInUse > 0 && ` (${foldedInUse})`}
+        </button>
         <Button class="primary" icon="plus" role="runner" to="/new">
           New run
         </Button>
@@ -120,10 +130,16 @@ function Filters({
           .filter((one) => (counts?.[one] ?? 0) > 0 || one === phase)
           .map((one) => segment(one, statuses[one][2], counts?.[one] ?? 0))}
       </div>
-      <SearchField label="Search runs" hint="Name, ID, branch, commit, key=value" />
-      <Choice name="name" label="Pipeline" any="All pipelines" options={optionsOf('name', names)} />
-      <Choice name="trigger" label="Trigger" any="All triggers" options={[...triggerKinds]} />
-      <Choice name="since" label="Time range" any="Any time" options={[...periods]} />
+      <div class="row push run-choices">
+        <Choice
+          name="name"
+          label="Pipeline"
+          any="All pipelines"
+          options={optionsOf('name', names)}
+        />
+        <Choice name="trigger" label="Trigger" any="All triggers" options={[...triggerKinds]} />
+        <Choice name="since" label="Time range" any="Any time" options={[...periods]} />
+      </div>
     </div>
   );
 }

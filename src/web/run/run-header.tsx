@@ -7,8 +7,9 @@ import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
+import { durationText, queuedMs, type RunTimes } from '../overview/run-facts.ts';
 import { pipelinePath } from '../pages.ts';
-import { Badge, Bar, Fact, Link, Params, RunsCrumb, stateOfRun } from '../ui/components.tsx';
+import { Badge, Bar, Fact, Link, Params, Crumb, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
@@ -20,6 +21,8 @@ import { useWaits } from '../api/use-waits.ts';
 
 const PARAMS_SHOWN = 4;
 const ESTIMATE_EVERY_MS = 3000;
+/** A shorter wait in the queue is not mentioned. */
+const QUEUED_MS_MIN = 1000;
 
 export function RunHeader({
   model,
@@ -42,7 +45,7 @@ export function RunHeader({
   const state = wait?.blocked === true ? 'blocked' : stateOfRun(run);
   const finished = counts.done + counts.failed + counts.cancelled + counts.skipped;
   const isToday = when(submittedAt, now.value) === clock(submittedAt);
-  const tookMs = (finishedAt === null ? now.value : Date.parse(finishedAt)) - model.submittedAt;
+  const tookMs = now.value - model.submittedAt;
   return (
     <header class="run-head">
       <div class="page-head">
@@ -72,7 +75,7 @@ export function RunHeader({
             </Fact>
           </>
         ) : (
-          <Fact name="Duration">{shortDuration(tookMs)}</Fact>
+          <DurationFact run={run} />
         )}
         {finishedAt === null || !artifacts?.count ? null : (
           <Fact name="Artifacts" class="desktop-only">
@@ -107,7 +110,7 @@ export function RunHeader({
 export function RunTitle({ run }: { run: Pick<RunSummaryJson, 'name' | 'command' | 'shortId'> }) {
   return (
     <>
-      <RunsCrumb />
+      <Crumb to="/runs">Runs</Crumb>
       <h1>
         <Link class="pipeline-link" to={pipelinePath(run.name)}>
           <bdi title={run.command}>{runTitle(run)}</bdi>
@@ -174,6 +177,19 @@ function Estimate({ run }: { run: string }) {
     <Fact name="Estimated finish">
       {when(now.peek() + leftMs, now.peek())}{' '}
       <span class="muted clip">in about {roughDuration(leftMs)}</span>
+    </Fact>
+  );
+}
+
+/** Shows how long a finished run took, and how long it waited before that. */
+export function DurationFact({ run }: { run: RunTimes }) {
+  const waitedMs = queuedMs(run);
+  return (
+    <Fact name="Duration">
+      {durationText(run, 0)}
+      {waitedMs >= QUEUED_MS_MIN && (
+        <span class="muted">after {shortDuration(waitedMs)} in the queue</span>
+      )}
     </Fact>
   );
 }

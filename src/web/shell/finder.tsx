@@ -188,7 +188,7 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
     [...new Set([...known, ...past].map(({ name }) => name))]
       .filter((name) => wanted !== '' && hasIt(name))
       .map((name): Found => ({
-        icon: <Icon name="runs" />,
+        icon: <Icon name="pipeline" />,
         what: 'pipeline',
         name,
         to: pipelinePath(name),

@@ -13,11 +13,11 @@ import { health } from './health-store.ts';
 import { concernsOnlyTriggers } from './health.ts';
 
 /** The tab bar has room for this many pages. The others are under "More". */
-export const TABS_SHOWN = 4;
+export const TABS_SHOWN = 5;
 
 function isCurrent(to: string): boolean {
   const [, page] = path.value.split('/');
-  return to === (page === 'pipelines' ? '/runs' : `/${page}`);
+  return to === (page === 'schedules' ? '/triggers' : `/${page}`);
 }
 
 export function PageLink({
@@ -117,12 +117,13 @@ function Connection() {
 
 export function TopBar() {
   const { state, title } = health.value;
+  const [parentPath, parentName] = mainPages.find(([to]) => path.value.startsWith(`${to}/`)) ?? [];
   return (
     <header class="topbar">
-      {/^\/(?:runs|pipelines)\/./.test(path.value) ? (
-        <Link to="/runs" class="brand">
+      {parentPath !== undefined ? (
+        <Link to={parentPath} class="brand">
           <Icon name="left" class="large" />
-          Runs
+          {parentName}
         </Link>
       ) : (
         <Link to="/" class="brand">

@@ -144,12 +144,12 @@ export function Fact({
   );
 }
 
-/** The link to the list of runs that precedes the title of a run or a pipeline. */
-export function RunsCrumb() {
+/** The link to the list that precedes the title of a run or a pipeline. */
+export function Crumb({ to, children }: { to: string; children: string }) {
   return (
     <>
-      <Link class="crumbs" to="/runs">
-        Runs
+      <Link class="crumbs" to={to}>
+        {children}
       </Link>
       <span class="crumbs" aria-hidden="true">
         /

@@ -137,6 +137,7 @@ const shapes = {
   ),
   pause: <path d="M5.5 3.5v9M10.5 3.5v9" />,
   pending: <circle cx="8" cy="8" r="6.2" stroke-dasharray="1.9 2.97" />,
+  pipeline: <path d="M1.8 6h4v4h-4zM10.2 2.2h4v4h-4zM10.2 9.8h4v4h-4zM5.8 8H8m2.2-3.8H8v7.6h2.2" />,
   play: <path d="M4.5 2.8v10.4L13 8z" />,
   plus: <path d="M8 3v10M3 8h10" />,
   queue: <path d="M2.5 3.5h11M2.5 8h8M2.5 12.5h5" />,

@@ -169,10 +169,10 @@ scenario(
     });
 
     await step('search never opens a run that matched only the previous text', async () => {
-      await tab.route('**/runs?*find=sched*', () => undefined);
+      await tab.route('**/runs?*find=trigg*', () => undefined);
       await tab.keyboard.press('/');
       await tab.getByRole('listbox').getByText('filler').first().waitFor();
-      await tab.keyboard.insertText('sched');
+      await tab.keyboard.insertText('trigg');
       await tab.getByRole('listbox').getByText('Settings').waitFor({ state: 'detached' });
       await tab.keyboard.press('Enter');
       assert.equal(new URL(tab.url()).pathname, '/triggers');

@@ -141,15 +141,31 @@ scenario(
       await click('Release');
       await kept.waitFor({ state: 'detached' });
       await page.getByRole('link', { name: 'Audit log' }).click();
-      await page.getByRole('cell', { name: 'runs.release' }).waitFor();
+      await page.getByRole('cell', { name: /released run \w+ \(<b>sums/ }).waitFor();
       await assertAccessible(page);
       await page.getByRole('combobox', { name: 'Action' }).selectOption('runs.keep');
-      const actions = page.getByRole('table', { name: 'Changes' }).locator('code');
-      await until(
-        'one change is listed',
-        async () => (await actions.allTextContents()).join() === 'runs.keep',
-      );
+      const changes = page.getByRole('table', { name: 'Changes' }).locator('.of-change');
+      await until('one change is listed', async () => (await changes.count()) === 1);
+      await changes.filter({ hasText: 'kept run' }).getByRole('link').waitFor();
       assert.deepEqual(wrong, []);
+    });
+
+    await step('a deleted run keeps its name in the audit log, and is not a link', async () => {
+      await node.ask('DELETE', `/api/v1/runs/${failed.runId}`);
+      await page.getByRole('combobox', { name: 'Action' }).selectOption('Runs: submit');
+      const change = page.getByRole('cell', { name: `started run ${failed.shortId} (${NAME})` });
+      await change.getByText('Deleted').waitFor();
+      assert.equal(await change.getByRole('link').count(), 0);
+      await page.goto(new URL(`/runs/${failed.runId}`, page.url()).href);
+      await page.getByText('It may have been deleted').waitFor();
+    });
+
+    await step('the navigation leads to the pipeline, whose grid fills its card', async () => {
+      await page.getByRole('link', { name: 'Pipelines' }).click();
+      await page.getByRole('link', { name: NAME }).click();
+      const table = await grid.boundingBox();
+      const frame = await page.locator('.module-grid').boundingBox();
+      assert.ok(table!.width > 0.9 * frame!.width);
     });
 
     await step("an earlier run's pipeline replaces a draft only after a question", async () => {
