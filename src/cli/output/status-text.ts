@@ -119,9 +119,10 @@ function scheduleRows({ triggers }: StatusReport, paint: Paint): Row[] {
   return rows;
 }
 
-function clusterRows({ status, workers }: StatusReport, paint: Paint): Row[] {
+function clusterRows({ status, active, workers }: StatusReport, paint: Paint): Row[] {
+  const uncounted = active?.drained.length ? ', not counting the slots of drained nodes' : '';
   const rows: Row[] = [
-    ['Nodes', nodesText(status)],
+    ['Nodes', nodesText(status) + uncounted],
     ['Runs', runsText(status)],
     ['Tolerance', ...losses(status, paint)],
   ];

@@ -41,10 +41,13 @@ class OneNode extends TestCell {
 
   active(wanted: readonly string[] = []): ActiveRuns {
     const outlook = [{ session: this.session, slots: 4, silentMs: 0, ...this.reported }];
-    return runToCompletion((slice) => activeRuns(this.state, wanted, { outlook }, slice));
+    return runToCompletion((slice) =>
+      activeRuns(this.state, wanted, { outlook, now: this.now }, slice),
+    );
   }
 }
 
+const php = { requires: { tools: { php: '*' } } };
 const gpu = { requires: { labels: ['gpu'] } };
 
 type Arrange = (cell: OneNode) => unknown;
@@ -78,9 +81,13 @@ const causes: Record<string, readonly [Arrange, RegExp]> = {
     (cell) => cell.add({ requires: { memory: 2 ** 30 } }),
     /^blocked: requires .*memory/,
   ],
+  'a search for a tool': [(cell) => cell.add(php), /^waiting: the nodes are searching for php/],
   'a missing tool': [
-    (cell) => cell.add({ requires: { tools: { php: '*' } } }),
-    /^blocked: requires .*php/,
+    (cell) => {
+      cell.add(php);
+      cell.now += 10_000;
+    },
+    /^blocked: requires tool php/,
   ],
   'a silent node': [reporting({ silentMs: 5000 }), /^blocked: .*is not responding/],
   'a full disk': [

@@ -17,6 +17,9 @@ import type { NodeAssessment } from './nodes.ts';
 import type { Reason, ReasonCode } from './reason-code.ts';
 import { runWaitText } from './waits.ts';
 import { groupReason, pauseReasons } from './reasons.ts';
+import { isProgramTool } from '../../cell/spec/builtin-tools.ts';
+import { lacking, type Requirement } from '../../cell/spec/matching.ts';
+import { formatList } from '../../text/list.ts';
 
 /** Why a run waits. */
 export interface RunWait {
@@ -39,6 +42,8 @@ interface RunActivity {
 /** What visiting and explaining one module cost of the `Slice` work budget. */
 const VISITED_STEPS = 2;
 const EXPLAINED_STEPS = 200;
+/** The time for a keepalive to request a tool, for the probe, and for the report of its result. */
+const TOOL_SEARCH_MS = 8000;
 
 /** @param now The time of the explainer, in Unix milliseconds. */
 export function* runActivity(
@@ -59,7 +64,7 @@ export function* runActivity(
     if (module.phase !== 'ready' && !isQueued(module)) continue;
     if (chosen?.blocked === true || explained.has(module.requirement.key)) continue;
     if (module.phase === 'ready') explained.add(module.requirement.key);
-    const wait = moduleWait(module, explainer);
+    const wait = toolSearch(state, module, now) ?? moduleWait(module, explainer);
     if (chosen === undefined || wait.blocked) chosen = wait;
     slice.spent(EXPLAINED_STEPS);
   }
@@ -87,6 +92,29 @@ function firstWaiting(run: RunRecord, explainer: Explainer): RunWait {
   if (module === undefined)
     return { code: 'soon', text: 'about to continue', advice: '', blocked: false };
   return { ...moduleWait(module, explainer), blocked: false };
+}
+
+/** Nodes search for a tool only once a run requires it, so a new run's tools may still be found. */
+function toolSearch(state: CellState, module: ModuleRecord, now: number): RunWait | undefined {
+  const { run, requirement } = module;
+  if (now - run.submittedAt >= TOOL_SEARCH_MS) return undefined;
+  const { requires } = requirement;
+  const programs = Object.keys(requires.tools).filter(isProgramTool);
+  const fitsAnyNode = (wanted: Requirement): boolean =>
+    [...state.sessions.values()].some(
+      ({ capabilities }) => lacking(wanted, capabilities).length === 0,
+    );
+  if (programs.length === 0 || fitsAnyNode(requirement)) return undefined;
+  const tools = Object.fromEntries(
+    Object.entries(requires.tools).filter(([name]) => !isProgramTool(name)),
+  );
+  if (!fitsAnyNode({ ...requirement, requires: { ...requires, tools } })) return undefined;
+  return {
+    code: 'unfit',
+    text: `the nodes are searching for ${formatList(programs)}`,
+    advice: 'Check again in a few seconds: skein status',
+    blocked: false,
+  };
 }
 
 function moduleWait(module: ModuleRecord, explainer: Explainer): RunWait {
@@ -141,7 +169,7 @@ function moduleAdvice(
     }
     case 'closed':
       return nodes.some(({ hasFullDisk }) => hasFullDisk)
-        ? 'Free some disk space on that node: skein blob gc'
+        ? 'Free some disk space: skein blob gc --all-nodes'
         : details;
     case 'retry':
       return `See why it failed: skein logs ${target}`;
