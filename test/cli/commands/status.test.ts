@@ -118,6 +118,10 @@ const causes: Record<string, readonly [Arrange, RegExp]> = {
     (cell) => cell.apply({ type: 'waits', runs: [cell.submit([waitModule('gate', [])])] }),
     /^waiting: gate is waiting for approval.*skein runs approve \w+ gate/,
   ],
+  'an approval that is about to open': [
+    (cell) => cell.submit([waitModule('gate', [])]),
+    /^waiting: gate will wait for approval/,
+  ],
   'a retry delay': [
     (cell) => {
       const run = cell.add({ retry: { attempts: 2 } });

@@ -20,6 +20,7 @@ import { groupReason, pauseReasons } from './reasons.ts';
 import { isProgramTool } from '../../cell/spec/builtin-tools.ts';
 import { lacking, type Requirement } from '../../cell/spec/matching.ts';
 import { formatList } from '../../text/list.ts';
+import { mayOpen, waitOf, waitsOf } from '../../cell/waits/status.ts';
 
 /** Why a run waits. */
 export interface RunWait {
@@ -70,7 +71,8 @@ export function* runActivity(
   }
   if (chosen?.blocked === true) return { isRunning: hasRunning, wait: chosen };
   if (hasRunning) return { isRunning: true, wait: openWait(run) };
-  const wait = heldRun(state, run, now) ?? openWait(run) ?? chosen ?? firstWaiting(run, explainer);
+  const wait =
+    heldRun(state, run, now) ?? openWait(run) ?? chosen ?? firstWaiting(state, run, explainer);
   return { isRunning: false, wait };
 }
 
@@ -87,7 +89,18 @@ function openWait(run: RunRecord): RunWait | undefined {
 }
 
 /** Explains a run that has no ready module, for example while a condition is evaluated. */
-function firstWaiting(run: RunRecord, explainer: Explainer): RunWait {
+function firstWaiting(state: CellState, run: RunRecord, explainer: Explainer): RunWait {
+  const opening = waitsOf(run).find((module) => mayOpen(state, module));
+  if (opening !== undefined) {
+    const awaited = { approval: 'approval', event: 'an event', duration: 'a fixed time' };
+    const text = `${moduleName(opening)} will wait for ${awaited[waitOf(opening)!.kind]}`;
+    return {
+      code: 'wait',
+      text,
+      advice: `See the details: skein runs view ${run.shortId}`,
+      blocked: false,
+    };
+  }
   const module = run.modules.find(({ phase }) => phase === 'waiting');
   if (module === undefined)
     return { code: 'soon', text: 'about to continue', advice: '', blocked: false };
