@@ -6,8 +6,10 @@ import { launchersAllowed } from '../executor/capabilities/slots.ts';
 import { executorFileStore } from '../executor/node/executor-file-store.ts';
 import { createExecutor, type ProcessExecutor } from '../executor/node/executor.ts';
 import { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
+import { DirectoryDisk } from '../io/disk/disk.ts';
 import { CLUSTER_KEY_BYTES, formatKey, pskOf } from '../io/key/cluster-key.ts';
 import type { Libp2pTransport } from '../io/libp2p/transport.ts';
+import { openLogDirectory } from '../io/log-directory/directories.ts';
 import { describeUnsetOutputs } from '../pipeline/check/unset-values.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import { VERSION } from '../version.ts';
@@ -23,6 +25,7 @@ export interface Ports {
   readonly transport: Libp2pTransport;
   readonly blobStore: DirectoryBlobStore;
   readonly executor: ProcessExecutor;
+  readonly disk: DirectoryDisk;
 }
 
 /** @param onClone Called with the address of another node that has this node's ID. */
@@ -97,7 +100,8 @@ export async function openPorts(
   });
   opened.push(() => new Promise<void>((resolve) => executor.stop(resolve)));
   await executor.warmUp();
-  return { transport, blobStore, executor };
+  const disk = new DirectoryDisk(openLogDirectory(dataDir.path));
+  return { transport, blobStore, executor, disk };
 }
 
 /**

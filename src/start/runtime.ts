@@ -7,11 +7,9 @@ import { startImages } from '../features/images/start.ts';
 import { startNotifications } from '../features/notifications/start.ts';
 import { startPackages } from '../features/packages/start.ts';
 import { zstdCompressor } from '../io/blobs/zstd.ts';
-import { DirectoryDisk } from '../io/disk/disk.ts';
 import { fenceCommand } from '../io/fence-command.ts';
 import { newKeyOf } from '../io/key/new-key.ts';
 import { KeyringSealer } from '../io/key/sealer.ts';
-import { openLogDirectory } from '../io/log-directory/directories.ts';
 import { realRandom } from '../io/random.ts';
 import { evaluateCondition } from '../pipeline/expressions/condition.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
@@ -47,18 +45,16 @@ export function createRuntime(
     workDir,
     shares,
   }: Basis,
-  { transport, blobStore, executor }: Ports,
+  { transport, blobStore, executor, disk }: Ports,
   { compileTrigger, repositories }: LatePorts,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
-  const logDir = openLogDirectory(dataDir.path);
   // After a disk failure, the node must not acknowledge any more writes. Stop the runtime
   // immediately, and clean up afterwards.
   const fatal = (error: Error): void => {
     runtime.stop();
     exited({ code: 1, error });
   };
-  const disk = new DirectoryDisk(logDir);
   const images = startImages(blobStore, nice);
   const { user } = confinement;
   const overlays = options.packageOverlays ?? 'auto';

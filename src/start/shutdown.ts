@@ -4,6 +4,7 @@ import type { HttpListener } from '../http/server/listen.ts';
 import type { NodeRuntime } from '../runtime/node-runtime.ts';
 import type { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
 import type { DataDir } from '../io/data-dir/data-dir.ts';
+import type { DirectoryDisk } from '../io/disk/disk.ts';
 import type { KeyRotator } from '../io/key/rotation.ts';
 import type { Libp2pTransport } from '../io/libp2p/transport.ts';
 import type { NodeExit, StopMode } from './running-node.ts';
@@ -16,6 +17,7 @@ export interface Parts {
   readonly transport: Libp2pTransport;
   readonly executor: ProcessExecutor;
   readonly blobStore: DirectoryBlobStore;
+  readonly disk: DirectoryDisk;
   readonly http: HttpListener | undefined;
   readonly triggers: Triggers;
   readonly submissions: SubmissionThreads;
@@ -66,6 +68,9 @@ export function closeAll(parts: Parts): Promise<void> {
       await parts.transport.stopped();
       await new Promise<void>((resolve) => parts.executor.stop(resolve));
       parts.blobStore.close();
+      // The next node in this directory must not read a log that is still being written.
+      await parts.disk.idle();
+      parts.disk.close();
       parts.dataDir.release();
       await tracesSent;
     })();

@@ -17,6 +17,9 @@ export class DirectoryDisk implements Disk {
    * Linux, where O_DSYNC is known to be as durable as a separate sync.
    */
   readonly #synced: FileHandles | undefined;
+  /** The number of changes and syncs in progress. */
+  #pending = 0;
+  readonly #idleWaiters: Array<() => void> = [];
 
   /** @param folder Created with mode 0700 if missing. */
   constructor(folder: string) {
@@ -39,16 +42,18 @@ export class DirectoryDisk implements Disk {
   }
 
   writeAt(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
-    this.#handles.use(name, true, done, (fd, end) => writeAll(fd, bytes, 0, offset, end));
+    this.#handles.use(name, true, this.#tracked(done), (fd, end) =>
+      writeAll(fd, bytes, 0, offset, end),
+    );
   }
 
   truncate(name: string, length: number, done: DiskDone): void {
-    this.#handles.use(name, false, done, (fd, end) => fs.ftruncate(fd, length, end));
+    this.#handles.use(name, false, this.#tracked(done), (fd, end) => fs.ftruncate(fd, length, end));
   }
 
   /** Uses fdatasync, which makes the content and length durable but skips the timestamps. */
   sync(name: string, done: DiskDone): void {
-    this.#handles.use(name, false, done, (fd, end) =>
+    this.#handles.use(name, false, this.#tracked(done), (fd, end) =>
       fs.fdatasync(fd, (error) => end(error ?? this.#deleted(name, fd))),
     );
   }
@@ -56,7 +61,7 @@ export class DirectoryDisk implements Disk {
   store(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
     if (!needsSyncs()) return this.writeAt(name, offset, bytes, done);
     if (this.#synced === undefined) return storeInSteps(this, name, offset, bytes, done);
-    this.#synced.use(name, true, done, (fd, end) =>
+    this.#synced.use(name, true, this.#tracked(done), (fd, end) =>
       writeAll(fd, bytes, 0, offset, (error) => end(error ?? this.#deleted(name, fd))),
     );
   }
@@ -82,22 +87,25 @@ export class DirectoryDisk implements Disk {
   rename(from: string, to: string, done: DiskDone): void {
     this.#forget(to);
     this.#forget(from);
-    fs.rename(this.#file(from), this.#file(to), (error) => done(error ?? undefined));
+    const end = this.#tracked(done);
+    fs.rename(this.#file(from), this.#file(to), (error) => end(error ?? undefined));
   }
 
   remove(name: string, done: DiskDone): void {
     this.#forget(name);
-    fs.unlink(this.#file(name), (error) => done(error ?? undefined));
+    const end = this.#tracked(done);
+    fs.unlink(this.#file(name), (error) => end(error ?? undefined));
   }
 
   syncFolder(done: DiskDone): void {
+    const end = this.#tracked(done);
     fs.open(this.path, 'r', (openError, fd) => {
       if (openError !== null) {
-        done(openError);
+        end(openError);
         return;
       }
       fs.fsync(fd, (error) =>
-        fs.close(fd, () => done(error !== null && canSyncFolders ? error : undefined)),
+        fs.close(fd, () => end(error !== null && canSyncFolders ? error : undefined)),
       );
     });
   }
@@ -112,6 +120,20 @@ export class DirectoryDisk implements Disk {
   close(): void {
     this.#handles.close();
     this.#synced?.close();
+  }
+
+  /** Resolves when no change is in progress, including those that the callbacks of others begin. */
+  async idle(): Promise<void> {
+    if (this.#pending > 0) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
+  }
+
+  #tracked(done: DiskDone): DiskDone {
+    this.#pending++;
+    return (error) => {
+      this.#pending--;
+      done(error);
+      if (this.#pending === 0) for (const resolve of this.#idleWaiters.splice(0)) resolve();
+    };
   }
 
   #forget(name: string): void {

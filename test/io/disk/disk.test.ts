@@ -31,6 +31,16 @@ function create(): DiskHarness & { readonly disk: DirectoryDisk } {
 
 diskConformance('real', create);
 
+test('the disk is idle only once a chain of changes has ended', async () => {
+  const { disk, dispose } = create();
+  disk.store('a', 0, bytes('x'), () =>
+    disk.syncFolder(() => disk.rename('a', 'b', () => undefined)),
+  );
+  await disk.idle();
+  assert.deepEqual(disk.list(), ['b']);
+  dispose();
+});
+
 test('the storage directory and its files have owner-only permissions', async () => {
   const { disk, settle, dispose } = create();
   const inner = new DirectoryDisk(path.join(disk.path, 'cell'));
