@@ -7,6 +7,8 @@ import type { StartNode } from '../start/running-node.ts';
 
 /** @param onAssembled Called when the node has run most of its start-up code. */
 export function nodeLauncher(onAssembled?: () => void): StartNode {
+  // A node that joins another cluster starts again in the same process.
+  let isProcessPrepared = false;
   return async (options, extras) => {
     const earlySearch = new EarlySearch();
     if (options.mdns) await earlySearch.query(options.clusterName);
@@ -21,6 +23,8 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
       const { startNode } = await import('../start/start.ts');
       const { createLibp2pTransport: createTransport } = await import('../io/libp2p/transport.ts');
       const beforeJoin = (): void => {
+        if (isProcessPrepared) return;
+        isProcessPrepared = true;
         onAssembled?.();
         // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
         module.flushCompileCache?.();

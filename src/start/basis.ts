@@ -27,6 +27,7 @@ import { rememberDataDir } from '../io/data-dir/known-dirs.ts';
 import { chooseKey } from '../io/key/choose-key.ts';
 import type { ClusterKey } from '../io/key/cluster-key.ts';
 import { loadHttpToken } from '../io/key/http-token.ts';
+import type { JoinRequest } from '../io/key/join-request.ts';
 import type { Keyring } from '../io/key/keyring.ts';
 import { loadNodeKey, type NodeKey } from '../io/key/node-key.ts';
 import type { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
@@ -77,6 +78,8 @@ export interface StartExtras {
   readonly beforeJoin?: () => void;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
+  /** Handles `skein join`. Without it, the node refuses such requests. */
+  readonly onJoinRequest?: (request: JoinRequest) => void;
 }
 
 /** Everything that is determined before the node accepts connections. */

@@ -56,6 +56,7 @@ export function serveHttp(
     observer,
     compile: compileTextWith(place),
     stop: extras.onStopRequest,
+    join: extras.onJoinRequest,
     shares,
     measureLink: (request) => transport.links.measure(request),
     backup: (signal) => createBackup({ runtime, api, blobs }, signal),

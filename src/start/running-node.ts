@@ -5,6 +5,7 @@ import type { Observer } from '../ports/observer.ts';
 import type { NodeApi } from '../runtime/api.ts';
 import type { Followed, FollowRequest } from '../features/repositories/io/follow-types.ts';
 import type { NodeBlobs } from '../io/blobs/node-blobs.ts';
+import type { JoinRequest } from '../io/key/join-request.ts';
 import type { StopMode } from '../io/stop-mode.ts';
 
 export type { StopMode };
@@ -66,6 +67,8 @@ export interface StartExtra {
   readonly isFirstNode?: boolean;
   /** Called when a client requests that the node stop. */
   readonly onStopRequest?: (mode: StopMode) => void;
+  /** Called when `skein join` requests that the node change clusters. It throws to refuse. */
+  readonly onJoinRequest?: (request: JoinRequest) => void;
 }
 
 export type StartNode = (options: NodeOptions, extra: StartExtra) => Promise<RunningNode>;

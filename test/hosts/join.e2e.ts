@@ -149,7 +149,7 @@ test(
     );
 
     await t.test(
-      'a running node reports an unreachable bootstrap address, and joins after a restart',
+      'a running node reports an unreachable bootstrap address, and joins for good',
       async () => {
         const alone = await b.up('--name', 'branta', '--bootstrap', `${a.host.address}:9001`);
         writeFileSync(join(b.home, 'p.yaml'), 'name: earlier\nmodules: { m: { run: "true" } }\n');
@@ -160,7 +160,7 @@ test(
         );
         const joined = await b.start(['join'], {}, invitation).done;
         assert.equal(joined.code, 0, joined.text);
-        assert.match(joined.text, /branta has not joined yet/);
+        assert.match(joined.text, /branta has joined the cluster "birds"/);
         assert.equal(statSync(join(b.home, '.config/skein/cluster.key')).mode & 0o777, 0o600);
         assert.match((await b.skein('config', 'view')).stdout, /^profile +wired$/m);
         alone.child.kill('SIGTERM');
@@ -191,5 +191,29 @@ test(
       );
       assert.doesNotMatch(first.text(), /hello-invalid|frame-dropped|version-mismatch/);
     });
+  },
+);
+
+test(
+  'a node that finds a cluster with mDNS asks for an invitation, and brings its secrets along',
+  { skip, timeout: TEST_MS_MAX },
+  async (t) => {
+    const lan = makeLan(2);
+    const [a, b] = [new User(lan.host(0)), new User(lan.host(1))];
+    t.after(() => {
+      lan.end();
+      for (const { home } of [a, b]) rmSync(home, { recursive: true, force: true, maxRetries: 5 });
+    });
+    await a.up('--name', 'anser');
+    const alone = await b.up('--name', 'branta');
+    await until('the request', () =>
+      /Found a cluster at .* needs an invitation/.test(alone.text()),
+    );
+    assert.equal((await b.start(['secret', 'set', 'PASSWORD'], {}, 'hunter22').done).code, 0);
+    const joined = await b.start(['join'], {}, (await a.skein('invite')).stdout).done;
+    assert.match(joined.text, /branta has joined/);
+    await until('the secret', async () =>
+      (await a.skein('secret', 'list')).stdout.includes('PASSWORD'),
+    );
   },
 );

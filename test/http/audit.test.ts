@@ -32,6 +32,7 @@ const AUDITED_FIRST = [
   'POST /api/v1/cluster:recover',
   'POST /api/v1/cluster:vouch',
   'POST /api/v1/key:rotate',
+  'POST /api/v1/node:join',
   'POST /api/v1/node:stop',
   'POST /api/v1/nodes/{node}:wake',
   'POST /api/v1/receivers/{receiver}:test',

@@ -1,5 +1,6 @@
 /** `skein up`, the default command: starts a node and waits until it stops. */
 import type { RunningNode, StopMode } from '../../start/running-node.ts';
+import { usageError } from '../../errors.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
 import { notifyReady } from '../service/notify.ts';
@@ -16,6 +17,8 @@ import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
+import { Joiner } from '../join/joiner.ts';
+import { configFlag } from '../join/node-switch.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
 import { collect } from '../options.ts';
@@ -28,6 +31,7 @@ export const upCommand = defineCommand({
   summary: 'Start a node (the default command)',
   details: [
     'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
+    'A node that is alone and finds a cluster with another key says that it needs an invitation. Paste the line from `skein invite` into its terminal, or run that line in another one.',
     'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
     'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
   ],
@@ -90,7 +94,7 @@ async function up(
   flags: FlagValues,
   isFirstNode: boolean,
 ): Promise<ExitCode> {
-  const file = loadConfig(io.env, typeof flags.config === 'string' ? flags.config : undefined);
+  const file = loadConfig(io.env, configFlag(flags));
   const options = resolveOptions(flags, io.env, file);
   const isPretty =
     options.logFormat === 'pretty' || (options.logFormat === 'auto' && io.stdout.isTTY);
@@ -103,48 +107,63 @@ async function up(
   for (const message of suspectVariables(io.env))
     observer.notify({ level: 'warn', event: 'option-suspect', message });
   const stopper = new Stopper(observer, io.ignoresHangup);
+  const joiner = new Joiner({ io, flags, options, observer, restart: () => stopper.restart() });
   const offs = (['SIGINT', 'SIGTERM', 'SIGHUP'] as const).map((signal) =>
     io.onSignal(signal, () => stopper.signal(signal)),
   );
   try {
     const start = await startNode();
-    const node = await start(options, {
-      observer,
-      isFirstNode,
-      onStopRequest: (mode) => stopper.request(mode),
-    });
-    name = node.name;
-    stopper.started(node);
-    if (isPretty)
-      line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
-    observer.notify({
-      // In pretty mode the banner is shown instead, so this event (with the peer ID and all
-      // addresses) is logged only at debug level.
-      level: isPretty ? 'debug' : 'info',
-      event: 'node-started',
-      message: `${node.name} has started`,
-      data: startData(node, VERSION),
-    });
-    offs.push(logFaultTolerance(node.api, observer));
-    notifyReady(io.env, options.moduleUser !== undefined).catch((error: Error) =>
+    // After a restart, the node must not take another of the default data directories.
+    let { dataDir } = options;
+    for (let isFirstStart = true; ; isFirstStart = false) {
+      const node = await start(
+        { ...joiner.options, dataDir },
+        {
+          observer: tee(observer, joiner),
+          isFirstNode,
+          onStopRequest: (mode) => stopper.request(mode),
+          onJoinRequest: (request) => joiner.request(request),
+        },
+      );
+      ({ name, dataDir } = node);
+      stopper.started(node);
+      if (isPretty)
+        line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
       observer.notify({
-        level: 'error',
-        event: 'notify-failed',
-        message: `Could not report to systemd that the node has started: ${error.message}`,
-      }),
-    );
-    const { code, error } = await node.exited;
-    if (error !== undefined) throw error;
-    observer.notify({
-      level: 'info',
-      event: 'node-stopped',
-      message: `${name} has stopped`,
-      ...(isPretty ? {} : { data: { noted: Object.fromEntries(counts.counts()) } }),
-    });
-    return code as ExitCode;
+        // In pretty mode the banner is shown instead, so this event (with the peer ID and all
+        // addresses) is logged only at debug level.
+        level: isPretty ? 'debug' : 'info',
+        event: 'node-started',
+        message: `${node.name} has started`,
+        data: startData(node, VERSION),
+      });
+      if (isFirstStart) reportReady(io, options, observer);
+      const watches = [logFaultTolerance(node.api, observer), joiner.watch(node)];
+      const { code, error } = await node.exited;
+      for (const stopWatching of watches) stopWatching();
+      if (error !== undefined) throw error;
+      if (stopper.exited() === 'restart') continue;
+      observer.notify({
+        level: 'info',
+        event: 'node-stopped',
+        message: `${name} has stopped`,
+        ...(isPretty ? {} : { data: { noted: Object.fromEntries(counts.counts()) } }),
+      });
+      return code as ExitCode;
+    }
   } finally {
     for (const off of offs) off();
   }
+}
+
+function reportReady(io: CliIo, options: NodeOptions, observer: Observer): void {
+  notifyReady(io.env, options.moduleUser !== undefined).catch((error: Error) =>
+    observer.notify({
+      level: 'error',
+      event: 'notify-failed',
+      message: `Could not report to systemd that the node has started: ${error.message}`,
+    }),
+  );
 }
 
 function nodeObserver(
@@ -176,6 +195,7 @@ class Stopper {
   readonly #ignoresHangup: boolean;
   #node: RunningNode | undefined;
   #signals = 0;
+  #restarts = false;
 
   constructor(observer: Observer, ignoresHangup: boolean) {
     this.#observer = observer;
@@ -185,6 +205,23 @@ class Stopper {
   started(node: RunningNode): void {
     this.#node = node;
     if (this.#signals > 0) this.#stop(node, this.#signals > 1 ? 'now' : 'drain');
+    else if (this.#restarts) this.#stop(node, 'drain');
+  }
+
+  /** Drains the node so that it starts again. A signal or a stop request cancels that start. */
+  restart(): void {
+    if (this.#signals > 0)
+      throw usageError('The node is stopping', 'It joins when you start it again.');
+    this.#restarts = true;
+    if (this.#node !== undefined) this.#stop(this.#node, 'drain');
+  }
+
+  /** Records that the node has stopped, and returns what the process does next. */
+  exited(): 'restart' | 'exit' {
+    const restarts = this.#restarts && this.#signals === 0;
+    this.#restarts = false;
+    this.#node = undefined;
+    return restarts ? 'restart' : 'exit';
   }
 
   signal(name: StopSignal): void {

@@ -16,6 +16,7 @@ import type { CompileText } from '../../io/submissions/compile-text.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
 import type { HttpWorkersApi } from '../../features/http-workers/runtime/api.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
+import type { JoinRequest } from '../../io/key/join-request.ts';
 import type { RotateOptions } from '../../io/key/rotation.ts';
 import type { LinkRequest, LinkResult } from '../../io/libp2p/bench/messages.ts';
 import type { NodeMetrics } from '../../io/metrics/node-metrics.ts';
@@ -170,6 +171,11 @@ export interface HttpInit {
    * @default requests to stop are refused
    */
   readonly stop?: ((mode: StopMode) => void) | undefined;
+  /**
+   * Begins to restart the node in another cluster, or throws the reason why it cannot.
+   * @default requests to join are refused
+   */
+  readonly join?: ((request: JoinRequest) => void) | undefined;
   /**
    * Returns the bytes of a backup.
    * @default requests for a backup are refused

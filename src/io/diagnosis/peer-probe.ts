@@ -40,7 +40,7 @@ export type ProbeFailure =
 
 export type ProbeResult =
   | { readonly failure: ProbeFailure; readonly reason?: string }
-  | { readonly hello: Hello; readonly measures: LinkMeasures };
+  | { readonly peer: string; readonly hello: Hello; readonly measures: LinkMeasures };
 
 /** One failed handshake does not prove a wrong key, because a busy node may time out. */
 const HANDSHAKE_TRIES = 2;
@@ -102,7 +102,8 @@ async function handshake(address: string, psk: Uint8Array, measure: boolean): Pr
     connection.addEventListener('close', () => greeting.resolve(undefined));
     const hello = await greeting.promise;
     if (hello === undefined) return { failure: 'version' };
-    return { hello, measures: measure ? await measureLink(connection) : {} };
+    const peer = connection.remotePeer.toString();
+    return { peer, hello, measures: measure ? await measureLink(connection) : {} };
   } finally {
     clearTimeout(timer);
     connection?.abort(new Error('the probe has finished'));

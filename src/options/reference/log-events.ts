@@ -12,6 +12,8 @@ export const logFormatReference: readonly string[] = [
     '| `cell-succeeded` | This node lost the quorum and [took over](docs/behaviour/partitions.md). |',
     '| `merge-blocked` | A merge [cannot proceed](docs/troubleshooting.md#a-node-is-cut-off-or-a-merge-is-blocked). |',
     '| `key-mismatch` | A peer probably has a different cluster key. It is not logged for a peer that was connected within the last minute, or that responds slowly. |',
+    '| `invitation-needed` | This node is alone, and has found a cluster with another key at `address`. |',
+    '| `cluster-joining`, `cluster-joined` | The node restarts because it was given an invitation, and has then joined that cluster. |',
     '| `key-rotated` | The node has switched to a new cluster key. |',
     '| `probe-failed` | A tool, container engine or GPU is installed but does not work. `skein node view` shows its error. |',
     '| `cut-off` | The node is on the smaller side of a [partition](docs/behaviour/partitions.md), and waits for the others. |',

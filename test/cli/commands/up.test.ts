@@ -1,8 +1,16 @@
 /** Tests the output of `skein up` and its handling of signals, with a fake node. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import test from 'node:test';
+import { fingerprintOf } from '../../../src/io/key/cluster-key.ts';
+import { saveClusterKey } from '../../../src/io/key/save-key.ts';
 import { SkeinError } from '../../../src/errors.ts';
-import type { NodeExit, RunningNode, StopMode } from '../../../src/start/running-node.ts';
+import type {
+  NodeExit,
+  RunningNode,
+  StartExtra,
+  StopMode,
+} from '../../../src/start/running-node.ts';
 import type { NodeOptions } from '../../../src/options.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 import { TestBed, parseLines } from '../harness.ts';
@@ -213,4 +221,70 @@ test('a node that stops or fails to start reports the reason and an exit code', 
     startNode: () => Promise.reject(new SkeinError('DATA_DIR_LOCKED', 'in use')),
   });
   assert.equal(locked.code, 6);
+});
+
+/** Starts `skein up`, and saves a key as `skein join` does. Each start gets a new fake node. */
+async function invitedNode(bed: TestBed, argv: string[] = [], env: Record<string, string> = {}) {
+  const starts: (ReturnType<typeof fakeStart> & StartExtra)[] = [];
+  const running = bed.start(argv, {
+    env,
+    startNode: (options, extra) => {
+      starts.push({ ...fakeStart(false), ...extra });
+      return starts.at(-1)!.startNode(options);
+    },
+  });
+  await running.saw(/node-started/);
+  const key = Buffer.alloc(32, 7).toString('base64url');
+  saveClusterKey({ key, env: bed.env });
+  const first = starts[0]!;
+  const requestJoin = (): void =>
+    first.onJoinRequest!({
+      fingerprint: fingerprintOf(key),
+      clusterName: 'skein',
+      profile: 'default',
+      addresses: ['127.0.0.1:7'],
+      inviters: ['inviter'],
+    });
+  return { running, starts, first, requestJoin };
+}
+
+test('an invited node drains, and restarts once in the same data directory', async (t) => {
+  const { running, starts, first, requestJoin } = await invitedNode(new TestBed(t));
+  requestJoin();
+  requestJoin();
+  assert.deepEqual(new Set(first.stops), new Set(['drain']));
+  first.exit.resolve({ code: 0 });
+  await running.saw(/node-started.*node-started/s);
+  const { given, stops, exit } = starts[1]!;
+  assert.equal(given[0]!.dataDir, '/data/0');
+  assert.deepEqual(given[0]!.bootstrap, ['/ip4/127.0.0.1/tcp/7']);
+  assert.deepEqual(stops, []);
+  exit.resolve({ code: 0 });
+  assert.equal((await running.done).code, 0);
+});
+
+test('a signal cancels the restart of an invited node', async (t) => {
+  const { running, starts, first, requestJoin } = await invitedNode(new TestBed(t));
+  requestJoin();
+  running.signal('SIGTERM');
+  assert.throws(requestJoin, /is stopping/);
+  first.exit.resolve({ code: 0 });
+  await running.done;
+  assert.equal(starts.length, 1);
+});
+
+test('a node whose own settings name another cluster refuses to join, and keeps running', async (t) => {
+  const bed = new TestBed(t);
+  const cases: [string[], Record<string, string>, RegExp][] = [
+    [['--key-file', join(bed.home, 'own.key')], {}, /its own key file/],
+    [['--cluster-name', 'other'], {}, /started with --cluster-name,/],
+    [[], { SKEIN_PROFILE: 'wired', SKEIN_KEY: secret }, /with SKEIN_KEY and SKEIN_PROFILE,/],
+  ];
+  for (const [argv, env, reason] of cases) {
+    const { running, first, requestJoin } = await invitedNode(bed, argv, env);
+    assert.throws(requestJoin, reason);
+    assert.deepEqual(first.stops, []);
+    first.exit.resolve({ code: 0 });
+    await running.done;
+  }
 });

@@ -32,7 +32,7 @@ export const auditReference: readonly string[] = [
   "These actions are not a single write, so a node records them before it acts, once it has checked the caller's role and the form of the request:",
   [
     '- deleting, pinning, unpinning, verifying and collecting blobs, and deleting dependency caches',
-    '- testing a receiver, stopping or waking a node, making a backup and rotating the key',
+    '- testing a receiver, stopping or waking a node, moving it to another cluster, making a backup and rotating the key',
     '- `cluster recover`, with or without `--vouch`',
   ].join('\n'),
   'A second entry records the outcome, and is listed in place of the first. Both count towards the 5,000.',

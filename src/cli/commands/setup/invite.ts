@@ -1,14 +1,22 @@
 /** `skein invite`: prints the command that adds another host to the running node's cluster. */
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '../../../errors.ts';
+import type { KeyJson } from '../../../http/views/key.ts';
+import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { programName } from '../../../io/program-name.ts';
 import { runningNodeKey } from '../../client/node-key.ts';
-import { line } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
+import { isAnyRunning, waitUntilStarted } from '../../join/starting-nodes.ts';
 import { isLoopbackAddress } from '../../output/banner.ts';
 import { encodeInvitation } from './invitation.ts';
 import { defineCommand } from '../../command.ts';
 
 /** A host may have a dozen addresses, and the best come first. */
 const ADDRESSES_MAX = 4;
+/** A node that has just been launched cannot be found until it has loaded its code. */
+const LAUNCH_MS = 3000;
+const POLL_MS = 100;
 
 export const inviteCommand = defineCommand({
   usage: 'invite',
@@ -23,11 +31,7 @@ export const inviteCommand = defineCommand({
   ],
   options: { '--data-dir <dir>': 'Use the local node that has this data directory' },
   async run({ io, flags }) {
-    const node = await runningNodeKey(io, flags);
-    if (node === undefined)
-      throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
-        hint: `Start a node with \`${programName()}\`, or restart one that runs an older version. Then run this command on the same host, as the same user.`,
-      });
+    const node = await keyOfStartedNode(io, flags.dataDir ?? io.env['SKEIN_DATA_DIR'] ?? '');
     const remote = node.addresses.filter((address) => !isLoopbackAddress(address));
     const addresses = (remote.length > 0 ? remote : node.addresses).slice(0, ADDRESSES_MAX);
     const { key, clusterName, profile = 'default' } = node;
@@ -52,3 +56,24 @@ export const inviteCommand = defineCommand({
       line(io.stderr, `In a checkout, write \`${programName()}\` instead of \`skein\`.`);
   },
 });
+
+/** @param dataDir The node's data directory, or '' for any node of this user. */
+async function keyOfStartedNode(io: CliIo, dataDir: string): Promise<KeyJson> {
+  const dataDirs = (): string[] =>
+    dataDir === '' ? knownDataDirs(io.env) : [resolve(io.cwd, dataDir)];
+  const deadline = performance.now() + LAUNCH_MS;
+  while (!(await isAnyRunning(io, dataDirs())) && performance.now() < deadline)
+    await delay(POLL_MS);
+  const hasStarted = (await waitUntilStarted(io, dataDirs())) !== undefined;
+  if (!hasStarted && (await isAnyRunning(io, dataDirs())))
+    throw new SkeinError('API_UNREACHABLE', 'A node is running, but does not respond yet', {
+      hint: 'Run `skein invite` again when its log says that it has started.',
+    });
+  const key = await runningNodeKey(io, dataDir === '' ? {} : { dataDir });
+  if (key !== undefined) return key;
+  throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
+    hint: hasStarted
+      ? 'The node runs an older version. Restart it, and run `skein invite` again.'
+      : `Start a node with \`${programName()}\`, or wait for one that you have just started. Then run this command on the same host, as the same user.`,
+  });
+}

@@ -47,7 +47,7 @@ test('`skein join` rejects a damaged invitation without printing or saving it', 
   assert.equal(existsSync(join(bed.home, 'config')), false);
 });
 
-test('`skein invite` requires a running node', async (t) => {
+test('`skein invite` requires a running node [full]', async (t) => {
   const { code, stdout, stderr } = await new TestBed(t).run(['invite']);
   assert.deepEqual([code, stdout], [3, '']);
   assert.match(stderr, /Start a node/);
