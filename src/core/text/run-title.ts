@@ -4,7 +4,7 @@ import { fitWidth } from './phrase.ts';
 /** The width of a command in a list or a sentence. */
 const COMMAND_WIDTH = 48;
 
-export interface TitledRun {
+interface TitledRun {
   readonly name: string;
   /** The command of a `skein exec` run. Older nodes do not report it. */
   readonly command?: string | undefined;

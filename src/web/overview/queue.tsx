@@ -18,6 +18,7 @@ import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { groupText, waitingText, type WaitingRun } from './queue-text.ts';
 import { RunLink } from './run-link.tsx';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const POLL_MS = 2000;
 const RUNS_SHOWN = 5;
@@ -289,7 +290,7 @@ function PausedRuns({ queue }: { queue: QueueJson }) {
             <Button
               class="small"
               role="runner"
-              done={`Resumed ${run.name}.`}
+              done={`Resumed ${runTitle(run)}.`}
               onClick={() => write('runs/{run}:resume', { run: run.runId }).then(reloadAll)}
             >
               Resume

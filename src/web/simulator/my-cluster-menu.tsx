@@ -7,6 +7,7 @@ import { query, setQuery } from '../route.ts';
 import { openClusterCopy } from './open-scenario.ts';
 import { copyCluster } from './cluster-copy.ts';
 import type { Player } from './player.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 
 const RUNS_MAX = 8;
 
@@ -49,7 +50,7 @@ export function MyClusterMenu({ player }: { player: Player }) {
         {known.map((one) => (
           <li key={one.runId}>
             <button type="button" class="link" onClick={() => void begin([one.runId], '')}>
-              {one.name} #{one.shortId}
+              {runTitle(one)} #{one.shortId}
             </button>{' '}
             <Badge state={stateOfRun(one)} />
           </li>
