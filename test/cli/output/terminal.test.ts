@@ -99,7 +99,8 @@ test('every command sanitises what it prints to a terminal', async (t) => {
   const { bed, runId, fail } = await hostileCluster(t);
   fail();
   const values: Record<string, readonly string[]> = {
-    run: [runId, HOSTILE],
+    // Without a day, the name would select a rerun that never finishes.
+    run: [runId, `${HOSTILE}@2000-01-01`],
     module: ['a'],
     file: [...Object.keys(FILES), HOSTILE],
   };

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { endOfPeriod, pointInTime } from '../../../../src/cli/options.ts';
 import { startNode } from '../../../docs/support/cluster-of-one.ts';
+import { until } from '../../../e2e/support/until.ts';
 import { fakeSpec } from '../../../support/fake-node.ts';
 import { TestBed } from '../../harness.ts';
 
@@ -142,6 +143,7 @@ test('commands accept the names of runs and items that a real node shows [full]'
   writeFileSync(join(bed.home, 'sweep.yaml'), SWEEP);
   await skein('trigger add sweep.yaml --name nightly');
   await skein('trigger run nightly --detach');
+  await until('the approval', async () => /runs approve/.test(await skein('runs view nightly')));
   for (const command of [
     'runs pause nightly',
     'runs resume nightly',
