@@ -62,6 +62,7 @@ import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
 import { runReference } from './reference/run.ts';
 import { askWaits } from '../client/active-runs.ts';
 import { waitLines } from '../output/work-rows.ts';
+import { unregisteredNote } from '../hints/unregistered.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -277,10 +278,15 @@ async function preparer(
     const onSource = meter.source.bind(meter);
     const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
     const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
+    const pipeline = await loadSource(io, source);
     const compiled = withOverrides(
-      await compileSource(io, source, given, options, resumption).finally(() => meter.end()),
+      await compileSource(io, pipeline, given, options, resumption).finally(() => meter.end()),
       { ...flags, noCache: flags.cache === false },
     );
+    if (isHumanReadable(flags.output) && flags.local !== true && flags.dryRun !== true) {
+      const note = await unregisteredNote(client, pipeline, file);
+      if (note !== undefined) line(io.stderr, oneLine(note));
+    }
     const placeable =
       flags.skipUnplaceable === true ? await placeableOf(client, io, compiled) : compiled;
     return (await resumption?.link(placeable, unsent)) ?? placeable;
@@ -353,12 +359,15 @@ export async function compileFile(
   flags: ParamFlags,
   onTable?: CompileOptions['onTable'],
 ): Promise<RunSpec> {
-  return compileSource(
-    io,
-    file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file },
-    await givenParams(flags, io),
-    { place: new DryRunUploads(), isOnlySeen: true, only: flags.only ?? [], onTable },
-  );
+  const source =
+    file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file };
+  const given = await givenParams(flags, io);
+  return compileSource(io, await loadSource(io, source), given, {
+    place: new DryRunUploads(),
+    isOnlySeen: true,
+    only: flags.only ?? [],
+    onTable,
+  });
 }
 
 export type PipelineSource = { readonly text: string } | { readonly file: string };
@@ -385,11 +394,11 @@ export async function loadSource(io: CliIo, source: PipelineSource): Promise<Pip
 }
 
 /**
- * Loads and compiles a pipeline. The compiler is imported on demand, because its bundler is large.
+ * Compiles a pipeline. The compiler is imported on demand, because its bundler is large.
  */
 async function compileSource(
   io: CliIo,
-  source: PipelineSource,
+  pipeline: Pipeline,
   typed: Readonly<Record<string, Json>>,
   options: CompileOptions,
   resumption?: Resumption,
@@ -409,7 +418,6 @@ async function compileSource(
     import('../../pipeline/compile/param-paths.ts'),
     import('../../pipeline/params/given.ts'),
   ]);
-  const pipeline = await loadSource(io, source);
   const given = (await resumption?.params(pipeline, typed)) ?? typed;
   const told: string[] = [];
   const onDoubt = (doubt: string): void => void told.push(doubt);

@@ -52,12 +52,23 @@ function minuteText(time: string | null | undefined): string {
   return time == null ? '' : localTime(time).slice(0, 16);
 }
 
-/** Names the last run and its result, followed by the reason if a later occasion was skipped. */
-function lastRunText({ last, lastRun = last ?? undefined }: TriggerSummaryJson): string {
-  const { runId, result = '' } = lastRun ?? {};
-  const run = runId === undefined ? [] : [`${shortId(runId)} ${result}`.trim()];
-  const skip = last === null || last.runId !== undefined ? [] : [`skipped (${last.outcome})`];
-  return [...run, ...skip].join(', then ');
+/** An older node reports only the last occasion, which may have been skipped. */
+function lastRunOf({ last, lastRun }: TriggerSummaryJson): OccasionJson | undefined {
+  return lastRun ?? (last?.runId === undefined ? undefined : last);
+}
+
+function lastRunText(trigger: TriggerSummaryJson): string {
+  const { runId, result = '' } = lastRunOf(trigger) ?? {};
+  return runId === undefined ? '' : `${shortId(runId)} ${result}`.trim();
+}
+
+/** Says why the latest occasion started no run, or returns undefined if it started one. */
+export function skipSentence({ name, last }: TriggerSummaryJson): string | undefined {
+  if (last === null || last.runId !== undefined) return undefined;
+  const reason = last.reason || last.outcome;
+  return oneLine(
+    `${name} started no run at ${minuteText(last.time)}: ${reason}. See: skein trigger view ${name}`,
+  );
 }
 
 export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<TriggerSummaryJson>[] {
@@ -66,7 +77,7 @@ export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<Trigg
     { head: 'ON', cell: (trigger) => causesOf(trigger).join(', ') },
     { head: 'STATE', cell: stateOf },
     { head: 'NEXT', cell: ({ next }) => minuteText(next[0]) },
-    { head: 'LAST', cell: ({ last }) => minuteText(last?.time) },
+    { head: 'LAST', cell: (trigger) => minuteText(lastRunOf(trigger)?.time) },
     { head: 'LAST RUN', cell: lastRunText },
     { head: 'UPDATED BY', cell: ({ updatedBy }) => oneLine(updatedBy), wide: true },
     { head: 'ID', cell: ({ id }) => id, wide: all.every(({ sameName }) => sameName.length === 0) },

@@ -27,13 +27,14 @@ import {
   refuseRepositoryOptions,
   repositoryOptions,
 } from '../../repositories/cli/trigger-repository.ts';
-import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
+import { describeTrigger, nextSentence, skipSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../../cli/options.ts';
 import { olderNodeWarnings } from '../../../cli/client/older-nodes.ts';
 import { uploading } from '../../../cli/client/remote-blobs.ts';
 import { warnIfUndone } from '../../../cli/client/undone-write.ts';
 import { addReference, triggerReference } from './trigger-reference.ts';
+import { CopiedFiles, warnOfEdits } from './copied-files.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
@@ -41,7 +42,7 @@ const add = defineCommand({
   usage: 'add [file]',
   summary: 'Add a pipeline or a repository as a trigger, or update one',
   details: [
-    'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again. No time of the past fires.',
+    'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again; on this machine, `trigger run`, `list` and `view` warn of edited files. No time of the past fires.',
     'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
@@ -77,9 +78,10 @@ const add = defineCommand({
     const before = await triggerBefore(client, name, id);
     if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
     const doubts: string[] = [];
+    const copied = new CopiedFiles();
     const compiled = await uploading(io, client, (place, meter) =>
       compileRegistration(pipeline, given, {
-        place,
+        place: copied.watching(place),
         directory: io.cwd,
         onSource: (progress) => meter.source(progress),
         onDoubt: (doubt) => void doubts.push(doubt),
@@ -106,7 +108,9 @@ const add = defineCommand({
         return write('POST /api/v1/triggers', { body });
       });
     });
-    print(added, name, `${outcomeText(before, added)}. ${nextSentence(added)}`);
+    const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
+    if (file !== '-') lines.push(await copied.save(io, pipeline, added));
+    print(added, name, lines.join('\n'));
     for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
     await warnOfDayRule(io, added);
   },
@@ -139,7 +143,7 @@ const list = defineCommand({
   summary: 'List the triggers with their last and next times',
   examples: [['List the triggers', 'skein trigger list']],
   options: readOptions,
-  async run({ client, printList }) {
+  async run({ io, client, flags, printList }) {
     const whole = await client.call('GET /api/v1/triggers');
     printList({
       whole,
@@ -148,6 +152,10 @@ const list = defineCommand({
       name: ({ name, id, sameName }) => (sameName.length === 0 ? name : id),
       empty: 'No triggers. Add one with `skein trigger add FILE`.',
     });
+    if (!isHumanReadable(flags.output)) return;
+    const skips = whole.triggers.flatMap((trigger) => skipSentence(trigger) ?? []);
+    if (skips.length > 0) line(io.stdout, `\n${skips.join('\n')}`);
+    for (const trigger of whole.triggers) await warnOfEdits(io, trigger);
   },
 });
 
@@ -178,6 +186,7 @@ const view = defineCommand({
       : '';
     if (backfill !== '') line(io.stdout, `\n${backfill}`);
     await warnOfDayRule(io, found);
+    if (isHumanReadable(flags.output)) await warnOfEdits(io, found);
   },
 });
 
@@ -202,7 +211,9 @@ const run = defineCommand({
   async run({ io, client, write, flags }, trigger) {
     checkLogs(flags);
     const given = await givenParams(flags, io);
-    const { on } = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    const found = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    const { on } = found;
+    if (isHumanReadable(flags.output)) await warnOfEdits(io, found);
     // Only a commit's pipeline knows the types, and its paths are those of the checkout.
     const params = on.repository ? given : await withUploadedFiles(io, client, trigger, given);
     const send = on.repository ? fetchingWriter(io, flags) : write;

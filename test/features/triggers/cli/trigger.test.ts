@@ -56,6 +56,7 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
       const output = await skein('run report.yaml -p data=a.txt --logs');
       assert.match(output, /plain old-A \[ \]/);
       assert.match(output, /time=\./);
+      assert.match(output, /`on.schedule` starts no runs until .*: skein trigger add report.yaml/);
       assert.doesNotMatch(output, /step of/);
       assert.match(await skein('schedule list'), /^No triggers/);
     },
@@ -65,15 +66,24 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     assert.match(await skein('trigger add report.yaml', 2), /`data` is missing/);
     const add = 'trigger add report.yaml -p data=a.txt -p word=kept';
     assert.match(await skein(add), /^Added the trigger report\. Its next run is at \d{4}-0[23]-/);
-    assert.match(await skein(add), /^The trigger report is unchanged/);
+    assert.match(
+      await skein(add),
+      /^The trigger report is unchanged.*\nIt runs a copy of report.yaml, .*note.txt/,
+    );
+    assert.doesNotMatch(await skein('run report.yaml -p data=a.txt'), /trigger add/);
+    write('note.txt', 'old-');
+    assert.doesNotMatch(await skein('trigger list'), /warning/);
     write('note.txt', 'new-');
     const output = await skein('trigger run report --logs');
+    for (const text of [output, await skein('trigger list'), await skein('trigger view report')])
+      assert.match(text, /warning: note.txt changed .*: skein trigger add report.yaml -p /);
     assert.match(output, /kept old-A \[report manual\]/);
     assert.match(output, /step of report/);
     const { trigger } = await json<RunJson>(`runs view ${await lastRun()}`);
     assert.ok(output.includes(`time=${trigger!.time!.slice(0, 19)}Z.`), output);
     assert.match(await skein(`runs view ${await lastRun()}`), /^trigger: report \(manual, /m);
     assert.match(await skein(add), /^Updated the trigger report/);
+    assert.doesNotMatch(await skein('trigger list'), /warning/);
     assert.match(await skein('trigger run report --logs -p data=b.txt'), /kept new-B \[report/);
     const { next, history, params } = await json<TriggerJson>('trigger view report');
     assert.equal(next.length, 5);
@@ -285,7 +295,7 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
       view,
       /manual +- +skipped: run \w+ had not finished\n.*manual +\w+ +(running|queued)/,
     );
-    assert.match(await skein('trigger list'), /^slow +manual +paused .* skipped \(overlap\)$/m);
+    assert.match(await skein('trigger list'), /^slow +manual +paused .*^slow started no run at /ms);
     assert.equal(await skein('trigger view slow --pipeline'), `${slow}\n`);
     await skein('trigger resume slow');
     for (const _ of ['first', 'repeated']) await skein('trigger rm slow --request-key gone');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
   describeTrigger,
+  skipSentence,
   triggerColumns,
 } from '../../../../src/features/triggers/cli/trigger-text.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
@@ -156,7 +157,8 @@ test('`trigger list` and `trigger view` show the last failure and its branch beh
   clock.pass(30 * DAY, DAY);
   const json = presentTrigger(clock.view(), clock.wall);
   const column = triggerColumns([json]).find(({ head }) => head === 'LAST RUN')!;
-  assert.equal(column.cell(json), `${shortId} failed, then skipped (paused)`);
+  assert.equal(column.cell(json), `${shortId} failed`);
+  assert.match(skipSentence(json)!, /started no run at .*paused.*skein trigger view/);
   assert.match(describeTrigger(json, []), /webhook branch main, commit c0ffee000000 +\w+ +failed/);
 });
 

@@ -1,0 +1,142 @@
+/**
+ * Remembers the files that `skein trigger add` has copied, so that later commands notice an edit.
+ * The record is in the user's cache, because its paths mean nothing on another machine.
+ */
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { line, type CliIo } from '../../../cli/io.ts';
+import { oneLine } from '../../../cli/output/format.ts';
+import { formatList } from '../../../core/text/list.ts';
+import { shellQuote, shellQuoteFile } from '../../../core/text/shell-quote.ts';
+import { tryOr } from '../../../errors.ts';
+import { hashFile } from '../../../io/blobs/import-file.ts';
+import { cacheRoot } from '../../../io/paths.ts';
+import type { BlobPlace, NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { Pipeline } from '../../../pipeline/model.ts';
+import type { TriggerJson, TriggerSummaryJson } from '../http/trigger-views.ts';
+
+/** A larger file with a new modification time counts as edited, without being read. */
+const HASHED_BYTES_MAX = 16 * 1024 * 1024;
+
+interface CopiedFile extends NamedBlob {
+  readonly path: string;
+  readonly modifiedMs: number;
+}
+
+interface CopyRecord {
+  /** The version of the trigger that has these copies. */
+  readonly version: string;
+  /** The absolute path of the pipeline file. */
+  readonly file: string;
+  /** The text that follows the file in the advice to add it again. */
+  readonly options: string;
+  readonly copies: readonly CopiedFile[];
+}
+
+export class CopiedFiles {
+  readonly #blobs = new Map<string, NamedBlob | undefined>();
+
+  /** Returns a place that notes its uploads. It is a proxy, because a place may have private fields. */
+  watching(place: BlobPlace): BlobPlace {
+    const noting: Pick<BlobPlace, 'putFiles' | 'putKnown'> = {
+      putFiles: async (files) => this.#note(files, await place.putFiles(files)),
+      putKnown: async (folder, files, tell) => {
+        const paths = files.map(({ file }) => file);
+        return this.#note(
+          paths,
+          await (place.putKnown?.(folder, files, tell) ?? place.putFiles(paths)),
+        );
+      },
+    };
+    return new Proxy(place, {
+      get(target, key): unknown {
+        const value: unknown = Reflect.get(Object.hasOwn(noting, key) ? noting : target, key);
+        return typeof value === 'function' ? value.bind(target) : value;
+      },
+    });
+  }
+
+  #note<T extends NamedBlob | undefined>(
+    paths: readonly string[],
+    blobs: readonly T[],
+  ): readonly T[] {
+    for (const [at, path] of paths.entries()) this.#blobs.set(path, blobs[at]);
+    return blobs;
+  }
+
+  /** Saves the record, and returns the sentence that says what was copied. */
+  async save(io: CliIo, { origin, modules }: Pipeline, trigger: TriggerJson): Promise<string> {
+    const file = resolve(io.cwd, origin.file);
+    const functions = modules.flatMap(({ action }) =>
+      action.type === 'uses' ? resolve(dirname(file), action.file) : [],
+    );
+    const copies: CopiedFile[] = [];
+    for (const path of new Set([file, ...functions, ...this.#blobs.keys()])) {
+      // Temporary files, such as the history for `git: true`, are already gone.
+      const stats = tryOr(() => statSync(path), undefined);
+      if (stats?.isFile() !== true) continue;
+      const blob = this.#blobs.get(path) ?? (await hashIfReadable(path));
+      if (blob) copies.push({ path, cid: blob.cid, size: blob.size, modifiedMs: stats.mtimeMs });
+    }
+    const record: CopyRecord = {
+      version: trigger.version,
+      file,
+      options: optionsOf(trigger),
+      copies,
+    };
+    try {
+      mkdirSync(dirname(recordPath(io, trigger)), { recursive: true, mode: 0o700 });
+      writeFileSync(recordPath(io, trigger), JSON.stringify(record));
+    } catch {
+      // The trigger works without the record. Only the warning about edits is lost.
+    }
+    const copied = namesOf(io, copies) || 'the pipeline';
+    return oneLine(`It runs a copy of ${copied}. After an edit: ${addCommand(io, record)}`);
+  }
+}
+
+/** Warns if this user has added the trigger's current version, and has edited its files since. */
+export async function warnOfEdits(io: CliIo, trigger: TriggerSummaryJson): Promise<void> {
+  const read = (): CopyRecord =>
+    JSON.parse(readFileSync(recordPath(io, trigger), 'utf8')) as CopyRecord;
+  const record = tryOr(read, undefined);
+  if (record === undefined || record.version !== trigger.version) return;
+  const edited: CopiedFile[] = [];
+  for (const copy of record.copies) if (await isEdited(copy)) edited.push(copy);
+  if (edited.length === 0) return;
+  const problem = `${namesOf(io, edited)} changed after the trigger ${trigger.name} was added, so it runs the old copy`;
+  line(io.stderr, oneLine(`warning: ${problem}. To update it: ${addCommand(io, record)}`));
+}
+
+/** A missing file is no edit, because a trigger is meant to outlive its directory. */
+async function isEdited({ path, cid, size, modifiedMs }: CopiedFile): Promise<boolean> {
+  const stats = tryOr(() => statSync(path), undefined);
+  if (stats?.isFile() !== true) return false;
+  if (stats.size !== size) return true;
+  if (stats.mtimeMs === modifiedMs) return false;
+  return size > HASHED_BYTES_MAX || (await hashIfReadable(path))?.cid !== cid;
+}
+
+function hashIfReadable(path: string): Promise<NamedBlob | undefined> {
+  return hashFile(path).catch(() => undefined);
+}
+
+function recordPath({ env }: CliIo, { id }: TriggerSummaryJson): string {
+  return join(cacheRoot(env), 'triggers', `${encodeURIComponent(id)}.json`);
+}
+
+function optionsOf({ name, pipeline, given, on }: TriggerJson): string {
+  return [
+    name === pipeline ? '' : ` --name ${shellQuote(name)}`,
+    on.unplaceable === undefined ? '' : ' --skip-unplaceable',
+    ...given.map((param) => ` -p ${param}=…`),
+  ].join('');
+}
+
+function addCommand({ cwd }: CliIo, { file, options }: CopyRecord): string {
+  return `skein trigger add ${shellQuoteFile(relative(cwd, file))}${options}`;
+}
+
+function namesOf({ cwd }: CliIo, files: readonly CopiedFile[]): string {
+  return formatList(files.map(({ path }) => relative(cwd, path)));
+}
