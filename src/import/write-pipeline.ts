@@ -3,7 +3,7 @@
  * resource requirements of its task.
  */
 import { formatDuration } from '../core/text/duration.ts';
-import { DEFAULT_TIMEOUT_MS } from '../pipeline/fields/module/timeout.ts';
+import { DEFAULT_TIMEOUT_MS } from '../core/cell/spec/policy.ts';
 import { NAME_LENGTH_MAX, TIMEOUT_MS_MAX } from '../pipeline/limits.ts';
 import { yamlWord } from './draft.ts';
 import { moduleNames } from './module-names.ts';

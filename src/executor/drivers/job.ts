@@ -25,6 +25,7 @@ import type { StopSignals } from '../process/stop-signals.ts';
 import type { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
 import { OutputProblem } from '../workdir/find-outputs.ts';
 import type { HookTools } from '../hooks/hook.ts';
+import { timeoutText } from '../../core/cell/spec/policy.ts';
 
 /** The part of a driver that runs in the supervisor. */
 export interface JobFactory {
@@ -170,7 +171,7 @@ export function stopMessage(
 ): string {
   switch (code) {
     case 'MODULE_TIMEOUT':
-      return `ran longer than its timeout of ${wholeTimeoutMs / 1000} s`;
+      return `ran longer than ${timeoutText(wholeTimeoutMs)}`;
     case 'MODULE_CANCELLED':
       return 'cancelled while running';
     case 'MODULE_FENCED':

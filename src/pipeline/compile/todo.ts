@@ -8,7 +8,7 @@ import { commaList, firstLines } from '../../core/text/list.ts';
 import { singleQuote } from '../../core/text/shell-quote.ts';
 import { FAILURE_CAUSE } from '../../records/actions.ts';
 import { asTemplate } from '../expressions/renaming.ts';
-import { DEFAULT_TIMEOUT_MS } from '../fields/module/timeout.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../core/cell/spec/policy.ts';
 import type { PipelineModule } from '../model.ts';
 import { quote } from '../text/problems.ts';
 import { dependentsOf, reachable } from './dependents.ts';

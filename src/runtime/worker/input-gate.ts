@@ -35,6 +35,7 @@ import type {
 } from './preparation/step.ts';
 import { RecentTrees } from './recent-trees.ts';
 import { ShareGuard } from './share-guard.ts';
+import { timeoutText } from '../../core/cell/spec/policy.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -266,7 +267,7 @@ export class InputGate {
   #timeOut(pending: Pending): void {
     const { spec } = pending.claim.execution;
     const what = [...pinnedKinds(spec), 'inputs'].join(' and ');
-    const why = `its ${what} could not be fetched within its timeout of ${spec.timeoutMs / 1000} s`;
+    const why = `its ${what} could not be fetched within ${timeoutText(spec.timeoutMs)}`;
     this.#stop(pending, 'MODULE_TIMEOUT', why);
   }
 

@@ -44,3 +44,12 @@ export function ownKey(name: string): string {
 export function isOwnKey(key: string): boolean {
   return key.startsWith(OWN_KEY);
 }
+
+/** The time limit of a module without `timeout`. */
+export const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+
+/** Names a module's timeout in an error. A user who has never set one also learns how to. */
+export function timeoutText(timeoutMs: number): string {
+  if (timeoutMs !== DEFAULT_TIMEOUT_MS) return `its timeout of ${timeoutMs / 1000} s`;
+  return `its timeout of ${timeoutMs / 60_000} minutes, the default in pipelines; give the module a longer one, such as \`timeout: 4h\`, or \`timeout: 0\` for no limit`;
+}

@@ -4,8 +4,7 @@ import type { Problems } from '../../text/problems.ts';
 import type { ValueType } from '../value-types.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
-
-export const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+import { DEFAULT_TIMEOUT_MS } from '../../../core/cell/spec/policy.ts';
 
 export interface Timeout {
   /** The time limit of one attempt, or 0 for no limit. */
