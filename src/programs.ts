@@ -13,6 +13,7 @@ const sources = {
   'module-helper': './executor/workdir/isolation/helper-main.ts',
   node: './node.ts',
   publisher: './features/shares/io/publisher/main.ts',
+  reproduction: './cli/commands/debug/script-main.ts',
   scanner: './features/triggers/io/watch/scanner-main.ts',
   'share-reader': './features/shares/io/reader/main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',

@@ -41,7 +41,9 @@ const layers = {
     'lookups',
   ],
   'src/executor':
-    'shared process capabilities workdir hooks drivers supervisor node isolation'.split(' '),
+    'shared process capabilities workdir hooks drivers supervisor node isolation reproduction'.split(
+      ' ',
+    ),
   'src/pipeline':
     'text shell expressions params fields git files python reusable check print tables compile placement'.split(
       ' ',

@@ -12,6 +12,7 @@ export const commandGroups: Readonly<Record<string, CommandGroup>> = {
     run: async () => (await import('./commands/run.ts')).runCommand,
     exec: async () => (await import('./commands/exec/exec.ts')).execCommand,
     logs: async () => (await import('./commands/logs.ts')).logsCommand,
+    debug: async () => (await import('./commands/debug/debug.ts')).debugCommand,
     status: async () => (await import('./commands/status.ts')).statusCommand,
     open: async () => (await import('./commands/open.ts')).openCommand,
   },

@@ -19,6 +19,7 @@ const granted = {
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain ~/queue/placement
     GET ~/runs/{run}/modules/{module}/log/outline ~/queue/runs
+    GET ~/runs/{run}/modules/{module}/reproduction
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
     GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches

@@ -67,7 +67,10 @@ interface Named {
  * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
  * directory.
  */
-export function placedFile(entry: InputFile | BlobFolder, shelf: () => BlobFileStore): PlacedFile {
+export function placedFile(
+  entry: InputFile | BlobFolder,
+  shelf: () => Pick<BlobFileStore, 'pathOf'>,
+): PlacedFile {
   const { path: where, marks, link } = entry;
   if ('realPath' in entry)
     return { path: where, source: entry.realPath, executable: false, isOnShare: true };

@@ -19,6 +19,8 @@ import {
 } from '../views/specs.ts';
 import { withMatrixNames } from '../views/matrix-names.ts';
 import { operation } from '../server/operation.ts';
+import { reproductionSchema } from '../views/reproduction.ts';
+import { SkeinError } from '../../errors.ts';
 
 export const specOperations = [
   operation('GET /api/v1/runs/{run}/spec', {
@@ -77,6 +79,18 @@ export const specOperations = [
         found.foreach && (await textOfRun(spec, blobs, abortOf(reply)).catch(() => undefined));
       const shown = text === undefined ? told : withMatrixNames(told, text);
       return { ...shown, ...hidden, module: view.name, inputs };
+    },
+  }),
+  operation('GET /api/v1/runs/{run}/modules/{module}/reproduction', {
+    summary: 'Get what `skein debug` needs to run a module elsewhere',
+    role: 'viewer',
+    description: 'It has no values of secrets. Fails with 400 if the module cannot be reproduced.',
+    answer: reproductionSchema,
+    handle: async ({ api }, { params: { run, module }, reply }) => {
+      const { runId } = await api.summary(run);
+      if (api.reproduction === undefined)
+        throw new SkeinError('REQUEST_INVALID', 'this node cannot reproduce modules');
+      return sendLarge(reply, await api.reproduction(runId, module, abortOf(reply)));
     },
   }),
 ];

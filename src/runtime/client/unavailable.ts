@@ -21,6 +21,7 @@ const subjects = {
   fenceTimeout: 'fence timeouts',
   retention: 'retention settings and kept runs',
   cacheAge: 'retention settings for cached results',
+  reproductions: 'reproductions of modules',
 } satisfies Partial<Record<Feature, string>>;
 
 export type NamedFeature = keyof typeof subjects;

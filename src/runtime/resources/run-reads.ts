@@ -1,6 +1,6 @@
 /** Lists, shows and explains runs and their modules. */
 import { requireValues } from '../../core/cell/state/packs/unavailable.ts';
-import { isSkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type {
   ModuleExplanation,
   ReadOptions,
@@ -19,6 +19,7 @@ import type { AnswerOf, RowAnswerOf } from '../client/queries.ts';
 import { LazyAnswer, type Lazy } from '../client/views/lazy-answer.ts';
 import type { LazyRunResults } from '../client/views/results.ts';
 import type { LazyRunView } from '../client/views/views.ts';
+import { withListedFiles } from './reproduction.ts';
 
 /** A run with more modules than this is read from the local replica, even if that means waiting. */
 const LARGE_RUN_MODULES = 1000;
@@ -97,6 +98,13 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
       const view = await client.read('module', { run, module }, options);
       if (options.partial !== true) requireValues([view]);
       return view;
+    },
+
+    /** Describes what a module's node gave it, apart from secrets. */
+    async reproduction(run: string, module: string, signal?: AbortSignal) {
+      const claim = await client.read('pastClaim', { run, module }, { signal });
+      if ('refusal' in claim) throw new SkeinError('REQUEST_INVALID', claim.refusal);
+      return withListedFiles(runtime, claim, signal);
     },
 
     async results(run, options = {}) {

@@ -325,6 +325,8 @@ export const featureLevels = {
   statusProgress: 7,
   /** A followed repository may have `passFiltered`. */
   passFiltered: 7,
+  /** Members answer the query `pastClaim`, for `skein debug`. */
+  reproductions: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -12,12 +12,11 @@ import { supports } from '../../cell/spec/level.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
 import { differences, subjectOf, type CachePart, type Difference } from '../../cell/cache/parts.ts';
-import { newFlow } from '../../cell/state/conditions.ts';
+import { lacksValues, withFullSpec } from '../../cell/state/finished/full-spec.ts';
 import { isFiles, itemsOf, producersOf } from '../../cell/state/foreach.ts';
 import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import type { Slice } from '../../lib/slice.ts';
-import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { formatCount } from '../../text/count.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
@@ -67,7 +66,7 @@ export interface CacheExplanation {
   readonly changes: readonly CacheChange[];
 }
 
-/** Copying or comparing one module costs this many steps of the `Slice` work budget. */
+/** Comparing one module costs this many steps of the `Slice` work budget. */
 const MODULE_STEPS = 10;
 
 function verdict(code: CacheExplanation['code'], text: string, run?: RunRecord): CacheExplanation {
@@ -190,31 +189,6 @@ function earlierRuns(state: CellState, module: ModuleRecord): RunRecord[] {
   return found;
 }
 
-/**
- * Returns a copy of a run with the spec that it was submitted with, or undefined if that has been
- * evicted. The copy does not change between slices, and shares no memoised values with the state.
- */
-function* withFullSpec(
-  state: CellState,
-  run: RunRecord,
-  slice: Slice,
-): Generator<undefined, RunRecord | undefined> {
-  const { summary, source } = run;
-  const decoded =
-    summary && source !== null && (yield* state.hooks.decodeSubmit(wholeBytes(source), slice));
-  const spec = summary ? decoded : run.spec;
-  if (spec === undefined || spec === false) return undefined;
-  const modules: ModuleRecord[] = [];
-  const expansions = new Map(Array.from(run.expansions, ([at, one]) => [at, { ...one }]));
-  const copy = { ...run, spec, summary: false, flow: newFlow(spec.modules), modules, expansions };
-  for (const module of run.modules) {
-    const outcome = module.outcome && { ...module.outcome };
-    modules.push({ ...module, run: copy, outcome, valuesDigest: null, inputsHash: '' });
-    if (slice.spent(MODULE_STEPS)) yield undefined;
-  }
-  return copy;
-}
-
 /** Returns the succeeded module with the same item or, failing that, a file or row of the same name. */
 function* counterpart(
   module: ModuleRecord,
@@ -302,12 +276,6 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   }
   const text = `not cached, although nothing has changed since run ${run.shortId}: that result or its artifacts were evicted, or its node has since left or got other tool versions`;
   return verdict('evicted', text, run);
-}
-
-function lacksValues(module: ModuleRecord): boolean {
-  return specOf(module).needs.some((need) =>
-    producersOf(module.run, need).some(({ outcome }) => outcome?.valuesCut === true),
-  );
 }
 
 function partsOf(state: CellState, module: ModuleRecord): CachePart[] {

@@ -136,6 +136,17 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
   return process;
 }
 
+/** The part of `CommandInit` that decides how a shell starts. */
+interface StartInit extends Pick<
+  CommandInit,
+  'command' | 'program' | 'isInline' | 'folder' | 'env' | 'mark'
+> {
+  readonly log: Pick<OutputLog, 'mask'>;
+  readonly tools: Pick<CommandTools, 'shell' | 'gpus'> & {
+    readonly init: Pick<CommandTools['init'], 'env' | 'openFiles'>;
+  };
+}
+
 type Start = Pick<LaunchRequest, 'argv' | 'env' | 'cwd' | 'relay'>;
 
 /** Returns the request with which a launcher starts a program without a shell, if that is possible. */
@@ -150,7 +161,7 @@ function directStartOf(init: CommandInit): Start | undefined {
   return directStart(program, folder, env, { shell, openFiles });
 }
 
-function environmentOf({ folder, env, mark, tools }: CommandInit): CommandInit['env'] {
+function environmentOf({ folder, env, mark, tools }: StartInit): CommandInit['env'] {
   const paths = shellPaths(folder.env);
   const summary = paths['SKEIN_SUMMARY'];
   const merged = mergeEnvironments([
@@ -185,7 +196,7 @@ function startWithHome(init: CommandInit): Start {
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
  */
-export function startOf(init: CommandInit): Start {
+export function startOf(init: StartInit): Start {
   const { program, isInline, folder, env, log, tools } = init;
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);

@@ -23,12 +23,16 @@ export interface StepExports {
   readonly path: readonly string[];
 }
 
+export function stepDirectoryPath(module: ExecutionDirectory, index: number): string {
+  return join(module.path, `step-${index + 1}`);
+}
+
 /**
  * Creates a private directory with empty files for one step. The working directory stays the
  * module's. Throws file-system errors.
  */
 export function makeStepDirectory(module: ExecutionDirectory, index: number): ExecutionDirectory {
-  const path = join(module.path, `step-${index + 1}`);
+  const path = stepDirectoryPath(module, index);
   makeSharedDirectory(path);
   const env = { ...module.env };
   for (const name of FILES) {

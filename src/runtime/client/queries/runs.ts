@@ -36,6 +36,7 @@ import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';
 import type { Solves } from '../../pins/predicted-packages.ts';
 import { execCommandOf } from '../../../core/cell/state/names/exec-names.ts';
+import { pastClaim } from '../views/past-claim.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -134,6 +135,7 @@ export const runQueries = {
     const whole = withAllLogs(module, packs);
     return whole instanceof SkeinError ? whole : moduleLogs(state, whole);
   }),
+  pastClaim: { ...moduleQuery(pastClaim), since: 'reproductions' as const },
   explainModule: moduleQuery(explainModule),
 };
 

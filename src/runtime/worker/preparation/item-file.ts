@@ -28,6 +28,6 @@ export const itemFileStep: PreparationStep = {
  * Turns a symlink entry into a regular file. A file that is passed to a module on its own cannot be
  * a symlink, because its target is not included.
  */
-function unlinked({ link: _link, ...file }: BlobFile): BlobFile {
+export function unlinked({ link: _link, ...file }: BlobFile): BlobFile {
   return file;
 }
