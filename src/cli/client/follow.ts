@@ -28,6 +28,7 @@ import { warningLines } from '../output/module-warnings.ts';
 import type { FlagsOf } from '../flags.ts';
 import { logsOption, outputOption, timeoutOptions } from '../options.ts';
 import { writer } from './write.ts';
+import { failureAdvice } from '../hints/failure-advice.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -435,6 +436,7 @@ class Follower {
     for (const block of failureBlocks(final, paint, {
       groups: io.env['GITHUB_ACTIONS'] === 'true',
       tails: this.#logs === undefined,
+      advice: await failureAdvice(this.#client, final, isLocal),
       isLocal,
     }))
       line(io.stdout, block);

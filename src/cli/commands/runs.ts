@@ -38,6 +38,7 @@ import {
 } from '../options.ts';
 import { formats } from '../output/output.ts';
 import { warnIfUndone } from '../client/undone-write.ts';
+import { failureAdvice } from '../hints/failure-advice.ts';
 
 const cancel = defineCommand({
   usage: 'cancel <run>',
@@ -193,9 +194,13 @@ const wait = defineCommand({
       wait: flags.wait !== false,
       timeoutMs: flags.timeout,
     });
+    const advice = await failureAdvice(client, found);
     const report = (output: CliIo['stdout']): string => {
       const paint = painter(hasColour(io, output));
-      return [...failureBlocks(found, paint), summaryBlock(found, io.now(), paint)].join('\n\n');
+      return [
+        ...failureBlocks(found, paint, { advice }),
+        summaryBlock(found, io.now(), paint),
+      ].join('\n\n');
     };
     // Scripts read the one line on stdout, so the reasons for a failure go to stderr.
     if (flags.output === 'name' && found.phase === 'failed') line(io.stderr, report(io.stderr));

@@ -15,7 +15,11 @@ import { groupNames, type Paint } from './render.ts';
 const FAILURES_SHOWN_MAX = 10;
 const TAIL_LINES_MAX = 20;
 
+/** Returns the lines that end the block of a failed module. */
+export type FailureAdvice = (module: ModuleJson) => readonly string[];
+
 export interface FailureOptions {
+  readonly advice?: FailureAdvice | undefined;
   /** Whether to fold the output with the `::group::` commands of GitHub Actions. */
   readonly groups?: boolean;
   /** Whether to show the last lines of the output. */
@@ -41,6 +45,13 @@ export function areAllFailuresShown(run: RunJson): boolean {
   return groupFailures(failedModules(run), factsOf).length <= FAILURES_SHOWN_MAX;
 }
 
+/** Names a module in a command. An item has its title, unless that would be altered or ambiguous. */
+export function moduleArguments({ shortId, moduleList }: RunJson, module: ModuleJson): string {
+  const title = titleOf(module);
+  const isUnique = moduleList.filter((other) => titleOf(other) === title).length === 1;
+  return `${shortId} ${shellQuote(isUnique && oneLine(title) === title ? title : oneLine(module.name))}`;
+}
+
 /** Omits a `foreach` module that failed only because its items did. */
 function failedModules({ moduleList }: RunJson): ModuleJson[] {
   const failed = moduleList.filter(({ phase }) => phase === 'failed');
@@ -62,15 +73,15 @@ function lastLines({ tail }: ModuleJson): string[] {
 }
 
 function failureBlock(
-  { shortId }: RunJson,
+  run: RunJson,
   alike: readonly ModuleJson[],
   paint: Paint,
-  { groups = false, tails = true, isLocal = false }: FailureOptions,
+  { groups = false, tails = true, isLocal = false, advice }: FailureOptions,
 ): string {
   // Prefer an item whose working directory can be inspected.
   const module = alike.find(({ error }) => error?.keptDirectory !== undefined) ?? alike[0]!;
   const others = alike.filter((other) => other !== module).map(titleOf);
-  const { name, node, tail, log, error, earlierExecutions } = module;
+  const { node, tail, log, error, earlierExecutions } = module;
   const lines = [headline(module, paint)];
   const output = tails ? lastLines(module) : [];
   if (groups && output.length > 0)
@@ -86,8 +97,8 @@ function failureBlock(
     );
   const hasLog = tail !== '' || log !== null || earlierExecutions > 0 || error?.step !== undefined;
   if (hasLog && isLocal && tails) lines.push('   Full log: run again with --logs');
-  if (hasLog && !isLocal)
-    lines.push(`   Full log: skein logs ${shortId} ${shellQuote(oneLine(name))}`);
+  if (hasLog && !isLocal) lines.push(`   Full log: skein logs ${moduleArguments(run, module)}`);
+  for (const text of advice?.(module) ?? []) lines.push(`   ${oneLine(text)}`);
   return lines.join('\n');
 }
 

@@ -14,6 +14,7 @@ import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
 import { existsSync, lstatSync } from '../disk.ts';
+import { inputAdvice, outputWith } from './unpassed-files.ts';
 
 /** Programs that run the file named by their first non-option argument. */
 const interpreters = new RegExp(`^(?:${interpreterPattern('missing-sources')}|source|[.])$`);
@@ -47,11 +48,21 @@ export function checkMissingSources(pipeline: Pipeline, source: FoundSource | un
         problems.add(
           actionSpans.get(module.name) ?? NOWHERE,
           `module ${quote(module.name)}: \`run\` needs ${quote(name)}, which is next to the pipeline file but not among the source files`,
-          { hint },
+          { hint: dependencyHint(pipeline, module, name) + hint },
         );
     }
   }
   problems.throwIfAny();
+}
+
+/** The local file may be left over from a build by hand. Returns the start of a hint, or ''. */
+function dependencyHint({ modules }: Pipeline, { needs }: PipelineModule, file: string): string {
+  for (const need of modules.filter(({ name }) => needs.includes(name))) {
+    const output = outputWith(need.files.outputs, file);
+    if (output !== undefined)
+      return `\`needs\` passes no files: to get it from ${quote(need.name)}, ${inputAdvice(need.name, output.name)}; for the local file, `;
+  }
+  return '';
 }
 
 /** Returns the command that runs before anything else could have created a file. */

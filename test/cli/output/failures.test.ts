@@ -32,9 +32,12 @@ test('`runs watch`, `runs wait` and `runs view` report each failure once, and gr
     '   2 more failed the same way: test[0], test[3]',
     '   Working directory on node1: /data/kept/x',
     "   Full log: skein logs 7f01 'test[1]'",
+    '   List its files: skein exec --node node1 -- ls -l /data/kept/x',
+    "   Reproduce it here: skein debug 7f01 'test[1]'",
     'FAILED test[2] on node1 in step "unit tests": MODULE_EXIT exit code 2',
     '   | disk full',
     "   Full log: skein logs 7f01 'test[2]'",
+    "   Reproduce it here: skein debug 7f01 'test[2]'",
     'Pipeline Summary',
   ].join('\n');
   for (const verb of ['watch', 'wait', 'view']) {

@@ -15,7 +15,7 @@ import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
 import { printData, isHumanReadable } from '../../output/output.ts';
 import { explainedBlocks, policyLine, summaryBlock, usageBlock } from '../../output/render.ts';
 import { table, type Column } from '../../output/table.ts';
-import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
+import { areAllFailuresShown, failureBlocks, type FailureAdvice } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { artifactBlocks } from './artifact-list.ts';
 import { defineCommand, type Session } from '../../command.ts';
@@ -24,6 +24,7 @@ import { findExpiredRun, gapLines } from '../../../features/history/cli/client.t
 import { describeExpired } from '../../../features/history/cli/history.ts';
 import { askWaits } from '../../client/active-runs.ts';
 import { waitLines } from '../../output/work-rows.ts';
+import { failureAdvice } from '../../hints/failure-advice.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
@@ -166,11 +167,13 @@ async function viewRun(
     etaMs: progress.etaMs,
     moduleList: withProgress(found.moduleList, progress),
   };
+  const advice = people ? await failureAdvice(client, found) : undefined;
   print(whole, found.runId, () =>
     describeRun(
       io,
       found,
       explained,
+      advice,
       moduleColumns(progress, found.moduleList, io.now()),
       flags.output === 'wide',
     ),
@@ -187,6 +190,7 @@ function describeRun(
   io: CliIo,
   run: RunJson,
   explained: RunExplanationJson | undefined,
+  advice: FailureAdvice | undefined,
   columns: Column<ModuleJson>[],
   wide: boolean,
 ): string {
@@ -211,7 +215,7 @@ function describeRun(
       wide,
     ),
     ...artifactBlocks(run, wide),
-    ...failureBlocks(run, paint),
+    ...failureBlocks(run, paint, { advice }),
     ...(explained === undefined ? [] : explainedBlocks(explained)),
     ...usageBlock(run.moduleList),
     summaryBlock(run, now, paint),

@@ -213,7 +213,7 @@ test('`run --logs` interleaves logs with state changes without repeating them in
     );
     assert.match(
       stdout,
-      /\nFAILED split on node1: MODULE_EXIT exit code 3\n {3}Full log: .*\n\nPipeline Summary\n/,
+      /\nFAILED split on node1: MODULE_EXIT exit code 3\n {3}Full log: .*\n {3}Reproduce it here: .*\n\nPipeline Summary\n/,
     );
     assert.equal(stdout.split('hello').length, 2);
   }
