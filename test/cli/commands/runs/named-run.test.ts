@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { endOfPeriod, pointInTime } from '../../../../src/cli/options.ts';
+import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { startNode } from '../../../docs/support/cluster-of-one.ts';
 import { until } from '../../../e2e/support/until.ts';
 import { fakeSpec } from '../../../support/fake-node.ts';
@@ -101,7 +102,7 @@ test('`runs view` lists artifacts with the command that downloads them', async (
   const { api, submit, skein } = await cluster(t);
   const runId = await submit('nightly');
   assert.doesNotMatch((await skein('runs view nightly')).stdout, /Artifacts/);
-  const text = { kind: 'file', cid: 'cid', name: 'report.txt', size: 12, count: 1 } as const;
+  const text = { kind: 'file', cid: 'cid' as Cid, name: 'report.txt', size: 12, count: 1 } as const;
   api.module(runId, 'report', 'succeeded', { files: { text } });
   api.finish(runId, 'succeeded');
   assert.match(
