@@ -6,7 +6,7 @@
  */
 import { pinnedKinds } from '../../core/cell/images/pins.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
-import { isExclusive } from '../../core/cell/spec/policy.ts';
+import { isExclusive, timeoutText } from '../../core/cell/spec/policy.ts';
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -35,7 +35,6 @@ import type {
 } from './preparation/step.ts';
 import { RecentTrees } from './recent-trees.ts';
 import { ShareGuard } from './share-guard.ts';
-import { timeoutText } from '../../core/cell/spec/policy.ts';
 
 export interface ExecutionCallbacks {
   /**
