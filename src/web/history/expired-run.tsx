@@ -44,7 +44,7 @@ export function ExpiredRun({ id, children }: { id: string; children: ComponentCh
               {run.paramsOmitted > 0 && <span class="muted">and {run.paramsOmitted} more</span>}
             </Fact>
           )}
-          <Fact name="Started">
+          <Fact name="Submitted">
             <time title={run.submittedAt ?? ''}>{when(run.submittedAt, now.value)}</time>
           </Fact>
           <DurationFact run={run} />

@@ -24,7 +24,8 @@ export function AddNode({ onClose }: { onClose: () => void }) {
       <p>
         <b>2. Start the new node</b>
         <span class="sub">
-          Install Skein on the new host, run the printed line there, and then:
+          Install Skein on the new host, and run the printed line there. If no node is running on it
+          yet, start one:
         </span>
       </p>
       <pre class="command">skein</pre>

@@ -73,7 +73,7 @@ export function RunTable(props: { hasModules?: boolean; children: ComponentChild
             <th>Trigger</th>
             {props.hasModules && <th class="wide-only">Modules</th>}
             <th class="num" aria-sort="descending">
-              Started
+              Submitted
               <Icon name="desc" />
             </th>
             <th class="num">Duration</th>

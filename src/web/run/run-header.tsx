@@ -60,7 +60,7 @@ export function RunHeader({
             <Params params={params} max={PARAMS_SHOWN} />
           </Fact>
         )}
-        <Fact name="Started">
+        <Fact name="Submitted">
           {isToday ? `Today ${clock(submittedAt, true)}` : when(submittedAt, now.value)}
         </Fact>
         {finishedAt === null ? (

@@ -6,6 +6,8 @@ import { Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { problem, watchRun } from './run-store.ts';
 
+const WHOLE_ID = /-[0-9a-f]{32}$/;
+
 const PagePart = lazy(() => import('./run-page.tsx'));
 const ExpiredPart = lazy(() => import('../history/expired-run.tsx'));
 
@@ -43,7 +45,7 @@ export function Run({ id }: { id: string }) {
 
 function NoRun({ id, error }: { id: string; error: ApiError }) {
   // A prefix can also match several runs, which only the node's message explains.
-  const isGone = error.code === 'RUN_NOT_FOUND' && id.includes('-');
+  const isGone = error.code === 'RUN_NOT_FOUND' && WHOLE_ID.test(id);
   return (
     <Empty
       icon="search"

@@ -152,7 +152,7 @@ scenario(
 
     await step('a deleted run keeps its name in the audit log, and is not a link', async () => {
       await node.ask('DELETE', `/api/v1/runs/${failed.runId}`);
-      await page.getByRole('combobox', { name: 'Action' }).selectOption('Runs: submit');
+      await page.getByRole('combobox', { name: 'Action' }).selectOption('All actions');
       const change = page.getByRole('cell', { name: `started run ${failed.shortId} (${NAME})` });
       await change.getByText('Deleted').waitFor();
       assert.equal(await change.getByRole('link').count(), 0);
