@@ -18,12 +18,23 @@ export function launchd(env: Environment): ServiceManager {
   /** Returns launchd's description of the agent, or '' if the agent is not loaded. */
   const describe = (): Promise<string> =>
     control(['launchctl', 'print', target], env).catch(() => '');
+  /** Stops the node with a plain signal, because `bootout` kills an agent after at most 60 s. */
+  const drain = async (pid: number): Promise<void> => {
+    try {
+      await control(['launchctl', 'kill', 'SIGTERM', target], env);
+    } catch {
+      // The node has just exited, or else `bootout` will stop it.
+      return;
+    }
+    await waitWhile(async () => pidOf(await describe()) === pid);
+  };
   const unload = async (): Promise<void> => {
-    if ((await describe()) === '') return;
+    const shown = await describe();
+    if (shown === '') return;
+    if (pidOf(shown) !== 0) await drain(pidOf(shown));
     // `bootout` may return, even with an error, while the node is still draining.
     await control(['launchctl', 'bootout', target], env).catch(() => '');
-    const giveUpAt = performance.now() + STOP_TIMEOUT_S * 1000;
-    while ((await describe()) !== '' && performance.now() < giveUpAt) await delay(POLL_MS);
+    await waitWhile(async () => (await describe()) !== '');
   };
   return {
     file,
@@ -57,10 +68,20 @@ export function launchd(env: Environment): ServiceManager {
       const shown = await describe();
       return {
         state: /^\s*state = (.+)$/m.exec(shown)?.[1] ?? 'not loaded',
-        pid: Number(/^\s*pid = (\d+)$/m.exec(shown)?.[1] ?? 0),
+        pid: pidOf(shown),
         starts: 'login',
       };
     },
     logCommand: (lines, follow) => ['tail', '-n', `${lines}`, ...(follow ? ['-F'] : []), logFile],
   };
+}
+
+/** Returns the process ID in the output of `launchctl print`, or 0 if the agent is not running. */
+function pidOf(description: string): number {
+  return Number(/^\s*pid = (\d+)$/m.exec(description)?.[1] ?? 0);
+}
+
+async function waitWhile(isStopping: () => Promise<boolean>): Promise<void> {
+  const giveUpAt = performance.now() + STOP_TIMEOUT_S * 1000;
+  while ((await isStopping()) && performance.now() < giveUpAt) await delay(POLL_MS);
 }

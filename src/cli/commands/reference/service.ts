@@ -8,6 +8,7 @@ export const serviceReference: readonly string[] = [
     '| Linux, `--system` or as root | `/etc/systemd/system/skein.service` | At boot |',
     '| macOS ([untested](docs/start/install.md#macos-and-windows)) | `~/Library/LaunchAgents/skein.node.plist` | At login |',
   ].join('\n'),
+  'At logout and shutdown, macOS gives the node at most 60 seconds to stop. If your modules have a longer `grace`, run `skein stop` first. `skein service install` and `uninstall` wait for the node to drain.',
   '## Shared home directories',
   'If Linux hosts share a home directory, for example over NFS, run `skein service install` or a plain `skein` on each. They share the key and the configuration, so one `skein join` is enough.',
   [

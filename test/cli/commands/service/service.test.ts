@@ -111,6 +111,30 @@ test(
   },
 );
 
+/** Stands in for a launchd whose agent is still running at the first check after SIGTERM. */
+const LAUNCHCTL = `#!/bin/sh
+read state < "$HOME/state"
+case "$1 $state" in
+  'print running') echo 'pid = 42' ;;
+  'kill running') state=draining ;;
+  'print draining') echo 'pid = 42'; state=stopped ;;
+  'print stopped') echo 'state = not running' ;;
+  bootout*) state="unloaded while $state" ;;
+  *) exit 1 ;;
+esac
+echo "$state" > "$HOME/state"
+`;
+
+test('a launchd agent is unloaded only after its node has drained', { skip: noUnix }, async (t) => {
+  const { home } = new TestBed(t);
+  writeFileSync(join(home, 'launchctl'), LAUNCHCTL, { mode: 0o755 });
+  writeFileSync(join(home, 'state'), 'running\n');
+  const manager = launchd({ HOME: home, PATH: home });
+  manager.save({ command: ['skein'], environment: {} });
+  await manager.remove();
+  assert.equal(readFileSync(join(home, 'state'), 'utf8'), 'unloaded while stopped\n');
+});
+
 test(
   'replaces a versioned Homebrew path with the stable symlink that points to it',
   { skip: noUnix },
