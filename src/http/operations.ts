@@ -19,6 +19,7 @@ import { blobImportOperations } from './routes/blob-imports.ts';
 import { blobOperations } from './routes/blobs.ts';
 import { cacheOperations } from './routes/caches.ts';
 import { clusterOperations } from './routes/cluster.ts';
+import { diskUsageOperations } from './routes/disk-usage.ts';
 import { fileOperations } from './routes/files.ts';
 import { healthOperations } from './routes/health.ts';
 import { historyOperations } from '../features/history/http/routes.ts';
@@ -73,6 +74,7 @@ export const operations = [
   ...keyOperations,
   ...metricsOperations,
   ...clusterOperations,
+  ...diskUsageOperations,
   ...healthOperations,
   ...accessOperations,
   ...secretOperations,

@@ -340,6 +340,8 @@ export interface Executor {
    * amount. Never calls back synchronously.
    */
   largest(done: (fence: Fence | undefined) => void): void;
+  /** Measures the working directories that `keepFailed` has preserved. */
+  keptDirectories?(done: (directories: readonly KeptDirectory[]) => void): void;
   /**
    * Sets the time (monotonic ms) until which exclusive modules may run. These are modules that are
    * `effectful` or hold limits. Unless the deadline is extended, the supervisor kills them at that
@@ -369,4 +371,11 @@ export interface Executor {
   ): void;
   /** Kills all remaining executions and stops the supervisor. */
   stop(done: () => void): void;
+}
+
+export interface KeptDirectory {
+  readonly runId: string;
+  readonly bytes: number;
+  /** The time until the directory is deleted because of its age. */
+  readonly leftMs: number;
 }

@@ -6,6 +6,7 @@ import { featureLevels } from '../core/cell/spec/level.ts';
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX, STRIPES } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { LOG_INDEX_PIECE_LENGTH } from '../core/lib/log-index.ts';
+import { holdReasons } from '../records/disk-usage.ts';
 import { readEntireList } from '../records/positional.ts';
 import {
   added,
@@ -27,6 +28,7 @@ import {
   BLOB_CHUNK_BYTES,
   BLOB_PIECE_BYTES,
   CACHES_MAX,
+  HOLDINGS_MAX,
   IMAGE_ERROR_LENGTH_MAX,
   IMAGE_LAYERS_MAX,
   IMAGE_NAME_LENGTH_MAX,
@@ -91,6 +93,16 @@ const repair = added(featureLevels.inventory, flag);
 
 /** Narrows a file list to the files of one stripe (`core/plan/spread/stripes.ts`). */
 const stripe = added(featureLevels.stripes, whole(0, STRIPES - 1));
+
+/** The files that a node holds for one reason and one run. Without a run, `runId` is ''. */
+const holding = struct({
+  reason: choice(...holdReasons),
+  runId: text(NAME_LENGTH_MAX),
+  name: text(NAME_LENGTH_MAX),
+  bytes: count,
+  /** The time until the last of the files expires, or 0 if that depends on something else. */
+  leftMs: count,
+});
 
 /**
  * All blob messages encoded as CBOR. Add new messages at the end, and send them only to nodes whose
@@ -299,6 +311,18 @@ const listed = union({
   sharePending: struct({ id: count }),
   shareAnswer: struct({ id: count, answer: cid }),
   shareFailed: struct({ id: count, error: text(TEXT_LENGTH_MAX) }),
+  /**
+   * Asks what takes the recipient's disk space, and is repeated until it is answered. With `sweep`,
+   * the recipient first removes its expired blobs. It needs level 7.
+   */
+  askDisk: struct({ id: count, sweep: flag }),
+  diskPending: struct({ id: count }),
+  diskReport: struct({
+    id: count,
+    error: text(TEXT_LENGTH_MAX),
+    freedBytes: count,
+    holdings: list(holding, HOLDINGS_MAX),
+  }),
 });
 
 export type BlobMessage = Infer<typeof listed> | Piece;
@@ -318,10 +342,21 @@ export type ShareMessage = Extract<
   BlobMessage,
   { readonly type: 'askShare' | 'sharePending' | 'shareAnswer' | 'shareFailed' }
 >;
+export type DiskMessage = Extract<
+  BlobMessage,
+  { readonly type: 'askDisk' | 'diskPending' | 'diskReport' }
+>;
+export type DiskReport = Extract<BlobMessage, { readonly type: 'diskReport' }>;
+export type Holding = Infer<typeof holding>;
 /** The messages that are about blobs themselves. */
 export type TransferMessage = Exclude<
   BlobMessage,
-  { type: 'readLog' | 'logPiece' } | CacheMessage | ShareMessage | ImageRequest | ImageReply
+  | { type: 'readLog' | 'logPiece' }
+  | CacheMessage
+  | DiskMessage
+  | ShareMessage
+  | ImageRequest
+  | ImageReply
 >;
 export type KeptState = Extract<BlobMessage, { type: 'kept' }>['state'];
 

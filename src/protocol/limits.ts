@@ -99,3 +99,5 @@ export const IMAGE_ERROR_LENGTH_MAX = 1000;
 
 /** The maximum number of offline nodes in a keepalive reply. */
 export const OFFLINE_NODES_SENT_MAX = 16;
+/** The maximum number of groups of files in one node's report of its disk usage. */
+export const HOLDINGS_MAX = 200;

@@ -15,6 +15,7 @@ import type { Discovery } from './cluster/discovery.ts';
 import type { Roster } from './cluster/roster.ts';
 import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
+import type { DiskReports } from './disk-usage/disk-reports.ts';
 import type { ClusterImages } from './images/cluster-images.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
@@ -34,6 +35,7 @@ export interface InboxParts {
   readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
   readonly host: CellHost;
+  readonly diskReports: DiskReports;
   readonly images: ClusterImages;
   readonly leaver: Leaver;
   readonly logs: Logs;
@@ -129,6 +131,10 @@ export class Inbox {
       case 'imageReport':
       case 'imageDone':
         return images.receive(from, message);
+      case 'askDisk':
+      case 'diskPending':
+      case 'diskReport':
+        return this.#parts.diskReports.receive(from, message);
       case 'askShare':
       case 'sharePending':
       case 'shareAnswer':

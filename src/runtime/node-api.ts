@@ -4,6 +4,7 @@ import { ClusterClient } from './client/cluster-client.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { ReceiversApi } from '../features/notifications/runtime/receivers-api.ts';
 import { clusterApi } from './resources/cluster.ts';
+import { diskUsageApi } from './resources/disk-usage.ts';
 import { historyApi } from '../features/history/runtime/history-api.ts';
 import { nodesApi } from './resources/nodes.ts';
 import { queueApi } from './resources/queue.ts';
@@ -31,6 +32,7 @@ function resources(runtime: NodeRuntime) {
     ...retentionApi(client, runtime),
     ...tablesApi(client, runtime),
     ...nodesApi(client, runtime),
+    ...diskUsageApi(runtime),
     ...clusterApi(client, runtime),
     ...fenceTimeoutApi(client, runtime),
     triggers,

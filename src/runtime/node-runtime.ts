@@ -35,6 +35,7 @@ import { MergeClient } from './cluster/merge-client.ts';
 import { MergeSource } from './cluster/merge-source.ts';
 import { CellHost } from './cell-host.ts';
 import { NodeContext } from './context.ts';
+import { DiskReports } from './disk-usage/disk-reports.ts';
 import { Discovery } from './cluster/discovery.ts';
 import { Mesh } from './cluster/mesh.ts';
 import type { Leaders } from './client/views/activity.ts';
@@ -114,6 +115,7 @@ export class NodeRuntime {
   readonly caches: Caches;
   readonly images: ClusterImages;
   readonly housekeeper: Housekeeper;
+  readonly diskReports: DiskReports;
   readonly logs: Logs;
   readonly toolSearches: ToolSearches;
   readonly notifications: Notifications;
@@ -189,6 +191,7 @@ export class NodeRuntime {
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
+    this.diskReports = new DiskReports(this.context, this.housekeeper);
     this.#pins = new PinClient(this.context, () => this.#sessionTarget());
     this.#elastic = new Elastic(this);
     this.worker = this.#newWorker();
@@ -252,6 +255,7 @@ export class NodeRuntime {
       blobs: this.blobs,
       caches: this.caches,
       images: this.images,
+      diskReports: this.diskReports,
       receiveShare: (from, message) => this.shareRequests?.receive(from, message),
       discovery: this.discovery,
       elastic: this.#elastic,
@@ -335,6 +339,7 @@ export class NodeRuntime {
       store: init.ports.blobs,
       blobs: this.blobs,
       read: (query, argument, done) => this.read(query, argument, true, done),
+      readRemovalMark: (done) => this.read('removalMark', null, false, done),
       unrecorded: () =>
         [this.worker, this.httpWorkers, this.blobs].flatMap((part) => [...part.unrecorded()]),
       caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),
@@ -786,6 +791,7 @@ export class NodeRuntime {
     this.blobs.peerDown(peer);
     this.caches.peerDown(peer);
     this.images.peerDown(peer);
+    this.diskReports.peerDown(peer);
     this.shareRequests?.peerDown(peer);
     this.logs.peerDown(peer);
     this.toolSearches.peerDown(peer);
@@ -816,7 +822,7 @@ export class NodeRuntime {
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
       if (establishes.has(event.type)) this.discovery.publishIfChanged();
-      if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event.blobs);
+      if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event);
     }
   }
 

@@ -29,6 +29,7 @@ const AUDITED_FIRST = [
   'POST /api/v1/blobs:gc',
   'POST /api/v1/caches:remove',
   'POST /api/v1/cluster:backup',
+  'POST /api/v1/cluster:gc',
   'POST /api/v1/cluster:recover',
   'POST /api/v1/cluster:vouch',
   'POST /api/v1/key:rotate',

@@ -29,7 +29,7 @@ const granted = {
     GET ~/workers ~/workers/{worker}
     GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
     GET /api/distributed/health /api/distributed/execute/{run}
-    GET ~/retention ~/retention/kept ~/cluster/fence-timeout
+    GET ~/retention ~/retention/kept ~/cluster/fence-timeout ~/cluster/disk-usage
     GET ~/session
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   worker: `

@@ -1081,6 +1081,17 @@ export const blobMessages: BlobMessage[] = [
   { type: 'saveImage', id: 15, image: 'sha256:1a', digests: ['sha256:1a', 'sha256:2b'] },
   { type: 'imagePending', id: 15 },
   { type: 'askShare', id: 16, question: cid },
+  { type: 'askDisk', id: 17, sweep: true },
+  { type: 'diskPending', id: 17 },
+  {
+    type: 'diskReport',
+    id: 17,
+    error: '',
+    freedBytes: 4096,
+    holdings: [
+      { reason: 'retained-run', runId: '7f01', name: 'nightly', bytes: 9, leftMs: 60_000 },
+    ],
+  },
   { type: 'sharePending', id: 16 },
   { type: 'shareAnswer', id: 16, answer: cid },
   { type: 'shareFailed', id: 16, error: 'share lab is unavailable: /mnt/lab does not exist' },

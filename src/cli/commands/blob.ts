@@ -3,21 +3,22 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
-import { isSkeinError, usageError } from '../../errors.ts';
+import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
 import type { Client } from '../client/client.ts';
-import { exitCodes } from '../exit-codes.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
 import { saveBlob } from '../download/save-blob.ts';
 import { checkDestination, savingFiles } from '../download/save-file.ts';
+import { holdingParagraphs, nodesTable } from '../output/disk-usage.ts';
 import { ageCell, type Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { connectionOptions, outputAs, readOptions } from '../options.ts';
 import { waitForBlob } from '../client/remote-blobs.ts';
 import { formats } from '../output/output.ts';
-import { blobReference, listReference } from './reference/storage.ts';
+import { blobReference, gcReference, listReference } from './reference/storage.ts';
 
 const put = defineCommand({
   usage: 'put <file>',
@@ -71,11 +72,20 @@ const get = defineCommand({
 const list = defineCommand({
   usage: 'list',
   alias: 'ls',
-  summary: "List the node's blobs, least recently used first",
+  summary: "List the node's blobs, or the disk usage of all nodes",
+  details: ['The least recently used blob comes first.'],
   reference: listReference,
-  examples: [['List the blobs', 'skein blob list']],
-  options: readOptions,
-  async run({ io, client, printList }) {
+  examples: [
+    ['List the blobs', 'skein blob list'],
+    ['See what takes the disk space', 'skein blob list --all-nodes'],
+  ],
+  options: {
+    '--all-nodes': 'Add up the disk usage of all nodes, by node and by run',
+    ...readOptions,
+  },
+  async run(session) {
+    const { io, client, flags, printList } = session;
+    if (flags.allNodes === true) return onAllNodes(session, false);
     const whole = await client.call('GET /api/v1/blobs', { query: { standing: 'true' } });
     printList({
       whole,
@@ -84,6 +94,9 @@ const list = defineCommand({
       name: (blob) => blob.cid,
       empty: 'No blobs on this node.',
     });
+    if (isForPeople(session))
+      line(io.stderr, 'To see the disk usage by node and by run, add --all-nodes.');
+    return exitCodes.ok;
   },
 });
 
@@ -134,11 +147,24 @@ const unpin = defineCommand({
 
 const gc = defineCommand({
   usage: 'gc',
-  summary: "Remove the node's blobs that no run needs",
-  examples: [['Preview what would be removed', 'skein blob gc --dry-run']],
-  options: { '--dry-run': 'List the blobs without removing them', ...readOptions },
-  async run({ io, client, flags, printList }) {
+  summary: 'Free disk space by removing blobs that no run needs',
+  details: [
+    'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`.',
+  ],
+  reference: gcReference,
+  examples: [
+    ['Free disk space on all nodes', 'skein blob gc --all-nodes'],
+    ['Preview what would be removed', 'skein blob gc --dry-run'],
+  ],
+  options: {
+    '--all-nodes': 'Free space on every node instead of only this one',
+    '--dry-run': 'List the blobs without removing them',
+    ...readOptions,
+  },
+  async run(session) {
+    const { io, client, flags, printList } = session;
     const dryRun = flags.dryRun === true;
+    if (flags.allNodes === true) return onAllNodes(session, !dryRun);
     const sweep = await client.call('POST /api/v1/blobs:gc', { body: { dryRun } });
     const parts = sweep.parts === 0 ? '' : ` and ${formatCount(sweep.parts, 'incomplete one')}`;
     const empty = `${dryRun ? 'Nothing would be' : 'Nothing was'} removed.`;
@@ -158,6 +184,8 @@ const gc = defineCommand({
         io.stderr,
         `${dryRun ? 'Would remove' : 'Removed'} ${formatCount(sweep.count, 'blob')}${parts} (${shortSize(sweep.bytes)})`,
       );
+    if (isForPeople(session)) await explainWhatStays(session);
+    return exitCodes.ok;
   },
 });
 
@@ -179,13 +207,55 @@ const remove = defineCommand({
 
 export const blobCommand = defineCommand({
   usage: 'blob',
-  summary: 'Manage content-addressed files',
+  summary: 'Manage stored files and free disk space',
   details: [
     'A blob is a file that is named by its content ID (CID). Any node can fetch a blob from the others by its CID. The examples abbreviate CIDs, but the commands need them in full.',
   ],
   reference: blobReference,
   subcommands: [put, get, list, verify, pin, unpin, gc, remove],
 });
+
+type ReadSession = Session<typeof readOptions>;
+
+function isForPeople({ flags }: ReadSession): boolean {
+  return flags.output === 'table' || flags.output === 'wide';
+}
+
+/** @param sweep Whether the nodes remove their expired blobs before they report. */
+async function onAllNodes(
+  { io, client, flags, print }: ReadSession,
+  sweep: boolean,
+): Promise<ExitCode> {
+  const request = sweep
+    ? client.call('POST /api/v1/cluster:gc')
+    : client.call('GET /api/v1/cluster/disk-usage');
+  const usage = await request.catch((error: unknown) => {
+    if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+    throw new SkeinError('VERSION_MISMATCH', 'The node is too old for --all-nodes', {
+      hint: 'Upgrade it, or run the command without --all-nodes on each node.',
+    });
+  });
+  const holdings = holdingParagraphs(usage, io.now(), flags.output === 'wide');
+  const names = usage.nodes.map(({ name }) => name).join('\n');
+  print(usage, names, [nodesTable(usage, sweep), ...holdings].join('\n\n'));
+  const isIncomplete = usage.nodes.some(({ status }) => status !== 'ok');
+  return sweep && isIncomplete ? exitCodes.runFailed : exitCodes.ok;
+}
+
+async function explainWhatStays({ io, client, flags }: ReadSession): Promise<void> {
+  // The collection has succeeded, even if the node is too old to explain it.
+  const usage = await client
+    .call('GET /api/v1/cluster/disk-usage', { query: { local: 'true' } })
+    .catch(() => undefined);
+  if (usage === undefined)
+    return line(
+      io.stderr,
+      'This covered only one node. Files stay for at least ten minutes after their last use.',
+    );
+  for (const text of holdingParagraphs(usage, io.now(), flags.output === 'wide'))
+    line(io.stderr, `\n${text}`);
+  line(io.stderr, 'This covered only one node. For all of them, run `skein blob gc --all-nodes`.');
+}
 
 function pathOf(cid: string): string {
   return `/api/v1/blobs/${encodeURIComponent(cid)}`;

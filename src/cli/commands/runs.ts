@@ -120,7 +120,7 @@ const remove = defineCommand({
   reference: [
     [
       '- The run disappears from the history at once, and a merge deletes any copy that the other side of a partition still has. A run that was [kept](docs/guides/earlier-results.md#keep-a-result) there stays outside the history until it is released.',
-      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [collection](docs/cluster/disk-space.md#delete-a-run-now), or on `skein blob gc`.',
+      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file [within about 20 minutes](docs/cluster/disk-space.md#delete-a-run-now).',
       '- Earlier backups still contain the summary.',
     ].join('\n'),
   ],
@@ -152,6 +152,11 @@ const remove = defineCommand({
       const summary = { ...before, ...answer };
       print(summary, summary.runId, `${label(summary)} was removed`);
     }
+    if (flags.output === 'table')
+      line(
+        io.stderr,
+        'Artifacts and logs are deleted within about 20 minutes. To free space sooner and see what stays, run `skein blob gc --all-nodes`.',
+      );
   },
 });
 

@@ -28,6 +28,7 @@ const phrases = {
   'caches.remove': ['delete', 'deleted', 'dependency caches'],
   'cluster.backup': ['download', 'downloaded', 'a backup from {node}'],
   'cluster.fence-timeout.put': ['set', 'set', 'the fence timeout'],
+  'cluster.gc': ['delete', 'deleted', 'unused blobs on all nodes'],
   'cluster.recover': ['recover', 'recovered', 'the cluster on {node}'],
   'cluster.vouch': [
     'recover',

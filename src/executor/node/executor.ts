@@ -11,7 +11,13 @@ import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { Execution, Executor, LogPiece, Progress } from '../../ports/executor.ts';
+import type {
+  Execution,
+  Executor,
+  KeptDirectory,
+  LogPiece,
+  Progress,
+} from '../../ports/executor.ts';
 import { kindOf } from '../../records/actions.ts';
 import { forgetEngine } from '../capabilities/container-engine.ts';
 import type { Runner, TaskResult } from '../drivers/driver.ts';
@@ -231,6 +237,10 @@ class NodeExecutor implements ProcessExecutor {
 
   largest(done: (fence: Fence | undefined) => void): void {
     this.#supervised.largest(done);
+  }
+
+  keptDirectories(done: (directories: readonly KeptDirectory[]) => void): void {
+    void this.#supervised.keptDirectories().then(done);
   }
 
   setFenceDeadline(monotonicMs: number): void {

@@ -9,13 +9,13 @@ import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
-import type { Progress } from '../../ports/executor.ts';
+import type { KeptDirectory, Progress } from '../../ports/executor.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
 import type { ExecutorInit } from './executor-init.ts';
 import { emptyOutputs, recordAll, recordCaches, type BlobFileStore } from './files.ts';
 import { directorySize } from '../workdir/directory-size.ts';
-import { keptName } from '../workdir/kept-directories.ts';
+import { KeptDirectories, keptName } from '../workdir/kept-directories.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { storeCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE, SUPERVISOR_IDLE_MS } from '../shared/limits.ts';
@@ -226,6 +226,10 @@ export class SupervisedExecutions {
     else if (active.sendingFiles !== undefined)
       active.sendingFiles.stop = mergeCancels(active.sendingFiles.stop, word);
     else this.#link.send('cancel', active.id, JSON.stringify(word));
+  }
+
+  keptDirectories(): Promise<KeptDirectory[]> {
+    return new KeptDirectories(this.#init.workDir).measure();
   }
 
   largest(done: (fence: Fence | undefined) => void): void {

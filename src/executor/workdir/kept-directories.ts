@@ -8,12 +8,14 @@ import { existsSync, lutimesSync, mkdirSync, readdirSync, renameSync } from 'nod
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDiskLow } from '../../ports/disk.ts';
+import type { KeptDirectory } from '../../ports/executor.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 import {
   KEPT_DIRECTORIES_MAX,
   KEPT_DIRECTORIES_PER_RUN_MAX,
   KEPT_DIRECTORY_AGE_MS_MAX,
 } from '../shared/limits.ts';
+import { directorySize } from './directory-size.ts';
 import { removeModuleTree } from './isolation/hand-over.ts';
 
 /** A directory with this prefix is being deleted. */
@@ -87,6 +89,22 @@ export class KeptDirectories {
       // A directory may have been deleted during the check, so the next one decides.
       return [];
     }
+  }
+
+  /** Returns the run, the size and the remaining time of each directory. Never rejects. */
+  async measure(): Promise<KeptDirectory[]> {
+    const kept: KeptDirectory[] = [];
+    for (const name of await readdir(this.#path).catch(() => [])) {
+      const path = join(this.#path, name);
+      const stats = await lstat(path).catch(() => undefined);
+      if (stats === undefined || name.startsWith(DISCARDED)) continue;
+      kept.push({
+        runId: name.split('.')[0]!,
+        bytes: await directorySize(path),
+        leftMs: Math.max(0, Math.ceil(stats.mtimeMs + KEPT_DIRECTORY_AGE_MS_MAX - Date.now())),
+      });
+    }
+    return kept;
   }
 
   async #prune(): Promise<void> {

@@ -32,17 +32,21 @@ export const blobImportOperations = [
     handle: async ({ blobs, isLocalSocket }, { body, request, reply }) => {
       if (!isLocalSocket(request)) throw importRefused();
       const pathImport = await blobs.pathImport!(body.id, abortOf(reply));
-      return reply.type('text/plain').send(runWithProgress(pathImport));
+      const lines = runWithProgress(pathImport, ({ cid }) => blobs.offer?.([cid]));
+      return reply.type('text/plain').send(lines);
     },
   }),
 ];
 
-function runWithProgress(pathImport: PathImport): Readable {
+function runWithProgress(
+  pathImport: PathImport,
+  onStored: (blob: { readonly cid: string }) => void,
+): Readable {
   const lines = new PassThrough();
   const timer = setInterval(() => {
     if (!lines.writableNeedDrain) lines.write(lineOf({ bytes: pathImport.bytes }));
   }, PROGRESS_MS).unref();
-  void pathImport.run().then((blobs) => {
+  void pathImport.run(onStored).then((blobs) => {
     clearInterval(timer);
     lines.end(lineOf({ bytes: pathImport.bytes, blobs }));
   });

@@ -77,6 +77,7 @@ export const blobOperations = [
         upload === undefined
           ? await blobs.put(body)
           : await blobs.uploads.put(upload, offset, body);
+      blobs.offer?.([imported.cid]);
       reply.header('location', `/api/v1/blobs/${imported.cid}`);
       return imported;
     },
@@ -121,7 +122,10 @@ export const blobOperations = [
     body: readBodySchema,
     answer: view.blobMissingSchema,
     hasOwnRoute: true,
-    handle: ({ blobs }, { body: { cids } }) => ({ cids: blobs.missing(cids) }),
+    handle: ({ blobs }, { body: { cids } }) => {
+      blobs.offer?.(cids);
+      return { cids: blobs.missing(cids) };
+    },
   }),
   operation('POST /api/v1/blobs:read', {
     summary: 'Download many small files in one response',

@@ -78,6 +78,13 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError UNAUTHORISED, REQUEST_INVALID
    */
   readonly pathImport?: (id: string, signal: AbortSignal) => Promise<PathImport>;
+  /**
+   * Protects blobs that a client is about to submit from the deletion of a run with the same
+   * content. It is optional like `bytes`.
+   * @throws SkeinError BLOB_INVALID
+   */
+  readonly offer?: (cids: readonly string[]) => void = (cids) =>
+    this.#blobs.offer(cids.map((text) => checkedCid(text).cid));
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
@@ -177,6 +184,7 @@ export class NodeBlobs implements BlobPlace {
           : await small.add(await readFile(file));
     });
     await small.end();
+    this.#blobs.offer(imported.map(({ cid }) => cid));
     return imported;
   }
 
@@ -187,7 +195,10 @@ export class NodeBlobs implements BlobPlace {
     tell: (done: number) => void,
   ): Promise<readonly (NamedBlob | undefined)[]> {
     const place: UploadTarget = {
-      missing: (cids) => Promise.resolve(this.missing(cids)),
+      missing: (cids) => {
+        this.offer!(cids);
+        return Promise.resolve(this.missing(cids));
+      },
       putSmall: async (small) => {
         const writer = new SmallFiles(this.#store);
         const imported: NamedBlob[] = [];
@@ -214,8 +225,10 @@ export class NodeBlobs implements BlobPlace {
    * Stores the files of a pack (see pack.ts) and returns their blobs in order.
    * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  putPack(source: AsyncIterable<Uint8Array>): Promise<NamedBlob[]> {
-    return importPack(this.#store, source);
+  async putPack(source: AsyncIterable<Uint8Array>): Promise<NamedBlob[]> {
+    const imported = await importPack(this.#store, source);
+    this.#blobs.offer(imported.map(({ cid }) => cid));
+    return imported;
   }
 
   /**

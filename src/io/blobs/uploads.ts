@@ -93,7 +93,8 @@ export class Uploads implements BlobPlace {
   async #put({ file, size }: SizedFile): Promise<NamedBlob> {
     if (size >= BLOB_CHUNK_BYTES) {
       const named = await hashFile(file);
-      if (await this.#door.has(named.cid)) return named;
+      // Unlike `has`, this tells the node that a submission relies on its copy.
+      if ((await this.#door.missing([named.cid])).length === 0) return named;
     }
     return sendResumably(this.#door, file);
   }

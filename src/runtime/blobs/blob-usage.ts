@@ -17,12 +17,14 @@ import { mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
 import { readTree } from './read-tree.ts';
 import type { BlobUsage } from './eviction.ts';
 
+type NeedsQuery = 'blobNeeds' | 'blobOwners';
+
 export interface BlobUsageInit {
   readonly context: NodeContext;
   readonly blobs: Blobs;
   /** Sends a query to the leader. */
   readonly read: (
-    query: 'blobNeeds',
+    query: NeedsQuery,
     argument: Json,
     done: (error: Error | undefined, answer?: Json) => void,
   ) => void;
@@ -41,13 +43,16 @@ type Needs = Map<Cid, Need>;
 /** The result used when there are no blobs to query. */
 const NOBODY_ASKED: NeedsAnswer = { cell: '', founded: 0, now: 0, leaptMs: 0, needs: [] };
 
-export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Error> {
+export function* blobUsages(
+  init: BlobUsageInit,
+  query: NeedsQuery = 'blobNeeds',
+): Flow<readonly BlobUsage[] | Error> {
   const { context, blobs } = init;
   const list = blobs.list();
   const lost = [...blobs.lost];
   const needs: Needs = new Map();
   const unrecorded = [...init.unrecorded()];
-  const answered = yield* askNeeds(init, [...list.map(({ cid }) => cid), ...lost], needs);
+  const answered = yield* askNeeds(init, query, [...list.map(({ cid }) => cid), ...lost], needs);
   if (answered instanceof Error) return answered;
   const ahead = aheadOf(answered, context.ports.clock.wall());
   const cell = {
@@ -63,13 +68,17 @@ export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Er
     if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was corrupt');
     blobs.lost.delete(cid);
   }
-  const pinned = yield* readTrees(init, list, needs);
-  if (pinned instanceof Error) return pinned;
+  const trees = yield* readTrees(init, list, needs);
+  if (trees instanceof Error) return trees;
+  const { pinned, filesUsedAt } = trees;
+  // A client is submitting the same content as an input, so it gets the retention of an upload.
+  for (const [cid, { removed }] of needs) if (removed && blobs.isOffered(cid)) needs.delete(cid);
   const caches = init.caches();
   return list.map((blob) => ({
     blob: pinned.has(blob.cid) ? { ...blob, pinned: true } : blob,
     need: needs.get(blob.cid),
     ...(caches.has(blob.cid) ? { isCache: true } : {}),
+    ...(filesUsedAt.has(blob.cid) && { filesUsedAt: filesUsedAt.get(blob.cid)! }),
     ...cell,
   }));
 }
@@ -79,13 +88,14 @@ export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Er
  */
 function* askNeeds(
   { context, read }: BlobUsageInit,
+  query: NeedsQuery,
   names: readonly Cid[],
   needs: Needs,
 ): Flow<NeedsAnswer | Error> {
   let last: NeedsAnswer | undefined;
   for (let from = 0; from < names.length; from += NEEDS_PER_QUERY_MAX) {
     const cids = names.slice(from, from + NEEDS_PER_QUERY_MAX);
-    const answer = yield* attempt<Json | undefined>((done) => read('blobNeeds', cids, done));
+    const answer = yield* attempt<Json | undefined>((done) => read(query, cids, done));
     if (answer instanceof Error)
       return new SkeinError(
         'NO_LEADER',
@@ -117,16 +127,21 @@ function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinErro
   }
 }
 
-/**
- * Reads the local file lists. If a list is needed, its files are added to `needs`. Returns the
- * files that belong to pinned lists.
- */
+interface TreeFacts {
+  /** The files that belong to pinned lists. */
+  readonly pinned: ReadonlySet<Cid>;
+  /** For each list of a deleted run, the last use of any of its local files. */
+  readonly filesUsedAt: ReadonlyMap<Cid, number>;
+}
+
+/** Reads the local file lists. If a list is needed, its files are added to `needs`. */
 function* readTrees(
   { context, blobs }: BlobUsageInit,
   list: readonly StoredBlob[],
   needs: Needs,
-): Flow<ReadonlySet<Cid> | Error> {
-  const here = new Set(list.map(({ cid }) => cid));
+): Flow<TreeFacts | Error> {
+  const here = new Map(list.map(({ cid, usedAt }) => [cid, usedAt]));
+  const filesUsedAt = new Map<Cid, number>();
   const pinned = new Set<Cid>();
   const trees = list.filter(
     (blob) => needs.get(blob.cid)?.tree === true || (blob.pinned && blob.size <= TREE_BYTES_MAX),
@@ -145,9 +160,11 @@ function* readTrees(
       if (!here.has(cid)) continue;
       if (need !== undefined) needs.set(cid, mergeNeeds(needs.get(cid), { ...need, tree: false }));
       if (tree.pinned) pinned.add(cid);
+      if (need?.removed)
+        filesUsedAt.set(tree.cid, Math.max(filesUsedAt.get(tree.cid) ?? 0, here.get(cid)!));
     }
   }
-  return pinned;
+  return { pinned, filesUsedAt };
 }
 
 /**

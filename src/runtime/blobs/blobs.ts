@@ -1,4 +1,5 @@
 /** Tracks the blobs that a node stores or is fetching, and dispatches blob messages. */
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -14,7 +15,7 @@ import { Fetch } from './transfer/fetch.ts';
 import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
 import { CopyReceiver } from './copy-receiver.ts';
-import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
+import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND, OFFERED_BLOBS_MAX } from './limits.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
 import { Pushes } from './transfer/pushes.ts';
@@ -31,6 +32,7 @@ const TOUCHED_AT_ONCE = 500;
 
 export class Blobs implements LocalBlobs {
   readonly #context: NodeContext;
+  readonly #offered = new Set<Cid>();
   readonly #store: BlobStore;
   readonly #asks: ChunkRequests;
   readonly #server: BlobServer;
@@ -202,6 +204,24 @@ export class Blobs implements LocalBlobs {
   /** Returns copies requested by other nodes that may not be recorded in the log yet. */
   unrecorded(): Iterable<BlobRef> {
     return this.#keeper.unrecorded();
+  }
+
+  /**
+   * Records that a client has uploaded these blobs, or relies on the local copies instead. Its run
+   * may be submitted much later, so a deleted run with the same content must not take them along.
+   */
+  offer(cids: readonly Cid[]): void {
+    for (const cid of cids) {
+      this.#offered.delete(cid);
+      this.#offered.add(cid);
+      const blob = this.#here.get(cid);
+      if (blob !== undefined) this.#used(blob);
+    }
+    trimOldest(this.#offered, OFFERED_BLOBS_MAX);
+  }
+
+  isOffered(cid: Cid): boolean {
+    return this.#offered.has(cid);
   }
 
   isWanted(cid: Cid): boolean {

@@ -9,6 +9,11 @@ export interface BlobUsage {
   /** Whether the blob is a dependency cache (`runtime/caches`). Caches are evicted first. */
   readonly isCache?: boolean;
   /**
+   * The last use of the files in a deleted run's list. The list stays as long as they do, because
+   * nothing else marks them as deleted.
+   */
+  readonly filesUsedAt?: number;
+  /**
    * The creation time of the cell that reported `need`. Like all times in this file, it is
    * converted to this node's clock.
    */
@@ -62,7 +67,8 @@ function keptSince({ blob, need, founded, aheadMs }: BlobUsage): number {
 
 /** Returns the wall time at which the blob expires, in milliseconds. */
 export function expiresAt(standing: BlobUsage, { retentionMs, recentMs }: RetentionTimes): number {
-  if (standing.need?.removed === true) return standing.blob.usedAt + recentMs;
+  if (standing.need?.removed === true)
+    return Math.max(standing.blob.usedAt, standing.filesUsedAt ?? 0) + recentMs;
   return Math.max(keptSince(standing) + retentionMs, standing.blob.usedAt + recentMs);
 }
 

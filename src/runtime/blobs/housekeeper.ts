@@ -5,7 +5,7 @@
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import type { DiskSpace } from '../../ports/disk.ts';
 import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
@@ -29,12 +29,14 @@ import {
   type RetentionTimes,
   type Eviction,
 } from './eviction.ts';
+import { RemovalWatch, type ReadRemovalMark } from './removal-watch.ts';
 import { formatCount } from '../../core/text/count.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
   readonly retentionMs: number;
   readonly quota: BlobQuota;
+  readonly readRemovalMark: ReadRemovalMark;
 }
 
 export interface Sweep {
@@ -71,6 +73,7 @@ interface Room {
 
 export class Housekeeper {
   readonly #init: HousekeeperInit;
+  readonly #removals: RemovalWatch;
   #room: Room | undefined;
   /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
@@ -87,6 +90,7 @@ export class Housekeeper {
 
   constructor(init: HousekeeperInit) {
     this.#init = init;
+    this.#removals = new RemovalWatch(init.readRemovalMark);
     init.blobs.room = {
       make: (bytes, written, done) => this.makeRoom(bytes, written, done),
       squeeze: (bytes, done) => this.#squeeze(bytes, done),
@@ -94,17 +98,18 @@ export class Housekeeper {
     };
   }
 
-  get #times(): RetentionTimes {
+  get times(): RetentionTimes {
     const { context, retentionMs } = this.#init;
     return { retentionMs, recentMs: recentMsOf(context) };
   }
 
   start(): void {
     const { context } = this.#init;
-    context.every(
-      () => context.init.storage?.blobSweepMs ?? SWEEP_EVERY_MS,
-      () => this.tidy(),
-    );
+    const intervalMs = (): number => context.init.storage?.blobSweepMs ?? SWEEP_EVERY_MS;
+    context.every(intervalMs, () => {
+      this.#removals.waited(intervalMs());
+      this.tidy();
+    });
   }
 
   /** Removes expired blobs, and evicts more if the quota is exceeded. */
@@ -115,7 +120,7 @@ export class Housekeeper {
   *#tidy(): Flow {
     const { context, blobs } = this.#init;
     yield* this.#lookAtRoom();
-    const { retentionMs, recentMs } = this.#times;
+    const { retentionMs, recentMs } = this.times;
     const bytes = Math.max(0, this.#missing(0, 0));
     const [oldest] = blobs.list();
     const now = context.ports.clock.wall();
@@ -124,7 +129,14 @@ export class Housekeeper {
       oldest.usedAt + Math.max(retentionMs, recentMs) <= now &&
       this.#expiryAt <= now;
     if (bytes > 0 || old) yield* this.#alone(() => this.#sweep({ dryRun: false, bytes }));
+    else if (oldest !== undefined && (yield* this.#removals.isSweepDue()))
+      yield* this.#sweepRemoved();
     else yield* this.#dropParts(false);
+  }
+
+  *#sweepRemoved(): Flow {
+    const report = yield* this.#alone(() => this.#sweep({ dryRun: false, bytes: 0 }));
+    if (!(report instanceof Error)) this.#removals.swept();
   }
 
   /** Discards the cached expiry time after a wall clock change. */
@@ -257,11 +269,18 @@ export class Housekeeper {
     run(blobUsages(this.#init), { done: errorFirst(done) });
   }
 
+  /** Like `usages`, but also names the owners, unless the leader is too old for that. */
+  *usagesWithOwners(): Flow<readonly BlobUsage[] | Error> {
+    const usages = yield* this.#alone(() => blobUsages(this.#init, 'blobOwners'));
+    const isRefused = usages instanceof Error && isSkeinError(usages.cause, 'REQUEST_INVALID');
+    return isRefused ? yield* this.#alone(() => blobUsages(this.#init)) : usages;
+  }
+
   /** Returns the retention status of a blob as shown to users. */
   retentionStatusOf(standing: BlobUsage): RetentionStatus {
     if (standing.blob.pinned) return 'pinned';
     if (isPinned(standing)) return 'live';
-    return expiresAt(standing, this.#times) > this.#init.context.ports.clock.wall()
+    return expiresAt(standing, this.times) > this.#init.context.ports.clock.wall()
       ? 'kept'
       : 'expired';
   }
@@ -292,6 +311,9 @@ export class Housekeeper {
     if (dryRun) return report(chosen);
     this.#expiryAt = this.#nextExpiry(standings);
     const done = report(yield* this.#remove(chosen, pinned));
+    const isLeft = ({ blob, need }: BlobUsage): boolean =>
+      need?.removed === true && !blob.pinned && blobs.get(blob.cid) !== undefined;
+    if (standings.some(isLeft)) this.#removals.sweepAgain();
     if (done.removed.length > 0 || done.parts > 0)
       context.note(
         'info',
@@ -324,7 +346,7 @@ export class Housekeeper {
       : standings;
     return selectEvictions(judged, {
       now: context.ports.clock.wall(),
-      ...this.#times,
+      ...this.times,
       bytes: Math.max(0, bytes - freed),
       slack: bytes > 0 ? this.#slack : 0,
     });
@@ -364,7 +386,7 @@ export class Housekeeper {
     const now = context.ports.clock.wall();
     let next = now + Math.min(retentionMs, EXPIRY_RECHECK_MS);
     for (const standing of standings) {
-      const at = expiresAt(standing, this.#times);
+      const at = expiresAt(standing, this.times);
       if (at > now && !isPinned(standing)) next = Math.min(next, at);
     }
     return next;

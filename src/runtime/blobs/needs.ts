@@ -9,9 +9,13 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
+import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
+import { runTitle } from '../../core/text/run-title.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
+import { longerOwner, readOwner, withoutRun, type Owner } from './owners.ts';
+import type { HoldReason } from '../../records/disk-usage.ts';
 import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 import { isSegment, wasSegment } from '../../features/history/core/segments.ts';
@@ -30,6 +34,8 @@ export interface Need {
   readonly removed?: true;
   /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
   readonly lasting?: true;
+  /** Set only in the answer to a `blobOwners` query. */
+  readonly owner?: Owner;
 }
 
 export interface NeedsAnswer {
@@ -66,11 +72,13 @@ export interface NeedsClock {
  * `[position, live, finishedAt, tree]` tuple, followed by `removed` and `lasting` if either is set.
  * `finishedAt` is corrected for forward jumps of the log's clock, which would otherwise make files
  * expire before their run does.
+ * @param withOwners Answers a `blobOwners` query, whose tuples have both flags and then the owner.
  */
 export function answerNeeds(
   state: CellState,
   argument: Json,
   clock: NeedsClock,
+  withOwners = false,
 ): Json | SkeinError {
   if (
     !Array.isArray(argument) ||
@@ -88,7 +96,7 @@ export function answerNeeds(
   for (const [position, cid] of argument.entries()) {
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
-    const { live, finishedAt, tree, removed, lasting } = need;
+    const { live, finishedAt, tree, lasting = false } = need;
     const isRetained =
       lasting || index.isRetainedByCache(cid as Cid) || index.hasRunFrom(cid as Cid, divergedAt);
     // An older node does not know `lasting`, but it keeps the files of a run that has yet to end.
@@ -97,8 +105,10 @@ export function answerNeeds(
       : finishedAt === 0
         ? 0
         : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
+    const removed = need.removed === true && !isRetained;
     const flags = lasting ? [false, true] : removed ? [true] : [];
-    needs.push([position, live, endedAt, tree, ...flags]);
+    const rest = withOwners ? [removed, lasting, index.ownerOf(cid as Cid, divergedAt)] : flags;
+    needs.push([position, live, endedAt, tree, ...rest]);
   }
   const { now, leaptMs } = clock;
   return { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
@@ -120,8 +130,32 @@ function lastDivergence({ lineage, hooks }: CellState): number {
  * Marks the blobs of a deleted run for early removal. The mark is not part of the replicated state,
  * so after a restart they get the normal retention.
  */
-export function noteRemoved(state: CellState, blobs: Iterable<BlobRef>): void {
-  madeIndexOf(state).removed(blobs);
+export function noteRemoved(state: CellState, run: RemovedRun): void {
+  madeIndexOf(state).removed(run);
+}
+
+interface RemovedRun {
+  readonly runId: string;
+  readonly submittedAt: number;
+  readonly blobs: Iterable<BlobRef>;
+}
+
+interface RemovedBlob {
+  readonly tree: boolean;
+  readonly runId: string;
+  /** The earliest submission among the deleted runs that produced the blob. */
+  readonly submittedAt: number;
+}
+
+/**
+ * Returns a text that changes when more blobs may be removed early: a run is deleted, a segment of
+ * the history is replaced, or a partition ends. It is '' while there are no such blobs.
+ */
+export function removalMark(state: CellState): string {
+  const { lastRemoved } = madeIndexOf(state);
+  const lastSegment = [...state.tables.historySegments.tombstones.keys()].at(-1) ?? '';
+  if (lastRemoved === '' && lastSegment === '') return '';
+  return `${lastRemoved} ${lastSegment} ${lastDivergence(state)}`;
 }
 
 /** The maximum number of blobs of deleted runs to remember. The oldest are dropped first. */
@@ -160,8 +194,10 @@ class NeedsIndex {
   readonly #state: CellState;
   readonly #runs = new Map<RunNumber, IndexedRun>();
   readonly #byCid = new Map<Cid, Set<RunNumber>>();
-  /** Blobs of deleted runs. The value is true for a file list. */
-  readonly #removed = new Map<Cid, boolean>();
+  /** Blobs of deleted runs. */
+  readonly #removed = new Map<Cid, RemovedBlob>();
+  /** The ID of the run that was deleted last. */
+  lastRemoved = '';
 
   constructor(state: CellState) {
     this.#state = state;
@@ -178,14 +214,22 @@ class NeedsIndex {
       for (const number of this.#runs.keys()) if (!runs.has(number)) this.#forget(number);
   }
 
-  removed(blobs: Iterable<BlobRef>): void {
-    for (const { cid, tree } of blobs)
-      this.#removed.set(cid, tree || this.#removed.get(cid) === true);
+  removed({ runId, submittedAt, blobs }: RemovedRun): void {
+    this.lastRemoved = runId;
+    for (const { cid, tree } of blobs) {
+      const before = this.#removed.get(cid);
+      this.#removed.set(cid, {
+        tree: tree || before?.tree === true,
+        runId,
+        submittedAt: Math.min(submittedAt, before?.submittedAt ?? Infinity),
+      });
+    }
     trimOldest(this.#removed, REMOVED_MAX);
   }
 
-  /** Whether a run that was submitted no later than `time` refers to the blob. */
+  /** Whether a run that was submitted no later than `time` has the blob, even a deleted one. */
   hasRunFrom(cid: Cid, time: number): boolean {
+    if ((this.#removed.get(cid)?.submittedAt ?? Infinity) <= time) return true;
     for (const number of this.#byCid.get(cid) ?? [])
       if (this.#state.runs.get(number)!.submittedAt <= time) return true;
     return false;
@@ -201,7 +245,7 @@ class NeedsIndex {
   }
 
   needOf(cid: Cid): Need | undefined {
-    const tree = wasSegment(this.#state, cid) ? false : this.#removed.get(cid);
+    const tree = wasSegment(this.#state, cid) ? false : this.#removed.get(cid)?.tree;
     let need: Need | undefined =
       tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
     for (const number of this.#byCid.get(cid) ?? []) {
@@ -219,6 +263,34 @@ class NeedsIndex {
     const ofTrigger = triggerBlobs(this.#state).get(cid);
     if (ofTrigger === undefined) return need;
     return mergeNeeds(need, { live: true, finishedAt: 0, tree: ofTrigger.tree });
+  }
+
+  /** Returns the owner of a blob for which `needOf` has a result. */
+  ownerOf(cid: Cid, divergedAt: number): Owner {
+    if (isSegment(this.#state, cid)) return withoutRun('history');
+    if (triggerBlobs(this.#state).has(cid)) return withoutRun('trigger');
+    const { runId = '', submittedAt = Infinity } = this.#removed.get(cid) ?? {};
+    let owner = { ...withoutRun(submittedAt <= divergedAt ? 'partition' : 'deleted-run'), runId };
+    for (const number of this.#byCid.get(cid) ?? []) {
+      const run = this.#state.runs.get(number)!;
+      owner = longerOwner(owner, {
+        reason: this.#reasonOf(run, cid, divergedAt),
+        runId: run.runId,
+        name: runTitle({ name: run.spec.name, command: execCommandOf(run.spec) }),
+        finishedAt: run.finishedAt,
+      })!;
+    }
+    return owner;
+  }
+
+  #reasonOf(run: RunRecord, cid: Cid, divergedAt: number): HoldReason {
+    const state = this.#state;
+    const { packs, logs, cached } = this.#runs.get(run.number)!;
+    if (isKept(state, run)) return 'kept-run';
+    if (!state.finished.has(run.number)) return 'unfinished-run';
+    if (packs.includes(cid) || (logs.has(cid) && retainsLogs(state, run))) return 'run-record';
+    if (run.submittedAt <= divergedAt) return 'partition';
+    return cached.has(cid) && retainsCachedFiles(state, run) ? 'cached-result' : 'retained-run';
   }
 
   #add(run: RunRecord): void {
@@ -247,6 +319,7 @@ class NeedsIndex {
 }
 
 export function mergeNeeds(a: Need | undefined, b: Need): Need {
+  const owner = longerOwner(a?.owner, b.owner);
   return a === undefined
     ? b
     : {
@@ -255,6 +328,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
         tree: a.tree || b.tree,
         ...(a.removed === true && b.removed === true ? { removed: true } : {}),
         ...((a.lasting ?? b.lasting) && { lasting: true }),
+        ...(owner && { owner }),
       };
 }
 
@@ -275,7 +349,7 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   )
     throw wrong;
   const read = needs.map((item): [Cid, Need] => {
-    const [position, live, finishedAt, tree, removed, lasting] = Array.isArray(item)
+    const [position, live, finishedAt, tree, removed, lasting, named] = Array.isArray(item)
       ? (item as readonly Json[])
       : [];
     const cid = typeof position === 'number' ? cids[position] : undefined;
@@ -287,7 +361,8 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
     )
       throw wrong;
     const flags = { ...(removed === true && { removed }), ...(lasting === true && { lasting }) };
-    return [cid, { live, finishedAt, tree, ...flags }];
+    const owner = readOwner(named);
+    return [cid, { live, finishedAt, tree, ...flags, ...(owner && { owner }) }];
   });
   return { cell, founded, now: numberOr0(now), leaptMs: numberOr0(leaptMs), needs: read };
 }

@@ -15,7 +15,7 @@ import { Explainer } from '../../core/plan/explain/explain.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Answer } from '../../records/automation/wait.ts';
-import { answerNeeds } from '../blobs/needs.ts';
+import { answerNeeds, removalMark, type NeedsClock } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
 import { imageHistory } from '../images/history.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
@@ -105,10 +105,13 @@ const queries = {
   ),
 
   blobHolders: query(text, (state, cid, { slice }) => blobHolders(state, cid as Cid, slice)),
-  blobNeeds: query(unchecked<Json>, (state, cids, { context }) => {
-    const { now = state.now, ageOf = (finishedAt) => now - finishedAt, leaptMs = 0 } = context();
-    return answerNeeds(state, cids, { now, ageOf, leaptMs });
-  }),
+  blobNeeds: query(unchecked<Json>, (state, cids, { context }) =>
+    answerNeeds(state, cids, needsClock(state, context)),
+  ),
+  blobOwners: query(unchecked<Json>, (state, cids, { context }) =>
+    answerNeeds(state, cids, needsClock(state, context), true),
+  ),
+  removalMark: query(nothing, removalMark),
   imageHistory: query(fields({ name: text, arch: text, answered: listOf(text) }), imageHistory),
   pinnedImages: query(nothing, pinnedImages),
 
@@ -125,6 +128,11 @@ const queries = {
   ),
   sealedWith: query(listOf(text), sealedWith, internal),
 };
+
+function needsClock(state: CellState, context: QueryContext): NeedsClock {
+  const { now = state.now, ageOf = (finishedAt) => now - finishedAt, leaptMs = 0 } = context();
+  return { now, ageOf, leaptMs };
+}
 
 export type QueryName = keyof typeof queries;
 type Answering<Name extends QueryName> = (typeof queries)[Name]['answer'];

@@ -39,6 +39,15 @@ test('limits the number of retained working directories per run and per node [fu
   assert.ok(names().every((name) => name.startsWith('new')));
 });
 
+test('reports the run and the remaining time of each retained working directory', async (t) => {
+  const { kept, keep } = bed(t);
+  assert.deepEqual(await kept.measure(), []);
+  keep('7f01-ab', 0, KEPT_DIRECTORY_AGE_MS_MAX / 2);
+  const [directory] = await kept.measure();
+  assert.equal(directory?.runId, '7f01-ab');
+  assert.equal(Math.round(KEPT_DIRECTORY_AGE_MS_MAX / directory.leftMs), 2);
+});
+
 test('deletes retained working directories when they expire or the disk is nearly full', async (t) => {
   let room = Infinity;
   const { kept, keep, names } = bed(t, () => names().length > room);

@@ -57,7 +57,15 @@ function lab(
       const need = needs.get(cid);
       return need === undefined
         ? []
-        : [[position, need.live ?? false, need.finishedAt ?? 0, need.tree ?? false]];
+        : [
+            [
+              position,
+              need.live ?? false,
+              need.finishedAt ?? 0,
+              need.tree ?? false,
+              need.removed ?? false,
+            ],
+          ];
     });
     setImmediate(() => done(undefined, { cell: 'cell', founded: 1, needs: answer }));
   };
@@ -125,6 +133,17 @@ test('garbage collection deletes expired blobs but keeps live, pinned and recent
     (await second.again().node.gc(false)).removed.map(({ blob }) => blob.cid),
     [pinned],
   );
+});
+
+test("a deleted run's file list stays as long as its files, so that they expire early too", async (t) => {
+  const first = lab(t);
+  const member = await first.put('member');
+  const list = encodeTree([{ path: 'a', cid: member, size: 6, executable: false }]);
+  first.needs.set(await first.put(list, 2 * RECENT_MS), { tree: true, removed: true });
+  assert.deepEqual((await first.again().node.gc(false)).removed, []);
+  for (const cid of first.here())
+    utimesSync(first.store.fileOf(wholeFile(cid)), (Date.now() - 2 * RECENT_MS) / 1000, SEAL);
+  assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
 test('pinning a file list also pins every file in it', async (t) => {

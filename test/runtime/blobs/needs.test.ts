@@ -106,7 +106,7 @@ test('artifacts of a removed run are unreferenced unless another run shares them
   const remove = (run: number): Record<string, unknown> => {
     cell.apply({ type: 'remove', run });
     for (const event of cell.events)
-      if (event.type === 'runRetired') noteRemoved(cell.state, event.blobs);
+      if (event.type === 'runRetired') noteRemoved(cell.state, event);
     const asked = [other, file, tree];
     const answer = answerNeeds(cell.state, asked, clockOf(cell.state));
     assert.ok(!(answer instanceof Error));

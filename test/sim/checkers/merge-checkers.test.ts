@@ -169,7 +169,7 @@ test('S35 reports a merge that drops a run neither cell had removed', () => {
     if (isRemoved) server.apply({ type: 'remove', run });
     laptop.show(
       { type: 'adopt', cell: server.id },
-      { events: [{ type: 'runRetired', run, runId, asked: true, blobs: [] }] },
+      { events: [{ type: 'runRetired', run, runId, submittedAt: 0, asked: true, blobs: [] }] },
     );
     if (isRemoved) reports.none();
     else reports.only('S35');

@@ -61,7 +61,8 @@ export function forgetRun(state: CellState, run: RunRecord, asked: boolean): Cel
   if (asked && !mutant(state.hooks, 'removal-forgotten')) deleteSummaryOf(state, run);
   if (!asked) recordExpiry(state, run);
   dropRecord(state, run);
-  return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
+  const { number, runId, submittedAt } = run;
+  return { type: 'runRetired', run: number, runId, submittedAt, asked, blobs };
 }
 
 export function tombstoneOf(

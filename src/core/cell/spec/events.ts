@@ -84,6 +84,7 @@ export type CellEvent =
       readonly type: 'runRetired';
       readonly run: RunNumber;
       readonly runId: RunId;
+      readonly submittedAt: number;
       readonly asked: boolean;
       readonly blobs: readonly { readonly cid: Cid; readonly tree: boolean }[];
     }

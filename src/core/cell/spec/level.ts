@@ -117,6 +117,7 @@
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  *    - The refs of a repository have `coverage`, `pullRequest`, `isBaseInDoubt` and `unfetched`.
  *      A queued commit has `pushedFrom`, and the command `build` has `isRewind`.
+ *    - The message `askDisk` with its replies, and the queries `blobOwners` and `removalMark`.
  *    - Triggered runs have `tableWarnings`.
  *    - Runs have `readerNode`. Short file lists are stored in `blobs/lists`.
  *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
@@ -327,6 +328,8 @@ export const featureLevels = {
   passFiltered: 7,
   /** Members answer the query `pastClaim`, for `skein debug`. */
   reproductions: 7,
+  /** The message `askDisk`. */
+  diskReports: 7,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -47,14 +47,17 @@ export class PathImport {
   /**
    * Returns the synced blob of each file, or null if it was not stored for any reason. The client
    * then uploads that file, which either works or reports the problem.
+   * @param onStored Receives each blob as soon as it is stored.
    */
-  async run(): Promise<(NamedBlob | null)[]> {
+  async run(onStored?: (blob: NamedBlob) => void): Promise<(NamedBlob | null)[]> {
     const blobs: (NamedBlob | null)[] = this.#files.map(() => null);
     let isFull = false;
     const importAt = async (at: number): Promise<void> => {
       if (isFull || this.#signal.aborted) return;
       try {
-        blobs[at] = await this.#import(this.#files[at]!);
+        const blob = await this.#import(this.#files[at]!);
+        blobs[at] = blob;
+        if (blob !== null) onStored?.(blob);
       } catch (error) {
         isFull ||= isSkeinError(error, 'BLOB_DISK_FULL');
       }
