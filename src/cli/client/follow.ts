@@ -22,7 +22,7 @@ import {
   PLACEMENT_CHECK_MS,
   stallReason,
   type StallReason,
-} from './stall-reason.ts';
+} from './waits/stall-reason.ts';
 import { RunTracker } from './tracker.ts';
 import { warningLines } from '../output/module-warnings.ts';
 import type { FlagsOf } from '../flags.ts';

@@ -14,7 +14,7 @@ import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
 import { warnIfUndone } from '../client/undone-write.ts';
-import { askActiveRuns } from '../client/active-runs.ts';
+import { askActiveRuns } from '../client/waits/active-runs.ts';
 import { drainedRows, formatRows, waitingRows, type Row } from '../output/work-rows.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 

@@ -60,7 +60,7 @@ import type { FlagsOf } from '../flags.ts';
 import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
 import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
 import { runReference } from './reference/run.ts';
-import { askWaits } from '../client/active-runs.ts';
+import { askWaits } from '../client/waits/active-runs.ts';
 import { waitLines } from '../output/work-rows.ts';
 import { unregisteredNote } from '../hints/unregistered.ts';
 

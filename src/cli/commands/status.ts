@@ -1,6 +1,6 @@
 /** `skein status`: shows what is running, what waits and why, and what needs attention. */
 import type { StatusJson } from '../../http/views/cluster.ts';
-import { askActiveRuns } from '../client/active-runs.ts';
+import { askActiveRuns } from '../client/waits/active-runs.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';

@@ -6,7 +6,7 @@ import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../client/client.ts';
 import { OutageWatch } from '../../client/outage-watch.ts';
 import { LogFollower, LogReader, namedLines, type Print } from '../../client/run-logs.ts';
-import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/stall-reason.ts';
+import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/waits/stall-reason.ts';
 import { RunTracker } from '../../client/tracker.ts';
 import { writer } from '../../client/write.ts';
 import { printError } from '../../errors.ts';

@@ -11,7 +11,7 @@ import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { gitColumns, gitOptions } from './git.ts';
-import { askWaits } from '../../client/active-runs.ts';
+import { askWaits } from '../../client/waits/active-runs.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../../http/views/queue.ts';
 

@@ -22,7 +22,7 @@ import { defineCommand, type Session } from '../../command.ts';
 import { readOptions } from '../../options.ts';
 import { findExpiredRun, gapLines } from '../../../features/history/cli/client.ts';
 import { describeExpired } from '../../../features/history/cli/history.ts';
-import { askWaits } from '../../client/active-runs.ts';
+import { askWaits } from '../../client/waits/active-runs.ts';
 import { waitLines } from '../../output/work-rows.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
 

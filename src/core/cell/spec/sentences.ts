@@ -124,20 +124,25 @@ const byKind: ReadonlyMap<string, readonly Sentence[]> = new Map([
  */
 const DEPTH_MAX = 8;
 
-function translate(text: string, kind: string, depth = 0): string {
+/** Returns the title under which a module is shown, given its stored name. */
+type TitleOf = (module: string) => string;
+
+function translate(text: string, kind: string, depth = 0, titleOf?: TitleOf): string {
   if (text === '' || depth === DEPTH_MAX) return text;
   for (const { stored, shown } of byKind.get(kind) ?? []) {
     const values = match(stored, text);
     if (values === undefined) continue;
     for (const name of stored.names) values[name] = translate(values[name]!, name, depth + 1);
+    const module = values['module'];
+    if (module !== undefined && titleOf !== undefined) values['module'] = titleOf(module);
     return fill(shown, values);
   }
   return text;
 }
 
 /** Translates the stored note of a module, or of its event, for display. */
-export function shownNote(note: string): string {
-  return translate(note, 'note');
+export function shownNote(note: string, titleOf?: TitleOf): string {
+  return translate(note, 'note', 0, titleOf);
 }
 
 /** Translates the stored reason of a run for display. */

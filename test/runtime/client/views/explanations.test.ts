@@ -80,7 +80,7 @@ test('a run is blocked by full disks, and then by the loss of the quorum', async
   const cluster = steadyCluster({ seed: 'blocked', nodes: 3 });
   const follower = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   const api = apiOf(follower);
-  const wait = async () => (await within(cluster, api.activeRuns!())).waiting[0]!;
+  const wait = async () => (await within(cluster, api.activeRuns())).waiting[0]!;
   await within(cluster, api.pauseQueue());
   await submit(cluster, spec([work('a', 10)]));
   for (const node of cluster.nodes) node.diskRoom = { free: 0, total: 1e12 };

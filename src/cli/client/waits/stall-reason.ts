@@ -1,9 +1,9 @@
 /** Asks why a run is stalled, which means that it has ready modules but no running ones. */
-import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { firstLines } from '../../core/text/list.ts';
-import { oneLine } from '../output/format.ts';
-import { groupNames } from '../output/render.ts';
-import type { Client } from './client.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { firstLines } from '../../../core/text/list.ts';
+import { oneLine } from '../../output/format.ts';
+import { groupNames } from '../../output/render.ts';
+import type { Client } from '../client.ts';
 
 /** How often to check for a stalled run. */
 export const PLACEMENT_CHECK_MS = 3000;
@@ -56,7 +56,7 @@ export async function canSkipUnplaceable(
   run: string,
   known: RunSpec | undefined,
 ): Promise<boolean> {
-  const { skipUnplaceable } = await import('../../pipeline/placement/skip-unplaceable.ts');
+  const { skipUnplaceable } = await import('../../../pipeline/placement/skip-unplaceable.ts');
   const spec = known ?? (await client.call('GET /api/v1/runs/{run}/spec', { run }));
   const { nodes } = await client.call('GET /api/v1/nodes');
   return skipUnplaceable(spec, nodes) !== spec;
