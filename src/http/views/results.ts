@@ -15,12 +15,9 @@ export const runResultsSchema = z
         z.strictObject({
           module: z.string(),
           name: z.string().meta({ description: 'For an item, its name such as `train[3]`' }),
-          title: z
-            .string()
-            .exactOptional()
-            .meta({
-              description: 'The name under which an item is shown, such as `train (0.1, 8)`',
-            }),
+          title: z.string().exactOptional().meta({
+            description: 'The name under which an item is shown, such as `train (0.1, 8)`',
+          }),
           phase: modulePhase,
           durationMs: z.number(),
           item: values.meta({
