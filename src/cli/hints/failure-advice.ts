@@ -27,7 +27,7 @@ export async function failureAdvice(
   const hasFailure = run.moduleList.some(({ error }) => OWN_FAILURES.has(error?.code));
   const spec = hasFailure ? await specIfKept(client, run) : undefined;
   if (spec === undefined) return () => [];
-  const { missingFileHint } = await import('./missing-file.ts');
+  const { missingFileHint } = await import('../../pipeline/files/hints/missing-file.ts');
   return (failed) => {
     const { name, item, error, tail, node } = failed;
     const module = spec.modules.find((each) => each.name === (item?.of ?? name));

@@ -14,7 +14,7 @@ import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
 import { existsSync, lstatSync } from '../disk.ts';
-import { inputAdvice, outputWith } from './unpassed-files.ts';
+import { inputAdvice, outputWith } from './hints/unpassed-files.ts';
 
 /** Programs that run the file named by their first non-option argument. */
 const interpreters = new RegExp(`^(?:${interpreterPattern('missing-sources')}|source|[.])$`);

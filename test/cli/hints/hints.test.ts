@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { missingFileHint } from '../../../src/cli/hints/missing-file.ts';
+import { missingFileHint } from '../../../src/pipeline/files/hints/missing-file.ts';
 import { stopMessage } from '../../../src/executor/drivers/job.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';

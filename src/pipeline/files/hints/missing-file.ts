@@ -1,8 +1,8 @@
 /** Guesses from a failed module's output that it lacked a file of a dependency. */
-import { filesOf } from '../../core/cell/spec/files.ts';
-import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import { inputAdvice, outputWith } from '../../pipeline/files/unpassed-files.ts';
-import { scriptOf } from '../../records/actions.ts';
+import { filesOf } from '../../../core/cell/spec/files.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { inputAdvice, outputWith } from './unpassed-files.ts';
+import { scriptOf } from '../../../records/actions.ts';
 
 /** Each matches a common program's complaint, and captures the path. The first match decides. */
 const COMPLAINTS = [

@@ -1,7 +1,7 @@
 /** Advises a module that reads a dependency's file by its name, as it could with make or GitLab. */
 import { posix } from 'node:path';
-import { tryOr } from '../../errors.ts';
-import { dotGlobMatcher } from './glob.ts';
+import { tryOr } from '../../../errors.ts';
+import { dotGlobMatcher } from '../glob.ts';
 
 interface Output {
   readonly name: string;
