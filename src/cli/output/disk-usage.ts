@@ -3,7 +3,6 @@ import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
-import type { HoldReason } from '../../records/disk-usage.ts';
 import { table, type Column } from './table.ts';
 
 type NodeUsage = DiskUsageJson['nodes'][number];
@@ -27,7 +26,7 @@ const DELETE_RUN = 'Delete a run with `skein runs rm RUN`.';
 const DELETE_CACHE =
   'Find a cache with `skein cache list`, and delete it with `skein cache rm KEY`.';
 
-const wordings: Record<HoldReason, Wording> = {
+const wordings: Record<Holding['reason'], Wording> = {
   pinned: {
     why: 'pinned',
     stays: 'until unpinned',
