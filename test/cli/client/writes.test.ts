@@ -14,7 +14,7 @@ const commands = [
   ['pause', 'runs pause RUN', true],
   ['resume', 'runs resume RUN', true],
   ['cancel', 'cancel RUN', true],
-  ['remove', 'runs rm RUN', false],
+  ['remove', 'runs rm RUN -o name', false],
   ['pauseQueue', 'queue pause', true],
   ['resumeQueue', 'queue resume', true],
   ['drain', 'node drain node1', true],
