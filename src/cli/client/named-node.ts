@@ -1,6 +1,6 @@
 /** Checks the name in `skein exec --node`, so that a mistake does not leave the command waiting. */
 import { nameTool } from '../../core/cell/spec/builtin-tools.ts';
-import { knownNodesText } from '../../core/plan/explain/named-node.ts';
+import { nodeNameHint } from '../../core/plan/explain/named-node.ts';
 import { SkeinError } from '../../errors.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 
@@ -14,8 +14,11 @@ export function checkNodeName(
 ): void {
   const named = nodes.filter((node) => node.name === name);
   if (named.length === 0) {
-    const known = knownNodesText(nodes.map((node) => node.name));
-    throw new SkeinError('NODE_NOT_FOUND', `no node is named ${JSON.stringify(name)} (${known})`);
+    const hint = nodeNameHint(
+      name,
+      nodes.map((node) => node.name),
+    );
+    throw new SkeinError('NODE_NOT_FOUND', `no node is named ${JSON.stringify(name)} (${hint})`);
   }
   const online = named.filter(({ state }) => state !== 'dead');
   if (online.length > 1)

@@ -74,3 +74,10 @@ test('`exec --node` refuses a name that is unknown, shared or that of an older n
   for (const name of ['desk', 'mini', 'off'])
     assert.doesNotThrow(() => checkNodeName(name, [...nodes, node('desk', 'dead')]));
 });
+
+test('suggests the default name of a node for its host name', async () => {
+  const named = [node('desk-B85xd3', 'alive'), node('mini-Qr71aa', 'alive')];
+  const module = await compiled('requires: { node: desk }');
+  assert.match(unplaceable([module], named)[0]!.text, /did you mean desk-B85xd3\?/);
+  assert.throws(() => checkNodeName('Desk', named), /did you mean desk-B85xd3\?/);
+});

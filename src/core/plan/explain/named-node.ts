@@ -7,8 +7,12 @@ import type { Reason } from './reason-code.ts';
 
 const KNOWN_NAMES_SHOWN_MAX = 20;
 
-export function knownNodesText(names: readonly string[]): string {
-  return `known nodes: ${commaList([...new Set(names)].sort(), KNOWN_NAMES_SHOWN_MAX)}`;
+/** Suggests nodes for an unknown name. That is often a host name, with which a default name begins. */
+export function nodeNameHint(unknown: string, names: readonly string[]): string {
+  const known = [...new Set(names)].sort();
+  const similar = known.filter((name) => name.toLowerCase().startsWith(unknown.toLowerCase()));
+  if (similar.length > 0) return `did you mean ${formatList(similar, { conjunction: 'or' })}?`;
+  return `known nodes: ${commaList(known, KNOWN_NAMES_SHOWN_MAX)}`;
 }
 
 /** Returns undefined if no node is named or the named one fits, even if it is full or drained. */
@@ -30,5 +34,5 @@ export function namedNodeReason(
   if (offline.includes(name))
     return { ...unfit('which is offline'), awaits: `${name} to come online` };
   const known = [...assessments.map(({ node }) => node), ...offline];
-  return unfit(`but no node has that name (${knownNodesText(known)})`);
+  return unfit(`but no node has that name (${nodeNameHint(name, known)})`);
 }
