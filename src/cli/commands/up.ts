@@ -205,7 +205,6 @@ class Stopper {
   started(node: RunningNode): void {
     this.#node = node;
     if (this.#signals > 0) this.#stop(node, this.#signals > 1 ? 'now' : 'drain');
-    else if (this.#restarts) this.#stop(node, 'drain');
   }
 
   /** Drains the node so that it starts again. A signal or a stop request cancels that start. */

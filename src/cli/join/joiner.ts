@@ -11,7 +11,7 @@ import { decodeInvitation } from '../commands/setup/invitation.ts';
 import { printError } from '../errors.ts';
 import type { CliIo } from '../io.ts';
 import { hasJoined, OWN_INVITATION_ADVICE } from './membership.ts';
-import { configFlag, optionsToJoin } from './node-switch.ts';
+import { configFlag, optionsToJoin, refuseToLeaveOthers } from './node-switch.ts';
 import { isInForeground, readTypedLines } from './typed-lines.ts';
 
 const POLL_MS = 500;
@@ -59,9 +59,13 @@ export class Joiner implements Observer {
   /** @throws SkeinError OPTION_INVALID if the node cannot join. It then continues unchanged. */
   request(request: JoinRequest): void {
     const { io, flags, observer, restart } = this.#init;
-    if (this.#node !== undefined && isRehearsalDir(this.#node.dataDir))
+    const node = this.#node;
+    if (node === undefined)
+      throw usageError('The node is still starting', `Run \`${programName()} join\` again.`);
+    if (isRehearsalDir(node.dataDir))
       throw usageError('The node rehearses a restore', 'Start a node with another --data-dir.');
     const options = optionsToJoin(request, this.options, { flags, env: io.env });
+    refuseToLeaveOthers(request, node);
     restart();
     this.options = options;
     this.#target = request;

@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { formatList } from '../../core/text/list.ts';
 import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import { usageError } from '../../errors.ts';
 import { defaultKeyFile, fingerprintOf, loadClusterKey } from '../../io/key/cluster-key.ts';
@@ -13,6 +14,7 @@ import { programName } from '../../io/program-name.ts';
 import { resolveOptions, type FlagValues, type NodeOptions } from '../../options.ts';
 import { configPath, loadConfig } from '../../options/config-file.ts';
 import { parseAddress } from '../../options/values.ts';
+import type { RunningNode } from '../../start/running-node.ts';
 import type { CliIo } from '../io.ts';
 
 /** How a node was started. */
@@ -52,6 +54,28 @@ export function optionsToJoin(
   const reached = request.addresses.map((address) => parseAddress(address, 'The invitation'));
   const bootstrap = [...new Set([...reached, ...saved.bootstrap])];
   return { ...current, clusterName, profile, timing, bootstrap, ...(roaming && { roaming }) };
+}
+
+/**
+ * A node takes its cluster's state along, and the others may need its vote and its files. So it does
+ * not leave them until the user restarts it. Offline nodes count, because the state is theirs too.
+ * @throws SkeinError OPTION_INVALID if the node shares a cluster with others, but not with an inviter.
+ */
+export function refuseToLeaveOthers({ inviters }: JoinRequest, { api }: RunningNode): void {
+  const nodes = api.nodes();
+  // A node that missed a key rotation is invited back by its own cluster.
+  const isOwnCluster = nodes.some(({ nodeId }) => inviters.includes(nodeId));
+  const others = nodes.filter(({ self }) => !self).map(({ name }) => name);
+  if (isOwnCluster || others.length === 0) return;
+  const skein = programName();
+  throw usageError(
+    `The node is in a cluster with ${formatList(others)}, so it moves only at its next start`,
+    [
+      "It would take that cluster's runs, triggers and secrets along, and the nodes that stay could lose their quorum.",
+      `To stay, save the current key again before the node stops: ${skein} invite | ${skein} join`,
+      `To move, stop it with \`${skein} stop\` and start it again, or restart its service with \`${skein} service install\`.`,
+    ].join('\n'),
+  );
 }
 
 function fingerprintIn(keyFile: string): string {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test from 'node:test';
+import { nodeId } from '../../../src/core/lib/ids.ts';
 import { fingerprintOf } from '../../../src/io/key/cluster-key.ts';
 import { saveClusterKey } from '../../../src/io/key/save-key.ts';
 import { SkeinError } from '../../../src/errors.ts';
@@ -49,7 +50,7 @@ function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
     given.push(options);
     return node;
   };
-  return { startNode, stops, given, exit };
+  return { api, startNode, stops, given, exit };
 }
 
 test('on a terminal, the startup banner shows the web UI address and suggests `skein invite`', async (t) => {
@@ -237,6 +238,7 @@ async function invitedNode(bed: TestBed, argv: string[] = [], env: Record<string
   const key = Buffer.alloc(32, 7).toString('base64url');
   saveClusterKey({ key, env: bed.env });
   const first = starts[0]!;
+  first.api.members = first.api.members.filter(({ self }) => self);
   const requestJoin = (): void =>
     first.onJoinRequest!({
       fingerprint: fingerprintOf(key),
@@ -261,6 +263,23 @@ test('an invited node drains, and restarts once in the same data directory', asy
   assert.deepEqual(stops, []);
   exit.resolve({ code: 0 });
   assert.equal((await running.done).code, 0);
+});
+
+test('a member of a larger cluster restarts only if its own cluster invites it', async (t) => {
+  const { running, first, requestJoin } = await invitedNode(new TestBed(t));
+  const own = first.api.members[0]!;
+  const other = { ...own, self: false, name: 'tower', nodeId: nodeId('tower') };
+  for (const state of ['alive', 'dead'] as const) {
+    first.api.members = [own, { ...other, state }];
+    assert.throws(requestJoin, /in a cluster with tower/);
+  }
+  assert.equal(first.stops.length, 0);
+  first.api.members = [own, { ...other, state: 'dead', nodeId: nodeId('inviter') }];
+  requestJoin();
+  assert.deepEqual(first.stops, ['drain']);
+  running.signal('SIGTERM');
+  first.exit.resolve({ code: 0 });
+  await running.done;
 });
 
 test('a signal cancels the restart of an invited node', async (t) => {
