@@ -25,6 +25,8 @@ export interface CliResult {
 export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
+  /** Whether standard input is a terminal instead of a pipe. */
+  readonly stdinTty?: boolean;
   /** @default the home directory */
   readonly cwd?: string;
   readonly tty?: boolean;
@@ -97,9 +99,12 @@ export class TestBed {
     const io: CliIo = {
       stdout: new TerminalOutput(out),
       stderr: new TerminalOutput(err),
-      stdin: (async function* () {
-        yield options.stdin ?? '';
-      })(),
+      stdin: Object.assign(
+        (async function* () {
+          yield options.stdin ?? '';
+        })(),
+        { isTTY: options.stdinTty === true },
+      ),
       env: { ...this.env, ...options.env },
       cwd: options.cwd ?? this.home,
       now: options.now ?? (() => FAKE_START + 60_000),

@@ -16,7 +16,9 @@ scenario(
   async (cluster) => {
     const user = new Workspace(cluster, { 'a/x': 'good', 'b/x': 'bad' });
     const script = 'grep -q good {} || test -e "$HERE/fixed" && cp {} {}.out';
-    const failed = await user.run(`skein exec -e HERE="$PWD" --shell '${script}' ::: a/x ./b/x`);
+    const failed = await user.run(
+      `skein exec -e HERE="$PWD" --shell '${script}' ::: a/x ./b/x < /dev/null`,
+    );
     assert.match(failed.stderr, /item "\.\/b\/x" failed on [^:]+: exit code 1\n/);
 
     const { stdout } = await user.run('skein runs view latest; skein runs history');

@@ -8,14 +8,9 @@ const LIST_MARK = ':::';
 /** GNU parallel also has `::::` for a file of items, and `+` to link two lists. */
 const ANY_MARK = /^:{3,4}\+?$/;
 const EXAMPLE = 'skein exec gzip {} ::: a b';
+const NO_INPUT = process.platform === 'win32' ? 'NUL' : '/dev/null';
 
-interface Circumstances {
-  /** Whether the user typed `--` before the command. */
-  readonly hasSeparator: boolean;
-  readonly isPiped: boolean;
-}
-
-interface SplitArguments {
+export interface SplitArguments {
   readonly words: readonly string[];
   /** It is absent if the arguments have no list. */
   readonly listed?: string[];
@@ -24,25 +19,29 @@ interface SplitArguments {
 
 /**
  * Separates the command from its list. `:::` stays an argument of a command that runs once, and of
- * one after `--` whose items are piped in, because scripts rely on that.
+ * one whose standard input could hold its items, even none, because scripts rely on that.
  * @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED
  */
 export function splitArguments(
   typed: readonly string[],
   flags: ExecFlags,
-  { hasSeparator, isPiped }: Circumstances,
+  isPiped: boolean,
 ): SplitArguments {
   const at = typed.findIndex((word) => ANY_MARK.test(word));
   const words = typed.slice(0, at);
   const runsParallel = words.some((word) => /\bparallel$/.test(word));
   if (at < 1 || runsParallel || flags.literal === true) return { words: typed };
 
-  const asText = (remedy: string): SplitArguments => ({
+  const asText = (advice: string): SplitArguments => ({
     words: typed,
-    notice: `warning: the command gets ${typed[at]!} as text. To list items, ${remedy}, as in: ${EXAMPLE}`,
+    notice: `warning: the command gets ${typed[at]!} as text. ${advice}`,
   });
-  if (!takesItems(words, flags)) return asText('write {} where each one belongs');
-  if (hasSeparator && isPiped) return asText('omit the --');
+  if (!takesItems(words, flags))
+    return asText(`To list items, write {} where each one belongs, as in: ${EXAMPLE}`);
+  if (isPiped)
+    return asText(
+      `The items come from standard input, which is a pipe or a file. To list them instead, write: ${EXAMPLE} < ${NO_INPUT}`,
+    );
 
   const listed = typed.slice(at + 1);
   if (typed[at] !== LIST_MARK || listed.some((word) => ANY_MARK.test(word)))
@@ -56,8 +55,5 @@ export function splitArguments(
       'Send a file with --in instead.',
     );
   checkItemLimits(listed);
-  if (!hasSeparator) return { words, listed };
-  const notice =
-    'hint: in a script, omit the --. After it, ::: is text if standard input is a pipe';
-  return { words, listed, notice };
+  return { words, listed };
 }

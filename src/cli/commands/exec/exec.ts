@@ -6,15 +6,12 @@ import { execOptions } from './flags.ts';
 import { usageError } from '../../../errors.ts';
 import { execReference } from '../reference/exec.ts';
 
-/** The commands for which `withExecSeparator` has inserted the `--`. */
-const typedWithoutSeparator = new WeakSet<Command>();
-
 export const execCommand = defineCommand({
   usage: 'exec [command...]',
   summary: 'Run one command on the cluster, without a pipeline file',
   details: [
     'The arguments arrive exactly as typed. The command starts in a directory that contains only the files of `--in`, and the files that it creates or changes are downloaded to the current directory. Ctrl-C cancels it.',
-    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command. The items can also follow the command, after `:::`.',
+    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command. If nothing is piped in, the items can follow the command, after `:::`.',
     'On a terminal, output is shown as it is printed. Otherwise, or with `-k`, the standard output of each command is written once, in the order of the items. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.',
     "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
     "With `--all-nodes`, each line of output begins with its node's name, and each node's files go to `skein-RUN/NODE`.",
@@ -44,7 +41,7 @@ export const execCommand = defineCommand({
         code: 'commander.missingArgument',
       });
     const { execute } = await import('./execute.ts');
-    return (await execute(io, words, flags, !typedWithoutSeparator.has(command))) as ExitCode;
+    return (await execute(io, words, flags)) as ExitCode;
   },
 });
 
@@ -67,10 +64,7 @@ export function withExecSeparator(program: Command, argv: readonly string[]): re
   const exec = program.commands.find((command) => command.name() === 'exec')!;
   for (let at = 1; at < argv.length && argv[at] !== '--'; at++) {
     const word = argv[at]!;
-    if (!word.startsWith('-')) {
-      typedWithoutSeparator.add(exec);
-      return argv.toSpliced(at, 0, '--');
-    }
+    if (!word.startsWith('-')) return argv.toSpliced(at, 0, '--');
     const [name = ''] = word.split('=');
     const hint = foreignOptions.get(name);
     if (hint !== undefined) throw usageError(`\`skein exec\` has no option ${name}`, hint);

@@ -23,6 +23,7 @@ import {
   checkStdout,
   collectEarlier,
   findBatch,
+  hasBatch,
   keyOf,
   latestCommand,
   numbersOf,
@@ -43,7 +44,7 @@ import { RunUpload } from '../../client/run-upload.ts';
 import { checkNodeName } from '../../client/named-node.ts';
 import { followAllNodes } from './all-nodes.ts';
 import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
-import { splitArguments } from './argument-list.ts';
+import { splitArguments, type SplitArguments } from './argument-list.ts';
 import { printCommands } from './dry-run.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
@@ -54,13 +55,11 @@ const UNMASKED_STDOUT =
 /**
  * Returns the exit code.
  * @param given It is empty if `--resume` is to repeat the most recent command.
- * @param hasSeparator Whether the user typed `--` before the command.
  */
 export async function execute(
   io: CliIo,
   given: readonly string[],
   flags: ExecFlags,
-  hasSeparator: boolean,
 ): Promise<number> {
   if (flags.allNodes === true && flags.resume === true)
     throw usageError(
@@ -75,7 +74,11 @@ export async function execute(
     return resume(io, latest, { stored, lines: undefined, outputFile, shares });
   }
   checkWords(given, flags);
-  const split = splitArguments(given, flags, { hasSeparator, isPiped: isPiped(io) });
+  // A batch that got `:::` as text is resumed with the same words, but without its pipe.
+  const resumesAsTyped = flags.resume === true && hasBatch(io, commandOf(io, given, flags));
+  const split: SplitArguments = resumesAsTyped
+    ? { words: given }
+    : splitArguments(given, flags, isPiped(io));
   const { words: typed, listed, notice } = split;
   if (notice !== undefined) say(io, notice);
   const warning = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
@@ -89,10 +92,7 @@ export async function execute(
     );
   if (flags.allNodes !== true && flags.offline !== undefined)
     throw usageError('--offline can only be used with --all-nodes');
-  const command = {
-    words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
-    flags: { ...flags, ...withValues(io, flags) },
-  };
+  const command = commandOf(io, typed, flags);
   if (flags.resume === true && !hasItems)
     throw usageError('--resume continues a list of items, but the command has no {}');
   const readsList = hasItems && listed === undefined && (flags.resume !== true || isPiped(io));
@@ -111,6 +111,15 @@ export async function execute(
   return stored === undefined
     ? start(io, command, lines, shares)
     : resume(io, command, { stored, lines, outputFile, shares });
+}
+
+/** With `-0` or `--values` and no placeholder, the item is the last argument. */
+function commandOf(io: CliIo, typed: readonly string[], flags: ExecFlags): Command {
+  const appendsItem = takesItems(typed, flags) && !typed.some(hasPlaceholder);
+  return {
+    words: appendsItem ? [...typed, '{}'] : typed,
+    flags: { ...flags, ...withValues(io, flags) },
+  };
 }
 
 async function start(

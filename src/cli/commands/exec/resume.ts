@@ -76,6 +76,12 @@ export function latestCommand(io: CliIo, given: ExecFlags): Command & { stored: 
   return { ...resumed, stored };
 }
 
+/** Whether the command has run in this directory with these options. */
+export function hasBatch(io: CliIo, command: Command): boolean {
+  const key = keyOf(command);
+  return storedBatches(io).some((stored) => stored.key === key);
+}
+
 /**
  * Returns the most recent batch that has this command and any of these lines.
  * @param lines It is undefined if no list was given.

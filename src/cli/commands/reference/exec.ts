@@ -1,6 +1,6 @@
 /** Describes `skein exec` in the generated reference. */
 export const execReference: readonly string[] = [
-  '[Run a command on many files](docs/guides/exec.md) is an introduction. The command becomes an ordinary run named `exec`, and is never cached. `--shell` uses bash, or `sh` on a node without it. Lists of runs and notifications show the command, so pass passwords with `--secret`. Anyone who can see the run can read the values of `--env`.',
+  '[Run a command on many files](docs/guides/exec.md) is an introduction. The command becomes an ordinary run named `exec`, and is never cached. `--shell` uses bash, or `sh` on a node without it. Lists of runs show the command, so pass passwords with `--secret`. Notifications name only its program. Anyone who can see the run can read the values of `--env`.',
   '### Files',
   'The command starts in a directory that mirrors your current one, but contains only what you send.',
   [
@@ -49,7 +49,7 @@ export const execReference: readonly string[] = [
     '- An item is always one value and never code, also with `--shell` or `sh -c`, where a placeholder needs no quotes.',
     '- A local directory before a placeholder, such as `out` in `out/{.}.mp4`, is created empty on the node. The command must create any other directory that it writes to.',
     "- The list is UTF-8, or UTF-16 with a byte-order mark, and may have any kind of line ending. Empty lines are skipped. A line of spaces, or a file's name with spaces or quotes around it, is a value and draws a warning, unless you give `--values`.",
-    '- The items can follow the command instead, as in `skein exec flac {} ::: *.wav`. There can be only one such list. `:::` is passed on as text if the command has no placeholder, if it is `parallel`, or if it follows `--` and standard input is a pipe or a file.',
+    '- The items can follow the command instead, as in `skein exec flac {} ::: *.wav`. There can be only one such list. `:::` is passed on as text if the command has no placeholder, if it is `parallel`, or if standard input is a pipe or a file. In a script, add `< /dev/null`.',
     '- `--dry-run` prints each command and runs nothing. It needs a cluster only to look up paths on a share.',
     '- `-0` reads items that end with a NUL byte. With `-0` or `--values` and no `{}`, the item is the last argument.',
     '- `--literal` passes all placeholders unchanged and without a warning, as `find -exec` and `jq` need.',

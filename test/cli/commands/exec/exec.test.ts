@@ -40,7 +40,8 @@ test('`skein exec` rejects invalid input with exit code 125', async (t) => {
     ['echo {}', /more than 100000 items/, 'a\n'.repeat(EXEC_ITEMS_MAX + 1)],
   ];
   for (const [words, message, stdin = ''] of cases) {
-    const { code, stdout, stderr } = await bed.run(`exec ${words}`.trim().split(' '), { stdin });
+    const input = { stdin, stdinTty: words.includes(':::') };
+    const { code, stdout, stderr } = await bed.run(`exec ${words}`.trim().split(' '), input);
     assert.deepEqual([code, stdout], [125, ''], stderr);
     assert.match(stderr, message);
   }
@@ -116,19 +117,24 @@ test('`skein exec` warns before storing the output of a command that uses a secr
 
 test('`:::` lists items, unless a script may mean it as an argument', async (t) => {
   const bed = new TestBed(t);
-  const cases: readonly (readonly [string, string, RegExp])[] = [
+  const cases: readonly (readonly [string, string, RegExp, string?])[] = [
     ['echo {#} {.} ::: a.x {}', "echo 1 a\necho 2 '{}'\n", /^$/],
     ['--values echo ::: a', 'echo a\n', /^$/],
     ['echo {} :::', '', /the list after ::: has no items/],
     ['echo ::: a', 'echo ::: a\n', /as text.*write \{\}/],
     ['-- echo ::: a', 'echo ::: a\n', /as text/],
-    ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*omit the --/],
-    ['parallel echo {} ::: a', 'parallel echo piped ::: a\n', /^$/],
+    ['-- echo {} ::: a', 'echo a\n', /^$/],
+    ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
+    ['echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
+    ['echo {} :::: a ::: b', 'echo piped :::: a ::: b\n', /as text/, 'piped'],
+    ['rm {} ::: a', '', /as text.*nothing was run/s, ''],
+    ['parallel echo {} ::: a', 'parallel echo piped ::: a\n', /^$/, 'piped'],
     ['--literal echo {} ::: a', "echo '{}' ::: a\n", /^$/],
   ];
-  for (const [words, commands, notice] of cases) {
+  for (const [words, commands, notice, stdin] of cases) {
     const argv = `exec --dry-run ${words}`.split(' ');
-    const { code, stdout, stderr } = await bed.run(argv, { stdin: 'piped' });
+    const input = stdin === undefined ? { stdinTty: true } : { stdin };
+    const { code, stdout, stderr } = await bed.run(argv, input);
     assert.deepEqual([code, stdout], [0, commands], stderr);
     assert.match(stderr, notice);
   }
@@ -144,7 +150,9 @@ test('a shell takes the items that `--dry-run` prints as text', async (t) => {
     ['sh', '-c', "echo '{}'"],
     ['sh', '-c', 'echo "{}"'],
   ]) {
-    const { stdout } = await bed.run(['exec', '--dry-run', ...words, ':::', item]);
+    const { stdout } = await bed.run(['exec', '--dry-run', ...words, ':::', item], {
+      stdinTty: true,
+    });
     assert.equal(String(execFileSync('sh', ['-c', stdout])), `${item}\n`, stdout);
   }
 });
