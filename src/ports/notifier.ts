@@ -12,8 +12,12 @@ export interface Notification extends Occurrence {
   readonly id: string;
   /** The name of the cluster. */
   readonly cluster: string;
-  /** The command, if `skein exec` submitted the run. */
-  readonly command?: string;
+  /** Set if Skein generated the run. It affects only the text for people. */
+  readonly generated?: {
+    readonly by: 'exec' | 'python';
+    /** The program of `skein exec`. Its arguments are never sent, as they may hold a password. */
+    readonly program?: string | undefined;
+  };
 }
 
 export interface StatusTarget {

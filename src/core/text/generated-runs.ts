@@ -23,6 +23,22 @@ export function userParams<Value>(run: RunParams<Value>): Readonly<Record<string
   return hasGeneratedParams(run) ? {} : run.params;
 }
 
+/** Returns the `paramSummary` to show. A generated run has none. */
+export function userParamSummary(run: {
+  readonly paramSummary?: string;
+  readonly generatedParams?: boolean;
+}): string | undefined {
+  return run.generatedParams === true ? undefined : run.paramSummary;
+}
+
+/**
+ * Returns the program of a `skein exec` command. It is undefined unless the command begins with a
+ * plain word, because an assignment or the end of a shortened command may hold a password.
+ */
+export function programOf(command: string): string | undefined {
+  return /^[\w./+-]+(?= |$)/.exec(command)?.[0].split('/').at(-1);
+}
+
 /** Names an output of a `skein exec` run: `files` for `out1`, or `stdout`. */
 export function execOutputLabel(output: string): string {
   return /^out\d+$/.test(output) ? 'files' : output;

@@ -11,6 +11,7 @@ import type { Notification } from '../../../ports/notifier.ts';
 import { sanitize } from '../../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
+import { withUserPaths } from '../../../core/lib/paths/exec-item.ts';
 
 type Unstarted = NonNullable<Notification['unstarted']>;
 
@@ -26,7 +27,8 @@ export interface Message {
   readonly commands: readonly string[];
 }
 
-export function messageOf(notification: Notification): Message {
+export function messageOf(sent: Notification): Message {
+  const notification = sent.generated?.by === 'exec' ? withExecPaths(sent) : sent;
   const [title, ...commands] = headline(notification);
   return {
     title: cut(oneLine(title), TITLE_BYTES_MAX),
@@ -35,12 +37,23 @@ export function messageOf(notification: Notification): Message {
   };
 }
 
+/** Replaces the internal paths of a `skein exec` run with the user's. */
+function withExecPaths(notification: Notification): Notification {
+  const { module, reason, error } = notification;
+  return {
+    ...notification,
+    module: withUserPaths(module),
+    reason: withUserPaths(reason),
+    ...(error && { error: { ...error, message: withUserPaths(error.message) } }),
+  };
+}
+
 /** Returns the title, followed by the commands. */
 function headline(notification: Notification): [string, ...string[]] {
   const { event, run, node, failures, holder, cluster, unstarted, burst } = notification;
   const about = titleSuffix(notification);
   const { pipeline: name = '', id = '' } = run ?? {};
-  const pipeline = runTitle({ name, command: notification.command });
+  const pipeline = runTitle({ name, command: notification.generated?.program });
   const module = shellQuote(notification.module);
   const view = `skein runs view ${id}`;
   switch (event) {
@@ -162,7 +175,6 @@ function detailsOf(notification: Notification): string {
     Tag: subject?.tag,
     Commit: subject?.commit,
     ...(unstarted && occasionFacts(unstarted)),
-    Command: notification.command,
     Module: module,
     Step: step,
     Error: hasExcerpt || error?.message === reason ? '' : error?.message,
@@ -172,7 +184,7 @@ function detailsOf(notification: Notification): string {
     Pipeline: unstarted?.pipeline,
     Trigger: run?.trigger,
     'Started by': run?.startedBy,
-    Parameters: run?.params,
+    Parameters: notification.generated === undefined ? run?.params : '',
     Cluster: cluster,
     Time: timeText(at),
   };

@@ -26,12 +26,9 @@ import type { Replica } from '../../../runtime/member/replica.ts';
 import { attempt, clusterTarget, listedTarget, retryDelayMs } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX, OWED_MS_MAX } from './limits.ts';
 import { failureReason } from './shown-reasons.ts';
-import {
-  commandField,
-  inUserTerms,
-  isGeneratedRun,
-} from '../../../core/cell/state/names/exec-names.ts';
+import { execCommandOf, isGeneratedRun } from '../../../core/cell/state/names/exec-names.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
+import { programOf } from '../../../core/text/generated-runs.ts';
 
 /** The progress of the deliveries to one receiver. */
 interface Lane {
@@ -107,7 +104,8 @@ export class Delivery implements Duty {
     if (mutant(this.#context.init, 'notified-before-sending'))
       this.#leadership.propose({ type: 'notified', key, result: 'delivered', error: '' });
     const notification = {
-      ...withoutInternals(state, shown(state, owed.occurrence)),
+      ...shown(state, owed.occurrence),
+      ...generatedField(state, owed.occurrence),
       id: parseKey(key).id,
     };
     lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
@@ -174,21 +172,10 @@ function shown(state: CellState, occurrence: Occurrence): Occurrence {
   return { ...occurrence, reason: failureReason(state, occurrence), ...(error && { error }) };
 }
 
-/** Hides the parameters of a generated run. One of `skein exec` gets its command and the user's paths. */
-function withoutInternals(
-  state: CellState,
-  occurrence: Occurrence,
-): Omit<Notification, 'id' | 'cluster'> {
-  const { run, module, reason, error } = occurrence;
-  if (run === undefined) return occurrence;
-  const record = findRun(state, run.id);
-  if (record === undefined || !isGeneratedRun(record.spec)) return occurrence;
-  return {
-    ...occurrence,
-    ...commandField(record.spec),
-    run: { ...run, params: '' },
-    module: inUserTerms(record, module),
-    reason: inUserTerms(record, reason),
-    ...(error && { error: { ...error, message: inUserTerms(record, error.message) } }),
-  };
+function generatedField(state: CellState, { run }: Occurrence): Pick<Notification, 'generated'> {
+  const spec = run && findRun(state, run.id)?.spec;
+  if (spec === undefined || !isGeneratedRun(spec)) return {};
+  const command = execCommandOf(spec);
+  if (command === undefined) return { generated: { by: 'python' } };
+  return { generated: { by: 'exec', program: programOf(command) } };
 }

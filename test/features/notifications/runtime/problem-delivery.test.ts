@@ -15,7 +15,7 @@ import {
   type ProblemCode,
 } from '../../../../src/records/automation/trigger-problems.ts';
 import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
-import { module, spec, succeeded } from '../../../core/cell/support/cells.ts';
+import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { goOn } from '../../../core/cell/support/halves.ts';
 import { branch, Following, pull } from '../../repositories/runtime/following.ts';
 import { cron, HOUR, MINUTE, type Schedules } from '../../triggers/runtime/schedules.ts';
@@ -193,4 +193,28 @@ test('a log of level 6 replays without the notification', () => {
   const target = { wall: ci.wall, name: 't', row: ci.view().id };
   ci.cell.apply({ type: 'triggerAlert', ...target, code: 'poll-failed', message: 'expired' });
   assert.equal(ci.cell.state.tables.outbox.rows.size, 0);
+});
+
+test('a failed `skein exec` is reported without its arguments or internal paths', () => {
+  for (const [description, title] of [
+    ['/usr/bin/mysql -phunter2', 'exec: mysql failed'],
+    ['PASSWORD=a/hunter2 psql', 'exec failed'],
+    ['…hunter2 and the rest of a long command', 'exec failed'],
+  ] as const) {
+    const ci = watched();
+    const { cell } = ci;
+    const modules = [{ ...module('command'), description }];
+    const submitted = { ...spec(modules, 'exec'), params: { in1: 'bafk' } };
+    const reply = cell.apply({ type: 'submit', requestKey: 'key', spec: submitted });
+    assert.ok(reply.type === 'run');
+    const error = { code: 'MODULE_EXIT', message: '000001-644-/a: exit code 1' };
+    cell.result(reply.run, 0, cell.claim(reply.run, 0, cell.open('b')), { ...failed(), error });
+    const { notifications, pass } = leading(ci, (leader) => [new Delivery(leader)]);
+    pass(MINUTE);
+    const sent = notifications[0]!;
+    assert.doesNotMatch(JSON.stringify(sent), /hunter2/);
+    assert.equal(sent.error?.message, error.message, 'the fields of a webhook stay as stored');
+    assert.equal(messageOf(sent).title, title);
+    assert.doesNotMatch(messageOf(sent).details, /bafk|000001/);
+  }
 });
