@@ -73,6 +73,10 @@ export const runSummaryShape = {
   paramSummary: z.string().exactOptional().meta({
     description: 'The parameters on one line of at most 200 characters. Absent if there are none',
   }),
+  generatedParams: z
+    .boolean()
+    .exactOptional()
+    .meta({ description: "True if `skein exec` or Python's executor chose the parameters" }),
   failure: z
     .strictObject({ module: z.string(), code: z.string(), message: z.string() })
     .exactOptional()

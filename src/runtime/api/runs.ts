@@ -60,6 +60,8 @@ export interface RunSummary {
   readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /** The parameters on one short line. Absent if the run has none. */
   readonly paramSummary?: string;
+  /** Set if `skein exec` or Python's executor chose the parameters. */
+  readonly generatedParams?: boolean;
   /** The first failed module of a failed run, by its display name, and the start of its error. */
   readonly failure?: { readonly module: string; readonly code: string; readonly message: string };
   /**

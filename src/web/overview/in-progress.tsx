@@ -13,6 +13,7 @@ import { causeOf, elapsedMs, isIdle, queueReason, waitNote } from './run-facts.t
 import { RunLink, statusOf } from './run-link.tsx';
 import { useWaits } from '../api/use-waits.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
+import { userParamSummary } from '../../core/text/generated-runs.ts';
 
 const SHOWN = 8;
 /** Each estimate of the time left costs a request to the leader, so only this many runs get one. */
@@ -63,7 +64,7 @@ export function InProgress({
                   <span class="sub clip">
                     {[
                       run.git?.pullRequest ? `#${run.git.pullRequest.number}` : run.git?.branch,
-                      run.paramSummary,
+                      userParamSummary(run),
                     ]
                       .filter(Boolean)
                       .join(' · ') ||

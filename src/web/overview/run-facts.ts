@@ -3,6 +3,7 @@ import type { QueueExplanationJson, WaitingGroupJson } from '../../http/views/qu
 import { shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
+import { userParamSummary } from '../../core/text/generated-runs.ts';
 
 export type RunTimes = Pick<RunSummaryJson, 'submittedAt' | 'startedAt' | 'finishedAt'>;
 
@@ -31,10 +32,10 @@ export function commitText({ git }: Pick<RunSummaryJson, 'git'>): string {
 }
 
 /** Splits a run's `paramSummary` into names and values. */
-export function paramsOf({
-  paramSummary,
-}: Pick<RunSummaryJson, 'paramSummary'>): Record<string, string> {
-  const pairs = paramSummary?.split(/, (?=\w[\w-]*=)/) ?? [];
+export function paramsOf(
+  run: Pick<RunSummaryJson, 'paramSummary' | 'generatedParams'>,
+): Record<string, string> {
+  const pairs = userParamSummary(run)?.split(/, (?=\w[\w-]*=)/) ?? [];
   return Object.fromEntries(
     pairs.map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]),
   );

@@ -26,6 +26,7 @@ import {
 import { useRunList } from './use-run-list.tsx';
 import type { WaitingGroupJson } from '../../http/views/queue.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
+import { userParamSummary } from '../../core/text/generated-runs.ts';
 
 const foldedFilters = ['find', 'name', 'trigger', 'since'];
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
@@ -169,7 +170,7 @@ function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | unde
       state={statusOf(run, wait)}
       note={waitNote(wait) || causeOf(run) || commitText(run)}
       params={paramsOf(run)}
-      paramsTitle={run.paramSummary}
+      paramsTitle={userParamSummary(run)}
       modules={
         <span class="row">
           <Bar counts={countsOf(run)} class="short" />

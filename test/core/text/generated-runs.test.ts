@@ -7,7 +7,14 @@ import { summarySpec } from '../../../src/core/cell/spec/summary-spec.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { execCommandOf } from '../../../src/core/cell/state/names/exec-names.ts';
 import { listedPath, withUserPaths } from '../../../src/core/lib/paths/exec-item.ts';
-import { execResultPath, userParams } from '../../../src/core/text/generated-runs.ts';
+import {
+  execResultPath,
+  userParams,
+  userParamSummary,
+} from '../../../src/core/text/generated-runs.ts';
+import { presentSummary } from '../../../src/http/views/runs.ts';
+import { runSummary } from '../../../src/runtime/client/views/views.ts';
+import * as cells from '../cell/support/cells.ts';
 
 test('finds the command of a finished run of a release, but none in a pipeline named exec', () => {
   const file = new URL('../../e2e/support/released-requests/specs/9dafa073.jsonl', import.meta.url);
@@ -37,4 +44,15 @@ test('hides only the parameters that Skein generated', () => {
   assert.deepEqual(userParams({ params }), params);
   assert.deepEqual(userParams({ params: { ...params, inline: '1', pickler: 'pickle' } }), {});
   assert.deepEqual(userParams({ command: 'gzip {}', params: { files: 'bafk' } }), {});
+});
+
+test('the JSON of a generated run has the `paramSummary` that lists hide', () => {
+  const cell = new cells.TestCell();
+  const params = { call: 'a', inline: 'b', pickler: 'c', python: 'd' };
+  const spec = { ...cells.spec([cells.module('square')]), params };
+  cell.apply({ type: 'submit', requestKey: 'key', spec });
+  const [run] = cell.state.runs.values();
+  const json = presentSummary(runSummary(cell.state, run!));
+  assert.equal(json.paramSummary, 'call=a, inline=b, pickler=c, python=d');
+  assert.equal(userParamSummary(json), undefined);
 });

@@ -14,6 +14,7 @@ import { gitColumns, gitOptions } from './git.ts';
 import { askWaits } from '../../client/waits/active-runs.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../../http/views/queue.ts';
+import { userParamSummary } from '../../../core/text/generated-runs.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
@@ -104,8 +105,8 @@ function runColumns(
     ...gitColumns(runs),
     {
       head: 'PARAMS',
-      cell: (run) => shortLine(run.paramSummary ?? '', wide ? Infinity : PARAMS_WIDTH),
-      wide: runs.every((run) => run.paramSummary === undefined),
+      cell: (run) => shortLine(userParamSummary(run) ?? '', wide ? Infinity : PARAMS_WIDTH),
+      wide: runs.every((run) => userParamSummary(run) === undefined),
     },
     {
       head: 'REASON',

@@ -159,7 +159,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     paused: run.paused,
     rerunOf: run.rerunOfId,
     ...starterOf(run),
-    ...paramSummaryField(run),
+    ...paramFields(run),
     ...failureOf(run),
     ...approvalsField(run),
     ...concurrencyOf(state, run),
@@ -172,9 +172,10 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
   };
 }
 
-function paramSummaryField({ spec }: RunRecord): Pick<RunSummary, 'paramSummary'> {
-  const summary = isGeneratedRun(spec) ? '' : paramSummary(spec);
-  return summary === '' ? {} : { paramSummary: summary };
+function paramFields({ spec }: RunRecord): Pick<RunSummary, 'paramSummary' | 'generatedParams'> {
+  const summary = paramSummary(spec);
+  if (summary === '') return {};
+  return { paramSummary: summary, ...(isGeneratedRun(spec) && { generatedParams: true }) };
 }
 
 const FAILURE_LENGTH_MAX = 200;
