@@ -31,7 +31,7 @@ test("restores the user's paths in stored text", () => {
     assert.equal(withUserPaths(`${path}: exit code 1`), `${argument}: exit code 1`);
     assert.equal(withUserPaths(`files (…${path.slice(4)}) failed`), `files (${argument}) failed`);
   }
-  assert.equal(withUserPaths(`${MIRROR}/a in /work/${MIRROR}/`), `a in /work/${MIRROR}/`);
+  assert.equal(withUserPaths(`${MIRROR}/a in /jobs/${MIRROR}/`), `a in /jobs/${MIRROR}/`);
 });
 
 test("shows a result under the user's path", () => {

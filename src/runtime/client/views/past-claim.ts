@@ -23,7 +23,7 @@ export interface PastClaim {
 }
 
 /** It is an answer, because the error REQUEST_INVALID would mean that the query is unknown. */
-interface Refusal {
+export interface Refusal {
   readonly refusal: string;
 }
 
