@@ -55,6 +55,11 @@ export interface BlobProgress {
   readonly whole: boolean;
 }
 
+interface PutOptions {
+  /** Set for a module's output. Unlike an upload, it expires early if its run is deleted. */
+  readonly isOutput?: boolean;
+}
+
 export class NodeBlobs implements BlobPlace {
   readonly #blobs: Blobs;
   readonly #store: DirectoryBlobStore;
@@ -165,8 +170,10 @@ export class NodeBlobs implements BlobPlace {
    * Stores the content of `source`.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  put(source: AsyncIterable<Uint8Array>): Promise<NamedBlob> {
-    return importFile(this.#store, source);
+  async put(source: AsyncIterable<Uint8Array>, options?: PutOptions): Promise<NamedBlob> {
+    const blob = await importFile(this.#store, source);
+    if (options?.isOutput !== true) this.#blobs.offer([blob.cid]);
+    return blob;
   }
 
   /**
@@ -306,15 +313,17 @@ export class NodeBlobs implements BlobPlace {
    */
   async putList(
     files: readonly { readonly path: string; readonly cid: string; readonly executable: boolean }[],
+    options?: PutOptions,
   ): Promise<NamedBlob> {
     const named = files.map(({ path, cid: text, executable }): BlobFile => {
       const { cid, size } = this.#here(text);
       return { path, cid, size, executable };
     });
+    if (options?.isOutput !== true) this.#blobs.offer(named.map(({ cid }) => cid));
     const bytes = await inSlices((slice) => encodeTreeInSlices(named, slice));
     // Readers reject a list with conflicting paths, so decode it now to reject it early.
     await inSlices((slice) => decodeTreeInSlices(bytes, slice));
-    return this.putBytes(bytes);
+    return this.put(Readable.from([bytes]), options);
   }
 
   /**

@@ -93,10 +93,18 @@ export class Uploads implements BlobPlace {
   async #put({ file, size }: SizedFile): Promise<NamedBlob> {
     if (size >= BLOB_CHUNK_BYTES) {
       const named = await hashFile(file);
-      // Unlike `has`, this tells the node that a submission relies on its copy.
-      if ((await this.#door.missing([named.cid])).length === 0) return named;
+      if (await this.#reuse(named)) return named;
     }
     return sendResumably(this.#door, file);
+  }
+
+  /**
+   * Returns whether the node has the blob. Only `missing` tells the node that a submission relies on
+   * its copy, and only `has` works with the oldest nodes.
+   */
+  async #reuse({ cid }: NamedBlob): Promise<boolean> {
+    const missing = await this.#door.missing([cid]);
+    return missing.length === 0 || (await this.#door.has(cid));
   }
 
   putTree(files: readonly BlobFile[]): Promise<NamedBlob> {
@@ -111,7 +119,7 @@ export class Uploads implements BlobPlace {
   /** Uploads `bytes` unless the node already has them, which is common after an earlier run. */
   async putBytes(bytes: Uint8Array): Promise<NamedBlob> {
     const named = await hashBytes(bytes);
-    return (await this.#door.has(named.cid)) ? named : await this.#door.upload(bytes);
+    return (await this.#reuse(named)) ? named : await this.#door.upload(bytes);
   }
 
   fetch(cid: string): Promise<NamedBlob> {

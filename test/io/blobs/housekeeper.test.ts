@@ -146,6 +146,23 @@ test("a deleted run's file list stays as long as its files, so that they expire 
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
+test("reusing a deleted run's file in a new list keeps it like an upload", async (t) => {
+  const first = lab(t);
+  const cid = await first.put('member', 2 * RECENT_MS);
+  first.needs.set(cid, { removed: true });
+  const { node, blobs } = first.again();
+  const list = await node.putList([{ path: 'a', cid, executable: false }]);
+  assert.deepEqual((await node.gc(false)).removed, []);
+  assert.ok(blobs.isOffered(list.cid));
+});
+
+test("reusing a deleted run's content protects an upload, but not a module's output", async (t) => {
+  const { node, blobs, put } = lab(t);
+  const output = await node.put(Readable.from([Buffer.from('output')]), { isOutput: true });
+  assert.equal(blobs.isOffered(await put('upload')), true);
+  assert.equal(blobs.isOffered(output.cid), false);
+});
+
 test('pinning a file list also pins every file in it', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);

@@ -103,6 +103,25 @@ test('files of every size get their own blobs, and the small ones share a reques
   assert.equal(bed.requests, 3);
 });
 
+test('reusing a blob tells the node that a submission relies on it', async (t) => {
+  const bed = new Bed(t);
+  const bytes = Buffer.from('a file list');
+  const { cid } = await bed.upload(bytes);
+  const missing = t.mock.method(bed, 'missing');
+  await new Uploads(bed, bed.directory).putBytes(bytes);
+  assert.deepEqual(missing.mock.calls[0]?.arguments, [[cid]]);
+  assert.equal(bed.requests, 1);
+});
+
+test('reusing a large file works with a node that cannot list missing blobs', async (t) => {
+  const bed = new Bed(t);
+  bed.missing = async (cids) => cids;
+  const file = bed.write(BLOB_CHUNK_BYTES);
+  await bed.upload(readFileSync(file));
+  await new Uploads(bed, bed.directory).putFiles([file]);
+  assert.equal(bed.requests, 1);
+});
+
 test('only the files that nothing but items need are left for later [full]', async (t) => {
   const bed = new Bed(t);
   const place = new DeferredUploads(bed, bed.directory, () => undefined);

@@ -57,7 +57,7 @@ export const claimFileOperations = [
       const caller = workersOf(request);
       await claims.assertLive(caller, claim);
       checkOutputPath(await claims.outputs(caller, claim), path);
-      const { cid } = await blobs.put(body);
+      const { cid } = await blobs.put(body, { isOutput: true });
       await caller.call('copyUpload', cid);
       const receipt = caller.api.receiptFor(claim, cid);
       return { path, cid, executable: query.executable === 'true', receipt };

@@ -114,7 +114,7 @@ async function refOf(
       count: 1,
     };
   }
-  const { cid } = await blobs.putList(files);
+  const { cid } = await blobs.putList(files, { isOutput: true });
   return { kind: 'tree', cid, name: '', size, count: files.length };
 }
 
