@@ -374,6 +374,8 @@ export interface Executor {
 }
 
 export interface KeptDirectory {
+  /** The absolute path of the directory that contains all kept directories of the node. */
+  readonly parent: string;
   readonly runId: string;
   readonly bytes: number;
   /** The time until the directory is deleted because of its age. */

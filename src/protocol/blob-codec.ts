@@ -322,6 +322,8 @@ const listed = union({
     error: text(TEXT_LENGTH_MAX),
     freedBytes: count,
     holdings: list(holding, HOLDINGS_MAX),
+    /** Where the directories of `--keep-failed` are, or '' if there are none. */
+    keptPath: text(TEXT_LENGTH_MAX),
   }),
 });
 

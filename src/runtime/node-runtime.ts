@@ -339,7 +339,6 @@ export class NodeRuntime {
       store: init.ports.blobs,
       blobs: this.blobs,
       read: (query, argument, done) => this.read(query, argument, true, done),
-      readRemovalMark: (done) => this.read('removalMark', null, false, done),
       unrecorded: () =>
         [this.worker, this.httpWorkers, this.blobs].flatMap((part) => [...part.unrecorded()]),
       caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),

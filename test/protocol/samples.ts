@@ -1088,6 +1088,7 @@ export const blobMessages: BlobMessage[] = [
     id: 17,
     error: '',
     freedBytes: 4096,
+    keptPath: '/data/work/kept',
     holdings: [
       { reason: 'retained-run', runId: '7f01', name: 'nightly', bytes: 9, leftMs: 60_000 },
     ],

@@ -61,7 +61,6 @@ export function testBlobs(folder: string, more: Partial<HousekeeperInit> = {}): 
     store,
     blobs,
     read: (_query, _argument, done) => done(undefined, { cell: 'cell', founded: 1, needs: [] }),
-    readRemovalMark: (done) => done(undefined, ''),
     unrecorded: () => [],
     caches: () => new Set(),
     retentionMs: Number.MAX_SAFE_INTEGER,

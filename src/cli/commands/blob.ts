@@ -11,7 +11,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
 import { saveBlob } from '../download/save-blob.ts';
 import { checkDestination, savingFiles } from '../download/save-file.ts';
-import { holdingParagraphs, nodesTable } from '../output/disk-usage.ts';
+import { collectLaterAdvice, holdingParagraphs, nodesTable } from '../output/disk-usage.ts';
 import { ageCell, type Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { defineCommand, type Session } from '../command.ts';
@@ -149,7 +149,7 @@ const gc = defineCommand({
   usage: 'gc',
   summary: 'Free disk space by removing blobs that no run needs',
   details: [
-    'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`.',
+    'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`. Files that were written or read in the last ten minutes always stay.',
   ],
   reference: gcReference,
   examples: [
@@ -237,7 +237,8 @@ async function onAllNodes(
   });
   const holdings = holdingParagraphs(usage, io.now(), flags.output === 'wide');
   const names = usage.nodes.map(({ name }) => name).join('\n');
-  print(usage, names, [nodesTable(usage, sweep), ...holdings].join('\n\n'));
+  const paragraphs = [nodesTable(usage, sweep), ...holdings, ...collectLaterAdvice(usage)];
+  print(usage, names, paragraphs.join('\n\n'));
   const isIncomplete = usage.nodes.some(({ status }) => status !== 'ok');
   return sweep && isIncomplete ? exitCodes.runFailed : exitCodes.ok;
 }
@@ -255,6 +256,7 @@ async function explainWhatStays({ io, client, flags }: ReadSession): Promise<voi
   for (const text of holdingParagraphs(usage, io.now(), flags.output === 'wide'))
     line(io.stderr, `\n${text}`);
   line(io.stderr, 'This covered only one node. For all of them, run `skein blob gc --all-nodes`.');
+  for (const text of collectLaterAdvice(usage)) line(io.stderr, `\n${text}`);
 }
 
 function pathOf(cid: string): string {

@@ -116,11 +116,13 @@ const resume = defineCommand({
 const remove = defineCommand({
   usage: 'rm <run...>',
   summary: 'Delete finished runs and their module results',
-  details: ['Their summaries are deleted from the history too.'],
+  details: [
+    'Their summaries are deleted from the history too. Their files can stay on disk for days. To free the space, run `skein blob gc --all-nodes` once the files have been unused for about ten minutes.',
+  ],
   reference: [
     [
       '- The run disappears from the history at once, and a merge deletes any copy that the other side of a partition still has. A run that was [kept](docs/guides/earlier-results.md#keep-a-result) there stays outside the history until it is released.',
-      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file [within about 20 minutes](docs/cluster/disk-space.md#delete-a-run-now).',
+      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [collection](docs/cluster/disk-space.md#delete-a-run-now), or on `skein blob gc --all-nodes`.',
       '- Earlier backups still contain the summary.',
     ].join('\n'),
   ],
@@ -155,7 +157,7 @@ const remove = defineCommand({
     if (flags.output === 'table')
       line(
         io.stderr,
-        'Artifacts and logs are deleted within about 20 minutes. To free space sooner and see what stays, run `skein blob gc --all-nodes`.',
+        'No disk space is freed yet. Run `skein blob gc --all-nodes` once the files have been unused for about ten minutes; before that, it cannot free them.',
       );
   },
 });

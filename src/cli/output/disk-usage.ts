@@ -1,8 +1,11 @@
 /** Shows what takes the disk space of nodes, why it stays, and how to free it. */
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { roughDuration } from '../../core/text/duration.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
+import { sanitize } from '../../terminal/sanitize.ts';
+import { localTime, timeOf } from './format.ts';
 import { table, type Column } from './table.ts';
 
 type NodeUsage = DiskUsageJson['nodes'][number];
@@ -22,6 +25,10 @@ interface Wording {
 
 const ROWS_SHOWN = 15;
 const NODES_NAMED = 3;
+const COMMANDS_SHOWN = 5;
+const MINUTE_MS = 60_000;
+const NOT_COUNTED =
+  "Not counted: each node's `log` directory (which reserves up to 16 MiB), Git mirrors, the container engine's storage and running modules.";
 const DELETE_RUN = 'Delete a run with `skein runs rm RUN`.';
 const DELETE_CACHE =
   'Find a cache with `skein cache list`, and delete it with `skein cache rm KEY`.';
@@ -50,11 +57,7 @@ const wordings: Record<Holding['reason'], Wording> = {
   'retained-run': { why: 'finished run', advice: DELETE_RUN },
   cache: { why: 'caches and images', advice: DELETE_CACHE },
   environment: { why: 'package environments', stays: 'until evicted', advice: DELETE_CACHE },
-  'deleted-run': {
-    why: 'deleted, but recently used',
-    advice:
-      'Recently used files stay for ten minutes, in case a new run needs them. The nodes then delete them automatically.',
-  },
+  'deleted-run': { why: 'deleted, but recently used' },
   'in-transit': { why: 'in use', stays: 'until no longer needed' },
   unreferenced: {
     why: 'uploads and other files of no run',
@@ -66,10 +69,7 @@ const wordings: Record<Holding['reason'], Wording> = {
     stays: 'until the next collection',
     advice: 'Delete expired files now with `skein blob gc --all-nodes`.',
   },
-  'kept-directory': {
-    why: 'directories of --keep-failed',
-    advice: "You can delete directories from `work/kept` in the node's data directory by hand.",
-  },
+  'kept-directory': { why: 'directories of --keep-failed' },
 };
 
 /** @param hasSwept Whether to show what was freed instead of what can be. */
@@ -102,10 +102,10 @@ function noteOf({ status, error }: NodeUsage): string {
   }
 }
 
-/** Returns a table of what the nodes store and the advice on it, or nothing if they are empty. */
+/** Returns a table of what the nodes store and the advice on it. */
 export function holdingParagraphs(usage: DiskUsageJson, now: number, isWide: boolean): string[] {
   const rows = rowsOf(usage);
-  if (rows.length === 0) return [];
+  if (rows.length === 0) return [NOT_COUNTED];
   const shown = isWide ? rows : rows.slice(0, ROWS_SHOWN);
   const hidden = rows.slice(shown.length);
   const columns: Column<Row>[] = [
@@ -122,8 +122,49 @@ export function holdingParagraphs(usage: DiskUsageJson, now: number, isWide: boo
   const lines = [table(shown, columns, isWide)];
   if (hidden.length > 0)
     lines.push(`and ${hidden.length} more (${shortSize(totalBytes(hidden))}); see -o wide`);
-  const advice = new Set(shown.flatMap((row) => wordingOf(row).advice ?? []));
-  return [lines.join('\n'), [...advice].join('\n')].filter((text) => text !== '');
+  lines.push(NOT_COUNTED);
+  const advice = [
+    ...new Set(shown.flatMap((row) => wordingOf(row).advice ?? [])),
+    ...keptDirectoryAdvice(usage, isWide),
+  ];
+  return [lines.join('\n'), advice.join('\n')].filter((text) => text !== '');
+}
+
+/** Returns a sentence on when the files of deleted runs can be freed, if any have to wait. */
+export function collectLaterAdvice(usage: DiskUsageJson): string[] {
+  const waiting = rowsOf(usage).filter(({ reason }) => reason === 'deleted-run');
+  if (waiting.length === 0) return [];
+  const expiresAt = waiting.reduce((last, { until }) => Math.max(last, timeOf(until)), 0);
+  const nextMinute = new Date(Math.ceil(expiresAt / MINUTE_MS) * MINUTE_MS);
+  const clock = localTime(nextMinute.toISOString()).slice('YYYY-MM-DD '.length, -':SS'.length);
+  const size = shortSize(totalBytes(waiting));
+  return [
+    `Run \`skein blob gc --all-nodes\` at ${clock} or later to free ${size} of deleted runs.`,
+  ];
+}
+
+/** Returns the commands that delete the directories of `--keep-failed`, largest first. */
+function keptDirectoryAdvice({ nodes }: DiskUsageJson, isWide: boolean): string[] {
+  const commands: { readonly text: string; readonly bytes: number }[] = [];
+  for (const { name, keptPath, holdings } of nodes)
+    for (const { reason, runId, bytes } of holdings) {
+      if (reason !== 'kept-directory' || runId === '' || keptPath === '') continue;
+      // Without -f, the command fails visibly on a node that hides the directory from modules.
+      const script = `rm -r ${shellQuote(`${keptPath}/${runId}`)}.*`;
+      const text = `skein exec --node ${shellQuote(name)} --shell -- ${shellQuote(script)}`;
+      // Escaping a control character would change the path that is deleted.
+      if (sanitize(text) === text && !text.includes('\n')) commands.push({ text, bytes });
+    }
+  if (commands.length === 0) return [];
+  commands.sort((a, b) => b.bytes - a.bytes);
+  const shown = isWide ? commands : commands.slice(0, COMMANDS_SHOWN);
+  const lines = [
+    "Delete a run's --keep-failed directories (if the node isolates modules or takes no work, log in and run the `rm` there):",
+    ...shown.map(({ text }) => `  ${text}`),
+  ];
+  if (shown.length < commands.length)
+    lines.push(`  and ${commands.length - shown.length} more; see -o wide`);
+  return lines;
 }
 
 /** A newer node may give a reason that this version does not know. */
@@ -133,7 +174,8 @@ function wordingOf({ reason }: Holding): Wording {
 
 function staysText(row: Row, now: number): string {
   if (row.until === null) return wordingOf(row).stays ?? '';
-  return `for ${roughDuration(Math.max(0, Date.parse(row.until) - now))}`;
+  const left = roughDuration(Math.max(0, Date.parse(row.until) - now));
+  return row.reason === 'deleted-run' ? `for at least ${left}` : `for ${left}`;
 }
 
 function rowsOf({ nodes }: DiskUsageJson): Row[] {

@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, lutimesSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { lstat, readdir, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isDiskLow } from '../../ports/disk.ts';
 import type { KeptDirectory } from '../../ports/executor.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
@@ -99,6 +99,7 @@ export class KeptDirectories {
       const stats = await lstat(path).catch(() => undefined);
       if (stats === undefined || name.startsWith(DISCARDED)) continue;
       kept.push({
+        parent: resolve(this.#path),
         runId: name.split('.')[0]!,
         bytes: await directorySize(path),
         leftMs: Math.max(0, Math.ceil(stats.mtimeMs + KEPT_DIRECTORY_AGE_MS_MAX - Date.now())),

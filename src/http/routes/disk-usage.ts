@@ -23,6 +23,9 @@ const diskUsageSchema = z
           .meta({ description: '`outdated` means that the node is older than version 0.4.0' }),
         error: z.string().meta({ description: 'Why the node failed, or empty' }),
         freedBytes: count,
+        keptPath: z.string().meta({
+          description: 'Where the directories of `--keep-failed` are, or empty if there are none',
+        }),
         holdings: z.array(holding).meta({ description: 'What the node stores, largest first' }),
       }),
     ),

@@ -29,14 +29,12 @@ import {
   type RetentionTimes,
   type Eviction,
 } from './eviction.ts';
-import { RemovalWatch, type ReadRemovalMark } from './removal-watch.ts';
 import { formatCount } from '../../core/text/count.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
   readonly retentionMs: number;
   readonly quota: BlobQuota;
-  readonly readRemovalMark: ReadRemovalMark;
 }
 
 export interface Sweep {
@@ -73,7 +71,6 @@ interface Room {
 
 export class Housekeeper {
   readonly #init: HousekeeperInit;
-  readonly #removals: RemovalWatch;
   #room: Room | undefined;
   /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
@@ -90,7 +87,6 @@ export class Housekeeper {
 
   constructor(init: HousekeeperInit) {
     this.#init = init;
-    this.#removals = new RemovalWatch(init.readRemovalMark);
     init.blobs.room = {
       make: (bytes, written, done) => this.makeRoom(bytes, written, done),
       squeeze: (bytes, done) => this.#squeeze(bytes, done),
@@ -105,11 +101,10 @@ export class Housekeeper {
 
   start(): void {
     const { context } = this.#init;
-    const intervalMs = (): number => context.init.storage?.blobSweepMs ?? SWEEP_EVERY_MS;
-    context.every(intervalMs, () => {
-      this.#removals.waited(intervalMs());
-      this.tidy();
-    });
+    context.every(
+      () => context.init.storage?.blobSweepMs ?? SWEEP_EVERY_MS,
+      () => this.tidy(),
+    );
   }
 
   /** Removes expired blobs, and evicts more if the quota is exceeded. */
@@ -129,14 +124,7 @@ export class Housekeeper {
       oldest.usedAt + Math.max(retentionMs, recentMs) <= now &&
       this.#expiryAt <= now;
     if (bytes > 0 || old) yield* this.#alone(() => this.#sweep({ dryRun: false, bytes }));
-    else if (oldest !== undefined && (yield* this.#removals.isSweepDue()))
-      yield* this.#sweepRemoved();
     else yield* this.#dropParts(false);
-  }
-
-  *#sweepRemoved(): Flow {
-    const report = yield* this.#alone(() => this.#sweep({ dryRun: false, bytes: 0 }));
-    if (!(report instanceof Error)) this.#removals.swept();
   }
 
   /** Discards the cached expiry time after a wall clock change. */
@@ -311,9 +299,6 @@ export class Housekeeper {
     if (dryRun) return report(chosen);
     this.#expiryAt = this.#nextExpiry(standings);
     const done = report(yield* this.#remove(chosen, pinned));
-    const isLeft = ({ blob, need }: BlobUsage): boolean =>
-      need?.removed === true && !blob.pinned && blobs.get(blob.cid) !== undefined;
-    if (standings.some(isLeft)) this.#removals.sweepAgain();
     if (done.removed.length > 0 || done.parts > 0)
       context.note(
         'info',

@@ -175,8 +175,6 @@ export const PIECE_COST_BYTES = 256;
 export const NEEDS_PER_QUERY_MAX = 1024;
 /** How often a node checks for expired blobs and for an exceeded quota. */
 export const SWEEP_EVERY_MS = 10 * 60_000;
-/** The periodic sweeps after a deletion. The later ones find the copies that were still new. */
-export const SWEEPS_PER_REMOVAL = 3;
 /** The number of blobs for which a node remembers that a client has offered them for a run. */
 export const OFFERED_BLOBS_MAX = 200_000;
 /**

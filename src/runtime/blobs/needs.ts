@@ -147,17 +147,6 @@ interface RemovedBlob {
   readonly submittedAt: number;
 }
 
-/**
- * Returns a text that changes when more blobs may be removed early: a run is deleted, a segment of
- * the history is replaced, or a partition ends. It is '' while there are no such blobs.
- */
-export function removalMark(state: CellState): string {
-  const { lastRemoved } = madeIndexOf(state);
-  const lastSegment = [...state.tables.historySegments.tombstones.keys()].at(-1) ?? '';
-  if (lastRemoved === '' && lastSegment === '') return '';
-  return `${lastRemoved} ${lastSegment} ${lastDivergence(state)}`;
-}
-
 /** The maximum number of blobs of deleted runs to remember. The oldest are dropped first. */
 const REMOVED_MAX = 200_000;
 
@@ -196,8 +185,6 @@ class NeedsIndex {
   readonly #byCid = new Map<Cid, Set<RunNumber>>();
   /** Blobs of deleted runs. */
   readonly #removed = new Map<Cid, RemovedBlob>();
-  /** The ID of the run that was deleted last. */
-  lastRemoved = '';
 
   constructor(state: CellState) {
     this.#state = state;
@@ -215,7 +202,6 @@ class NeedsIndex {
   }
 
   removed({ runId, submittedAt, blobs }: RemovedRun): void {
-    this.lastRemoved = runId;
     for (const { cid, tree } of blobs) {
       const before = this.#removed.get(cid);
       this.#removed.set(cid, {

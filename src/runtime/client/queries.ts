@@ -15,7 +15,7 @@ import { Explainer } from '../../core/plan/explain/explain.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Answer } from '../../records/automation/wait.ts';
-import { answerNeeds, removalMark, type NeedsClock } from '../blobs/needs.ts';
+import { answerNeeds, type NeedsClock } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
 import { imageHistory } from '../images/history.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
@@ -111,7 +111,6 @@ const queries = {
   blobOwners: query(unchecked<Json>, (state, cids, { context }) =>
     answerNeeds(state, cids, needsClock(state, context), true),
   ),
-  removalMark: query(nothing, removalMark),
   imageHistory: query(fields({ name: text, arch: text, answered: listOf(text) }), imageHistory),
   pinnedImages: query(nothing, pinnedImages),
 

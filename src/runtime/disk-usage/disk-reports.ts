@@ -86,12 +86,13 @@ export class DiskReports {
     if (freedBytes instanceof Error) return failure(id, freedBytes, 0);
     const usages = yield* this.#housekeeper.usagesWithOwners();
     if (usages instanceof Error) return failure(id, usages, freedBytes);
-    const directories = yield* this.#keptDirectories();
+    const kept = yield* this.#keptDirectories();
+    const keptPath = kept[0]?.parent ?? '';
     const now = this.#context.ports.clock.wall();
     const { times } = this.#housekeeper;
     const blobs = usages.map((usage) => holdingOf(usage, times, now));
-    const holdings = summarise([...blobs, ...directories, ...this.#environments()]);
-    return { type: 'diskReport', id, error: '', freedBytes, holdings };
+    const holdings = summarise([...blobs, ...kept.map(directoryHolding), ...this.#environments()]);
+    return { type: 'diskReport', id, error: '', freedBytes, holdings, keptPath };
   }
 
   /** Returns the number of bytes that were freed. */
@@ -102,11 +103,10 @@ export class DiskReports {
     return report instanceof Error ? report : report.bytes;
   }
 
-  *#keptDirectories(): Flow<Holding[]> {
+  *#keptDirectories(): Flow<readonly KeptDirectory[]> {
     const { executor } = this.#context.ports;
     if (executor.keptDirectories === undefined) return [];
-    const kept = yield* wait<readonly KeptDirectory[]>((done) => executor.keptDirectories!(done));
-    return kept.map((directory) => ({ ...directory, reason: 'kept-directory', name: '' }));
+    return yield* wait<readonly KeptDirectory[]>((done) => executor.keptDirectories!(done));
   }
 
   /** Returns the package environments, which are not blobs but are managed as caches. */
@@ -122,7 +122,11 @@ export class DiskReports {
   }
 }
 
+function directoryHolding({ runId, bytes, leftMs }: KeptDirectory): Holding {
+  return { reason: 'kept-directory', runId, name: '', bytes, leftMs };
+}
+
 function failure(id: number, { message }: Error, freedBytes: number): DiskReport {
   const error = message.slice(0, TEXT_LENGTH_MAX);
-  return { type: 'diskReport', id, error, freedBytes, holdings: [] };
+  return { type: 'diskReport', id, error, freedBytes, holdings: [], keptPath: '' };
 }

@@ -12,12 +12,16 @@ const TIMED: ReadonlySet<HoldReason> = new Set([
   'unreferenced',
 ]);
 
+/** A copy is confirmed after its last use, which is recorded to a tenth of the grace period. */
+const COPY_GRACE_FACTOR = 1.1;
+
 /** @param now The wall time in milliseconds. */
 export function holdingOf(usage: BlobUsage, times: RetentionTimes, now: number): Holding {
   const { blob, need } = usage;
   const isDeleted = need?.owner?.reason === 'deleted-run';
   // A new copy counts as live during its grace period, which hides that its run was deleted.
-  const endsAt = isDeleted && need.live ? blob.usedAt + times.recentMs : expiresAt(usage, times);
+  const copyEndsAt = blob.usedAt + times.recentMs * COPY_GRACE_FACTOR;
+  const endsAt = isDeleted && need.live ? copyEndsAt : expiresAt(usage, times);
   const leftMs = Math.min(Math.ceil(endsAt - now), Number.MAX_SAFE_INTEGER);
   const reason = reasonOf(usage, leftMs <= 0);
   return {

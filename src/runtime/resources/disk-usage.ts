@@ -21,6 +21,7 @@ type NodeDiskUsage = {
   readonly status: 'ok' | 'offline' | 'outdated' | 'failed';
   readonly error: string;
   readonly freedBytes: number;
+  readonly keptPath: string;
   readonly holdings: readonly {
     readonly reason: HoldReason;
     readonly runId: string;
@@ -60,11 +61,12 @@ export function diskUsageApi(runtime: NodeRuntime) {
 
 function usageOf({ nodeId, name }: NodeView, answer: DiskAnswer, now: number): NodeDiskUsage {
   if (typeof answer === 'string')
-    return { nodeId, name, status: answer, error: '', freedBytes: 0, holdings: [] };
-  const { error, freedBytes } = answer;
+    return { nodeId, name, status: answer, error: '', freedBytes: 0, keptPath: '', holdings: [] };
+  const { error, freedBytes, keptPath } = answer;
   const holdings = answer.holdings.map(({ leftMs, ...holding }) => ({
     ...holding,
     until: leftMs === 0 ? null : now + leftMs,
   }));
-  return { nodeId, name, status: error === '' ? 'ok' : 'failed', error, freedBytes, holdings };
+  const status = error === '' ? 'ok' : 'failed';
+  return { nodeId, name, status, error, freedBytes, keptPath, holdings };
 }

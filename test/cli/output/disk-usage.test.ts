@@ -9,17 +9,21 @@ const MIB = 1024 * 1024;
 
 class ThreeNodes extends FakeNode {
   sweeps = 0;
+  keptPath = '';
+  moreHoldings: object[] = [];
 
   async diskUsage({ sweep }: { readonly sweep: boolean }) {
     if (sweep) this.sweeps++;
     const holdings = [
       { reason: 'kept-run', runId: '7f01-ab', name: 'nightly', bytes: 20 * MIB, until: null },
+      ...this.moreHoldings,
     ];
     const node = {
       nodeId: 'id',
       status: 'ok',
       error: '',
       freedBytes: sweep ? 30 * MIB : 0,
+      keptPath: this.keptPath,
       holdings,
     };
     return [
@@ -39,6 +43,35 @@ test('`blob gc --all-nodes` says what stays and why, and fails if it missed a no
   assert.match(stdout, /^7f01 nightly +40 MiB +desk, mini +kept run +until released$/m);
   assert.match(stdout, /skein runs release RUN/);
   assert.equal(code, 1);
+});
+
+test('`blob gc` ends with the time at which to repeat it, and the amount', async (t) => {
+  const bed = new TestBed(t);
+  const api = new ThreeNodes();
+  const until = new Date(2030, 0, 1, 14, 5, 9).getTime();
+  api.moreHoldings = [
+    { reason: 'deleted-run', runId: '8a2c-cd', name: '', bytes: MIB * 15, until },
+  ];
+  await bed.serve(api);
+  const ending = /gc --all-nodes` at 14:06 or later to free 30 MiB of deleted runs\.\n$/;
+  assert.match((await bed.run(['blob', 'gc', '--all-nodes'])).stdout, ending);
+  assert.match((await bed.run(['blob', 'gc'])).stderr, ending);
+});
+
+test('gives each node a command that deletes the kept directories of one run', async (t) => {
+  const bed = new TestBed(t);
+  const api = new ThreeNodes();
+  const kept = { reason: 'kept-directory', name: '', bytes: MIB, until: null };
+  api.keptPath = '/my  data/kept';
+  api.moreHoldings = ['8a2c-cd', ''].map((runId) => ({ ...kept, runId }));
+  await bed.serve(api);
+  const { stdout } = await bed.run(['blob', 'list', '--all-nodes']);
+  const script = String.raw`'rm -r '\''/my  data/kept/8a2c-cd'\''.*'`;
+  assert.deepEqual(stdout.match(/skein exec .*/g), [
+    `skein exec --node desk --shell -- ${script}`,
+    `skein exec --node mini --shell -- ${script}`,
+  ]);
+  assert.match(stdout, /^Not counted: each node's `log`/m);
 });
 
 test('a listing, a dry run and a plain `blob gc` delete nothing on other nodes', async (t) => {

@@ -59,13 +59,30 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, one) => total + one, 0);
 }
 
-test("every node deletes a deleted run's files without being asked [full]", async () => {
+test("a deleted run's files stay until a collection is requested [full]", async () => {
   const lab = new DiskLab('unasked', 2, { storage: {} });
   const [deleted, other] = [lab.produce('a'), lab.produce('b')];
   await lab.remove(deleted.runId);
   lab.run(2 * SWEEP_EVERY_MS + 30_000);
+  assert.equal(lab.holders(deleted.cid).length, 2);
+  await lab.survey(true);
   assert.equal(lab.holders(deleted.cid).length, 0);
   assert.equal(lab.holders(other.cid).length, 2);
+});
+
+test('a collection at the reported time frees the reported amount, despite earlier ones', async () => {
+  const lab = new DiskLab('reported', 2);
+  const { runId, cid } = lab.produce('a');
+  await lab.remove(runId);
+  const holdings = (await lab.survey(true)).flatMap((node) => node.holdings);
+  const waiting = holdings.filter(({ reason }) => reason === 'deleted-run');
+  const expiresAt = Math.max(...waiting.map(({ until }) => until!));
+  lab.run(GRACE_MS / 2);
+  assert.deepEqual(await lab.collect(runId), ['deleted-run']);
+  lab.run(expiresAt - lab.leader.runtime!.context.ports.clock.wall());
+  const freed = sum((await lab.survey(true)).map(({ freedBytes }) => freedBytes));
+  assert.equal(freed, sum(waiting.map(({ bytes }) => bytes)));
+  assert.equal(lab.holders(cid).length, 0);
 });
 
 test('frees a deleted run on all nodes, although messages are lost and duplicated', async () => {

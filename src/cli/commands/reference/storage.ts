@@ -28,7 +28,7 @@ export const listReference: readonly string[] = [
     '| `live` | It holds the values or short logs of a large run | Not before that run is removed |',
     '| `kept` | It is a log that [lasts as long as its run](docs/reference/cli/retention.md#logs-and-artifacts) | When that run is removed or no longer protects it, or if evicting all other blobs does not free enough space |',
     '| `kept` | Any other blob | `--blob-retention` after its last use and the end of the last run that refers to it, or earlier if space is short |',
-    '| `expired` | Past its retention, or its run was removed and it has not been used for ten minutes | Within ten minutes, or at once by `skein blob gc` |',
+    '| `expired` | Past its retention, or its run was removed and it has not been used for ten minutes | By the next collection, or `skein blob gc`. Removing a run does not start a collection |',
   ].join('\n'),
   'While the cluster has no leader, blobs are deleted only by `skein blob rm`.',
   'After a takeover, the unreachable nodes may still need the files of earlier runs. Even if such a run is deleted, its files therefore do not expire until the nodes have merged again or are confirmed to be off.',
@@ -36,9 +36,10 @@ export const listReference: readonly string[] = [
 
 export const gcReference: readonly string[] = [
   [
+    '- A node collects by itself only when space is short, or when one of its blobs has been unused for `--blob-retention`.',
     '- With `--all-nodes`, the exit code is 1 if a node was offline, too old or without a leader. The other nodes still free their space.',
     '- Sizes include the copies on all nodes. A file that several runs share counts for the one that holds it longest. Each node names about 200 runs, and adds up the smaller ones.',
-    "- The cluster's log, Git mirrors, the container engine's storage and the working directories of running modules are not counted.",
+    "- The cluster's log and the space reserved for it, Git mirrors, the container engine's storage and the working directories of running modules are not counted.",
     '- The source files and inputs of a deleted run stay for `--blob-retention`, like any upload. So may its other files, if the leader restarts before they are deleted.',
   ].join('\n'),
 ];

@@ -117,7 +117,7 @@
  *    - Retention settings have `cacheAgeMs`. The table `expiredResults`.
  *    - The refs of a repository have `coverage`, `pullRequest`, `isBaseInDoubt` and `unfetched`.
  *      A queued commit has `pushedFrom`, and the command `build` has `isRewind`.
- *    - The message `askDisk` with its replies, and the queries `blobOwners` and `removalMark`.
+ *    - The message `askDisk` with its replies, and the query `blobOwners`.
  *    - Triggered runs have `tableWarnings`.
  *    - Runs have `readerNode`. Short file lists are stored in `blobs/lists`.
  *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
