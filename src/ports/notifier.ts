@@ -12,6 +12,11 @@ export interface Notification extends Occurrence {
   readonly id: string;
   /** The name of the cluster. */
   readonly cluster: string;
+  /**
+   * Set if the trigger's copy of the files may need an update: its run `failed`, or succeeded with
+   * `other` files. It affects only the text for people.
+   */
+  readonly triggerFiles?: 'failed' | 'other';
   /** Set if Skein generated the run. It affects only the text for people. */
   readonly generated?: {
     readonly by: 'exec' | 'python';

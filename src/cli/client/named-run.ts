@@ -110,6 +110,9 @@ async function findByName(
   // The search for the newest run stops early, so it cannot tell that there is no other.
   const why = rule === 'newest' && !isOneOfMany ? '' : `, the ${which} of ${oneLine(text)}`;
   line(io.stderr, `Using run ${describe(run)}${why}.`);
+  const success = runs.find(({ phase }) => phase === 'succeeded');
+  if (rule === 'newest' && success !== undefined && success !== run)
+    line(io.stderr, `For the last successful run, repeat the command with ${describe(success)}.`);
   if (isOneOfMany && day === undefined)
     line(
       io.stderr,
@@ -156,9 +159,14 @@ function hasName(run: RunSummaryJson, name: string): boolean {
 function matches(run: RunSummaryJson, { text, name, day }: Reference): boolean {
   // A pipeline's own name may contain an @.
   if (hasName(run, text)) return true;
-  const submittedAt = timeOf(run.submittedAt);
-  const isOnDay = day !== undefined && day.start <= submittedAt && submittedAt <= day.end;
+  const time = timeOf(scheduledTime(run) ?? run.submittedAt);
+  const isOnDay = day !== undefined && day.start <= time && time <= day.end;
   return isOnDay && hasName(run, name);
+}
+
+/** A late, backfilled or repeated run keeps the time for which it was scheduled. */
+function scheduledTime({ trigger }: RunSummaryJson): string | null {
+  return trigger?.kind === 'schedule' ? trigger.time : null;
 }
 
 /**
@@ -191,14 +199,19 @@ async function listRuns(
 
 function describe(run: RunSummaryJson): string {
   const { shortId, phase, submittedAt } = run;
-  return `${shortId} (${oneLine(runTitle(run))}, ${phase}, submitted ${localTime(submittedAt)})`;
+  const scheduled = scheduledTime(run);
+  const when =
+    scheduled === null
+      ? `submitted ${localTime(submittedAt)}`
+      : `scheduled for ${localTime(scheduled)}`;
+  return `${shortId} (${oneLine(runTitle(run))}, ${phase}, ${when})`;
 }
 
 function noRunOnDay({ text, name, day }: Reference, runs: readonly RunSummaryJson[]): SkeinError {
   const problem =
     day === undefined
       ? 'the day must be today, yesterday or a date such as 2026-03-01'
-      : 'no retained run was submitted on that day';
+      : 'no retained run was scheduled or submitted on that day';
   return listingError(
     oneLine(`${text}: ${problem}. The runs of ${name} are`),
     runs,

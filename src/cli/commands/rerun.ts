@@ -103,18 +103,18 @@ async function originNotes(client: Client, run: string, named?: string): Promise
   const view = await client
     .call('GET /api/v1/runs/{run}', { run, query: { consistency: 'strong' } })
     .catch(() => undefined);
-  const origin = originNote(view);
+  const origin = originNote(run, view);
   const base = view?.rerunOf ?? '';
   if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
     return [origin];
   return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, origin];
 }
 
-function originNote(view: RunJson | undefined): string {
+function originNote(runId: string, view: RunJson | undefined): string {
   if (view?.command !== undefined)
     return 'This rerun uses the files that were uploaded. To use the current ones, repeat the `skein exec` command.';
   return view?.git?.event === undefined
-    ? 'This rerun uses the original pipeline and uploaded files. To use the current ones: skein run FILE --resume RUN'
+    ? `This rerun uses the original pipeline and uploaded files. To use the current ones after it has finished: skein run FILE --resume ${runId.split('-')[0]}`
     : `This rerun uses the same commit. To run the latest one: ${latestBuildCommand(view.git, view.trigger?.name)}`;
 }
 

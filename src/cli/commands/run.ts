@@ -286,6 +286,7 @@ async function preparer(
     if (isHumanReadable(flags.output) && flags.local !== true && flags.dryRun !== true) {
       const note = await unregisteredNote(client, pipeline, file);
       if (note !== undefined) line(io.stderr, oneLine(note));
+      resumption?.noteTriggerCopy(file);
     }
     const placeable =
       flags.skipUnplaceable === true ? await placeableOf(client, io, compiled) : compiled;

@@ -18,6 +18,7 @@ import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
 import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
 import { runTitle } from '../../core/text/run-title.ts';
+import { updateTriggerCommand } from '../../core/text/trigger-command.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -254,10 +255,10 @@ function retryLines(run: RunJson, file: string): string[] {
   const rerun = `   Retry: skein runs rerun ${shortId} --failed`;
   // In a followed repository, changed files arrive with the next push.
   if (git?.event !== undefined) return [rerun];
-  return [
-    rerun,
-    `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`,
-  ];
+  const resume = `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
+  if (trigger === undefined) return [rerun, resume];
+  const update = oneLine(updateTriggerCommand(trigger.name, run.name, file));
+  return [rerun, resume, `   After a change, also update the trigger's copy: ${update}`];
 }
 
 /**

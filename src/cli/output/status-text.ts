@@ -11,6 +11,7 @@ import type { ActiveRunsJson } from '../../http/views/queue.ts';
 import { nodeLabel, oneLine, pausedText, nodeConditionText } from './format.ts';
 import type { Paint } from './render.ts';
 import { drainedRows, formatRows, runningRow, waitingRows, type Row } from './work-rows.ts';
+import { updateTriggerCommand } from '../../core/text/trigger-command.ts';
 
 export interface StatusReport {
   readonly status: StatusJson;
@@ -108,6 +109,10 @@ function scheduleRows({ triggers }: StatusReport, paint: Paint): Row[] {
   const rows = triggers.flatMap(({ name, failing }): Row[] => {
     if (failing === undefined) return [];
     const text = paint('yellow', `${oneLine(name)}: ${failingText(failing)}`);
+    if (failing.otherFilesRunId !== undefined) {
+      const success = `Run ${failing.otherFilesRunId.split('-')[0]} succeeded with other files`;
+      return [['Trigger', text, `${success}. To use them: ${oneLine(updateTriggerCommand(name))}`]];
+    }
     return [['Trigger', text, `See why: skein runs view ${failing.runId.split('-')[0]}`]];
   });
   const hidden = rows.splice(SCHEDULES_SHOWN_MAX);

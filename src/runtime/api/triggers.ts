@@ -88,7 +88,12 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   /** When a run of the trigger last succeeded. */
   readonly succeededAt?: number;
   /** Set if the latest runs of an active schedule failed: how many in a row, and the last one. */
-  readonly failing?: { readonly count: number; readonly runId: string };
+  readonly failing?: {
+    readonly count: number;
+    readonly runId: string;
+    /** A later run that succeeded with other files than the trigger's. */
+    readonly otherFilesRunId?: string;
+  };
   /** The unfinished runs, oldest first, except those of backfills. */
   readonly liveRuns: readonly RunId[];
   readonly watch?: WatchView;

@@ -35,6 +35,7 @@ import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts
 import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { withNamedRun } from '../../client/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
+import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -79,6 +80,16 @@ export class Resumption {
   /** The trigger of the earlier run. A resumed run does the work of the same nominal time. */
   get trigger(): RunSpec['trigger'] {
     return this.#spec.trigger;
+  }
+
+  /** Says that the earlier run's trigger does not get the files of this run. */
+  noteTriggerCopy(file: string): void {
+    const { trigger, name, git } = this.#spec;
+    // A followed repository has no copy.
+    if (trigger === undefined || git?.event !== undefined) return;
+    this.#print(
+      `note: the trigger ${trigger.name} keeps its own copy of the files. If you have changed them, update it too: ${updateTriggerCommand(trigger.name, name, file)}`,
+    );
   }
 
   /** The ref that a webhook's run fetched. It replaces the `ref` of a remote `source`. */

@@ -12,7 +12,7 @@ export const notifyReference: readonly string[] = [
     '| `approval` | A module is waiting for approval. Also sent, as `replaced`, if a run that was waiting behind it is replaced | yes |',
     '| `unplaceable` | A module needs something that no online node has, or only drained ones, for two minutes | yes |',
     '| `offline` | A node has been offline for a minute, without having shut down | no |',
-    "| `stalled` | The cluster has had no leader or no majority for 30 s, or half of its nodes reject this one's key. Each node that is not [roaming](docs/cluster/remote-machines.md#add-a-laptop) reports this itself, with the command that continues without the others, or that rejoins them if they reject its key | no |",
+    "| `stalled` | The cluster has had no leader or no majority for 30 s, or half of its nodes reject this one's key. Each node that is not [roaming](docs/cluster/remote-machines.md#add-a-laptop) reports this itself, with the command that continues without the others, or that rejoins them if they reject its key. A report that is still undelivered when the stall ends is dropped | no |",
     "| `disk-full` | A node's disk is full | no |",
   ].join('\n'),
   '### Runs that did not happen',

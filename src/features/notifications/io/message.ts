@@ -12,6 +12,7 @@ import { sanitize } from '../../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import { withUserPaths } from '../../../core/lib/paths/exec-item.ts';
+import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 
 type Unstarted = NonNullable<Notification['unstarted']>;
 
@@ -88,6 +89,8 @@ function headline(notification: Notification): [string, ...string[]] {
     case 'success':
       return [`${pipeline} succeeded${about}`, view];
     case 'recovery': {
+      if (notification.triggerFiles === 'other')
+        return [`${pipeline} succeeded, but not with its trigger's files${about}`, view];
       const after = failures === 0 ? 'missed runs' : formatCount(failures, 'failed run');
       return [`${pipeline} recovered after ${after}${about}`, view];
     }
@@ -164,6 +167,17 @@ function summaryText({ count, since, named }: NonNullable<Notification['summary'
   ].join('\n');
 }
 
+function adviceOf({ event, node, run, triggerFiles }: Notification): string {
+  // The message may leave the node just as its network returns.
+  if (event === 'stalled')
+    return `This is what node ${node} saw at the time below. The stall may be over, and other nodes may still be working, so check \`skein status\` on them before you act.`;
+  if (run === undefined || triggerFiles === undefined) return '';
+  const command = updateTriggerCommand(run.trigger, run.pipeline);
+  return triggerFiles === 'failed'
+    ? `The trigger runs its own copy of the files. After an edit: ${command}`
+    : `The trigger's next run will not have the files of this run. To update it: ${command}`;
+}
+
 function detailsOf(notification: Notification): string {
   const { run, module, step, node, reason, error, lastLines, holder, cluster, at } = notification;
   const { unstarted, subject, burst, summary } = notification;
@@ -196,6 +210,7 @@ function detailsOf(notification: Notification): string {
     burst === undefined ? '' : BURST_NOTE,
     summary === undefined ? '' : summaryText(summary),
     oneLine(reason),
+    oneLine(adviceOf(notification)),
     lines.join('\n'),
     hasExcerpt ? `Error:\n${quotedLines(error.message)}` : '',
     log === '| ' ? '' : `End of the log:\n${log}`,

@@ -29,6 +29,7 @@ import { failureReason } from './shown-reasons.ts';
 import { execCommandOf, isGeneratedRun } from '../../../core/cell/state/names/exec-names.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
 import { programOf } from '../../../core/text/generated-runs.ts';
+import { hasOtherFiles } from '../../triggers/runtime/other-files.ts';
 
 /** The progress of the deliveries to one receiver. */
 interface Lane {
@@ -106,6 +107,7 @@ export class Delivery implements Duty {
     const notification = {
       ...shown(state, owed.occurrence),
       ...generatedField(state, owed.occurrence),
+      ...triggerFilesField(state, owed.occurrence),
       id: parseKey(key).id,
     };
     lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
@@ -178,4 +180,16 @@ function generatedField(state: CellState, { run }: Occurrence): Pick<Notificatio
   const command = execCommandOf(spec);
   if (command === undefined) return { generated: { by: 'python' } };
   return { generated: { by: 'exec', program: programOf(command) } };
+}
+
+function triggerFilesField(
+  state: CellState,
+  { event, run }: Occurrence,
+): Pick<Notification, 'triggerFiles'> {
+  const found = run && findRun(state, run.id);
+  // In a followed repository, changed files arrive with the next push.
+  if (found?.spec.trigger === undefined || found.spec.git?.event !== undefined) return {};
+  if (event === 'failure') return { triggerFiles: 'failed' };
+  const isSuccess = event === 'recovery' || event === 'success';
+  return isSuccess && hasOtherFiles(state, found) ? { triggerFiles: 'other' } : {};
 }

@@ -44,6 +44,8 @@ export class StallWatch {
   readonly #context: NodeContext;
   readonly #hooks: StallHooks;
   readonly #problems = new Map<string, DeliveryProblem>();
+  /** Cancels the latest attempt or the wait for the next one, by recipient. */
+  readonly #deliveries = new Map<string, () => void>();
   /** How long the current stall has lasted, without the time in which this process was paused. */
   #stalledMs = 0;
   #isReported = false;
@@ -72,6 +74,9 @@ export class StallWatch {
     if (reason === '') {
       this.#stalledMs = 0;
       this.#isReported = false;
+      // Advice to continue without the other nodes is dangerous once they are back.
+      for (const cancel of this.#deliveries.values()) cancel();
+      this.#deliveries.clear();
       return;
     }
     const now = this.#context.now();
@@ -140,7 +145,7 @@ export class StallWatch {
   }
 
   #send(to: Recipient, notification: Omit<Notification, 'cluster'>, attempts: number): void {
-    attempt(this.#context, to.target, notification, (result) => {
+    const abort = attempt(this.#context, to.target, notification, (result) => {
       if (result.type === 'delivered') return void this.#problems.delete(to.id);
       const { error } = result;
       const retries = result.type === 'retry' && attempts < DELIVERY_ATTEMPTS_MAX;
@@ -156,8 +161,10 @@ export class StallWatch {
       });
       const again = (): void => this.#send(to, notification, attempts + 1);
       const message = `could not notify ${to.name} of the event stalled: ${error}`;
-      if (retries) this.#context.after(retryDelayMs(attempts, result.afterMs), again);
-      else this.#context.note('warn', 'notification-failed', message);
+      if (!retries) return this.#context.note('warn', 'notification-failed', message);
+      const timer = this.#context.after(retryDelayMs(attempts, result.afterMs), again);
+      this.#deliveries.set(to.id, () => timer.cancel());
     });
+    this.#deliveries.set(to.id, abort);
   }
 }

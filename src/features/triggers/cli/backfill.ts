@@ -17,6 +17,7 @@ import { localTime, oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
 import { table } from '../../../cli/output/table.ts';
 import { backfillReference } from './trigger-reference.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 const POLL_MS = 500;
 const FAILED_SHOWN_MAX = 5;
@@ -109,7 +110,7 @@ async function perform(session: Backfilling, trigger: string): Promise<ExitCode 
   if (flags.detach === true) return print(started, started.id, startSentence(started));
   if (isHumanReadable(flags.output)) line(io.stderr, startSentence(started));
   const ended = await follow(session, trigger, started);
-  print(ended, ended.id, () => describeBackfill(ended));
+  print(ended, ended.id, () => describeBackfill(ended, trigger));
   return ended.state === 'succeeded' ? exitCodes.ok : exitCodes.runFailed;
 }
 
@@ -134,7 +135,7 @@ async function stop({ write, print }: Backfilling, trigger: string): Promise<voi
   const whole = await write('POST /api/v1/triggers/{trigger}/backfills:cancel', { trigger });
   const [latest] = whole.backfills;
   const none = `The trigger ${oneLine(trigger)} has no backfills.`;
-  print(whole, latest?.id ?? '', latest === undefined ? none : describeBackfill(latest));
+  print(whole, latest?.id ?? '', latest === undefined ? none : describeBackfill(latest, trigger));
 }
 
 /** Prints the progress of a backfill until it has ended. */
@@ -169,7 +170,7 @@ async function poll(client: Client, trigger: string, id: string): Promise<Backfi
 /** Describes the newest backfill of a trigger, for `skein trigger view`, or returns '' without one. */
 export async function latestBackfillText(client: Client, trigger: string): Promise<string> {
   const [latest] = (await backfillsOf(client, trigger)) ?? [];
-  return latest === undefined ? '' : describeBackfill(latest);
+  return latest === undefined ? '' : describeBackfill(latest, trigger);
 }
 
 /** Returns undefined if the node or its cluster is too old. The trigger must exist. */
@@ -266,9 +267,22 @@ function progressText(backfill: BackfillJson): string {
   return text.join(', ') + (problem === undefined ? '' : `; ${oneLine(problem)}`);
 }
 
-function describeBackfill(backfill: BackfillJson): string {
+function describeBackfill(backfill: BackfillJson, trigger: string): string {
   const { state, counts, failedTimes } = backfill;
   const failed = commaList(failedTimes.map(localTime), FAILED_SHOWN_MAX, counts.failed);
   const head = `Backfill of ${periodText(backfill)} (${state}): ${progressText(backfill)}.`;
-  return failed === '' ? head : `${head}\nFailed times: ${failed}`;
+  if (failed === '') return head;
+  const name = oneLine(shellQuote(trigger));
+  const period = `--from ${timeArgument(backfill.from)} --to ${timeArgument(backfill.to)}`;
+  return [
+    head,
+    `Failed times: ${failed}`,
+    `Find their runs: skein trigger view ${name}`,
+    `Run them again: skein trigger backfill ${name} ${period} --only-failed`,
+  ].join('\n');
+}
+
+/** Keeps a time in UTC, because a local time is ambiguous when the clocks go back. */
+function timeArgument(time: string | null): string {
+  return (time ?? '').replace(/\.\d+Z$/, 'Z');
 }

@@ -84,11 +84,18 @@ export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<Trigg
   ];
 }
 
+/** Names the time zone in which the command line shows times. */
+function localZone(): string {
+  // A POSIX value of TZ, such as CET-1, has no name.
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone as string | undefined;
+  return zone ?? 'local time';
+}
+
 /** Says what starts the trigger next. */
 export function nextSentence(trigger: TriggerJson): string {
   const { name, paused, next } = trigger;
   if (paused !== null) return `It is paused until \`skein trigger resume ${name}\`.`;
-  if (next.length > 0) return `Its next run is at ${minuteText(next[0])}.`;
+  if (next.length > 0) return `Its next run is at ${minuteText(next[0])} (${localZone()}).`;
   const causes = causesOf(trigger).join(', ');
   return causes === 'manual'
     ? `Only \`skein trigger run ${name}\` starts it, because the pipeline has no schedule, webhook or watched directory.`

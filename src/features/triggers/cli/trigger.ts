@@ -37,11 +37,14 @@ import { addReference, triggerReference } from './trigger-reference.ts';
 import { CopiedFiles, warnOfEdits } from './copied-files.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
+const SCHEDULE_HELP =
+  'For a run at 03:00 every night, put `on: { schedule: [{ cron: "0 3 * * *", timezone: Europe/Berlin }] }` in the pipeline file. Add `source: .` if it needs the scripts in its directory.';
 
 const add = defineCommand({
   usage: 'add [file]',
   summary: 'Add a pipeline or a repository as a trigger, or update one',
   details: [
+    SCHEDULE_HELP,
     'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again; on this machine, `trigger run`, `list` and `view` warn of edited files. No time of the past fires.',
     'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
   ],
@@ -181,9 +184,7 @@ const view = defineCommand({
       ? await client.call('GET /api/v1/runs', { query: { name: found.pipeline } })
       : { runs: [] };
     print(found, found.name, () => describeTrigger(found, runs));
-    const backfill = isHumanReadable(flags.output)
-      ? await latestBackfillText(client, found.id)
-      : '';
+    const backfill = isHumanReadable(flags.output) ? await latestBackfillText(client, trigger) : '';
     if (backfill !== '') line(io.stdout, `\n${backfill}`);
     await warnOfDayRule(io, found);
     if (isHumanReadable(flags.output)) await warnOfEdits(io, found);
@@ -290,6 +291,7 @@ export const triggerCommand = defineCommand({
   summary: 'Start runs for schedules, commits, webhooks or new files',
   details: [
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
+    SCHEDULE_HELP,
   ],
   reference: triggerReference,
   subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],

@@ -84,10 +84,20 @@ const summaryShape = {
   last: occasionSchema.nullable().meta({ description: 'The latest occasion, fired or skipped' }),
   lastRun: occasionSchema.exactOptional().meta({ description: 'The latest occasion with a run' }),
   lastSuccessAt: time.exactOptional().meta({ description: 'When one of its runs last succeeded' }),
-  failing: z.strictObject({ count, runId: z.string() }).exactOptional().meta({
-    description:
-      'Set if the latest runs of an active schedule failed: how many in a row, and the last one',
-  }),
+  failing: z
+    .strictObject({
+      count,
+      runId: z.string(),
+      otherFilesRunId: z
+        .string()
+        .exactOptional()
+        .meta({ description: "A later run that succeeded with other files than the trigger's" }),
+    })
+    .exactOptional()
+    .meta({
+      description:
+        'Set if the latest runs of an active schedule failed: how many in a row, and the last one',
+    }),
   liveRuns: z
     .array(z.string())
     .meta({ description: 'The IDs of its unfinished runs, except those of backfills' }),

@@ -18,6 +18,7 @@ import type {
 import { repositoryView } from '../../repositories/runtime/views.ts';
 import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
+import { hasOtherFiles } from './other-files.ts';
 
 /**
  * Says why an occasion started no run.
@@ -114,21 +115,35 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
   };
 }
 
-/** Counts the failures since the last success. A manual run or a rerun counts like a scheduled one. */
+/**
+ * Counts the failures since the last success. A manual run or a rerun counts like a scheduled one,
+ * but a success with other files than the trigger's does not.
+ */
 function failingView(
   state: CellState,
   row: Row,
   history: readonly Occasion[],
 ): Pick<TriggerSummary, 'failing'> {
   const failed: string[] = [];
+  let otherFilesRunId: string | undefined;
   for (const entry of history) {
     const isOfSchedule = entry.kind === 'schedule' || entry.kind === 'manual';
     if (!isOfSchedule || entry.backfill === true) continue;
     const { run, result } = occasionView(state, row, entry);
-    if (result === 'succeeded') break;
     if (result === 'failed') failed.push(run);
+    if (result !== 'succeeded') continue;
+    const success = findRun(state, run);
+    if (success === undefined || !hasOtherFiles(state, success)) break;
+    if (failed.length === 0) otherFilesRunId ??= run;
   }
-  return failed.length === 0 ? {} : { failing: { count: failed.length, runId: failed[0]! } };
+  if (failed.length === 0) return {};
+  return {
+    failing: {
+      count: failed.length,
+      runId: failed[0]!,
+      ...(otherFilesRunId && { otherFilesRunId }),
+    },
+  };
 }
 
 function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccasion {

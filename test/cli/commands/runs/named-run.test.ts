@@ -44,7 +44,7 @@ test('a name stands for the newest run of a pipeline or trigger, or of one day',
   const today = await submit('nightly', '2026-03-30T00:00');
   const other = await submit('nightly/a@b');
   await submit('7f01');
-  Object.assign(await api.run(older), { trigger: { name: 'cron', kind: 'schedule', time: 1 } });
+  Object.assign(await api.run(older), { trigger: { name: 'cron', kind: 'manual', time: 1 } });
   for (const [name, runId] of Object.entries({
     nightly: today,
     'nightly@today': today,
@@ -63,6 +63,24 @@ test('a name stands for the newest run of a pipeline or trigger, or of one day',
   await refused('logs nightly@2026-03-01', /no retained run .* on that day.*\n {2}7f04 /);
   await refused('logs nightly@2026-02-30', /the day must be/);
   await refused('logs nightly --since yesterday', /skein logs nightly@yesterday/);
+});
+
+test('a late or backfilled run belongs to the day for which it was scheduled', async (t) => {
+  const { api, submit, skein } = await cluster(t);
+  const today = await submit('nightly', '2026-03-30T00:00');
+  const late = await submit('nightly');
+  const time = Date.parse('2026-03-29T04:00');
+  Object.assign(await api.run(late), { trigger: { name: 'nightly', kind: 'schedule', time } });
+  assert.equal((await skein('runs view nightly@yesterday -o name')).stdout, `${late}\n`);
+  assert.equal((await skein('runs view nightly@today -o name')).stdout, `${today}\n`);
+});
+
+test('the last successful run is named if the newest one has failed', async (t) => {
+  const { api, submit, skein } = await cluster(t);
+  api.finish(await submit('nightly', '2026-03-29T04:00'), 'succeeded');
+  assert.doesNotMatch((await skein('runs download nightly')).stderr, /last successful/);
+  api.finish(await submit('nightly'), 'failed');
+  assert.match((await skein('runs download nightly')).stderr, /last successful run.* with 7f01 /);
 });
 
 test('a command that changes something does not choose between the runs of a name', async (t) => {

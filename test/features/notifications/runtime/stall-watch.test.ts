@@ -5,6 +5,7 @@ import { nodeId } from '../../../../src/core/lib/ids.ts';
 import type { NodeContext } from '../../../../src/runtime/context.ts';
 import { refusingNodes } from '../../../../src/features/notifications/runtime/refusing-nodes.ts';
 import { StallWatch } from '../../../../src/features/notifications/runtime/stall-watch.ts';
+import type { SendResult } from '../../../../src/ports/notifier.ts';
 import { TestCell } from '../../../core/cell/support/cells.ts';
 
 /** Returns what a node sends once it has been cut off from the server for long enough. */
@@ -58,3 +59,38 @@ test('nodes count as refusing the key only if they are at least half of the clus
   cell.open('c');
   assert.equal(refusing({ isRejectedBy }), '', 'the majority reports the odd node as offline');
 });
+
+for (const stage of ['in progress', 'waiting for a retry'])
+  test(`a notification that is ${stage} is dropped when the stall ends`, () => {
+    const timers = new Set<() => void>();
+    const requests: ((result: SendResult) => void)[] = [];
+    const send = (_target: unknown, _sent: unknown, done: (result: SendResult) => void) => {
+      requests.push(done);
+      return () => requests.pop();
+    };
+    const context = {
+      init: { name: 'c', stallTarget: { url: 'http://127.0.0.1/' } },
+      timing: { electionMs: 1, stalledMs: 0 },
+      ports: { clock: { wall: () => 0 }, notifier: { send } },
+      now: () => 0,
+      after(_ms: number, action: () => void) {
+        timers.add(action);
+        return { cancel: () => timers.delete(action) };
+      },
+      onStop: () => () => undefined,
+    };
+    let isStalled = true;
+    const watch = new StallWatch(context as unknown as NodeContext, {
+      state: () => undefined,
+      lacksLeader: () => isStalled,
+      isCutOff: () => false,
+      cutOffFrom: () => [],
+    });
+    watch.tick();
+    if (stage !== 'in progress') requests.pop()!({ type: 'retry', error: 'unreachable' });
+    watch.tick();
+    assert.equal(timers.size, 1);
+    isStalled = false;
+    watch.tick();
+    assert.deepEqual([timers.size, requests.length], [0, 0]);
+  });

@@ -65,7 +65,10 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
   await t.test('a trigger keeps its files and parameters until it is added again', async () => {
     assert.match(await skein('trigger add report.yaml', 2), /`data` is missing/);
     const add = 'trigger add report.yaml -p data=a.txt -p word=kept';
-    assert.match(await skein(add), /^Added the trigger report\. Its next run is at \d{4}-0[23]-/);
+    assert.match(
+      await skein(add),
+      /^Added the trigger report\. Its next run is at \d{4}-0[23]-.* \(.+\)\./,
+    );
     assert.match(
       await skein(add),
       /^The trigger report is unchanged.*\nIt runs a copy of report.yaml, .*note.txt/,
@@ -195,6 +198,8 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     for (const _ of ['sent', 'resent']) {
       const output = await backfill(`${period} --parallel 2 --request-key once`, 1);
       assert.match(output, /1 succeeded, 1 failed, 1 already ran\.\nFailed times: 2022-01-0/);
+      const [, advised] = /again: skein trigger backfill yearly (.*)/.exec(output)!;
+      assert.match(await backfill(`${advised} --dry-run`), /would run 1 of 3 /);
     }
     assert.match(
       await backfill(period),

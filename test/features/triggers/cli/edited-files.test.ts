@@ -1,0 +1,63 @@
+/** Follows a user who repairs the script of a failed schedule, against one real node. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import test from 'node:test';
+import { TestBed } from '../../../cli/harness.ts';
+import { startNode } from '../../../docs/support/cluster-of-one.ts';
+import { until } from '../../../e2e/support/until.ts';
+
+const NIGHTLY = `
+on: { schedule: [{ cron: "0 3 29 2 *" }] }
+source: job.sh
+modules: { job: { run: sh job.sh } }
+`;
+
+test('a resume with edited files does not pass for a repair of the trigger [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const received: string[] = [];
+  const receiver = createServer((request, response) => {
+    void text(request).then((body) => {
+      received.push(body);
+      return response.end();
+    });
+  }).listen(0, '127.0.0.1');
+  t.after(() => void receiver.close());
+  await once(receiver, 'listening');
+  const write = (name: string, content: string): void =>
+    writeFileSync(join(bed.home, name), content);
+  const skein = async (command: string, expected = 0): Promise<string> => {
+    const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
+    assert.equal(code, expected, `${command}: ${stdout}${stderr}`);
+    return stdout + stderr;
+  };
+  const { port } = receiver.address() as AddressInfo;
+  await skein(`notify add ops http://127.0.0.1:${port}/`);
+  write('nightly.yaml', NIGHTLY);
+  write('job.sh', 'exit 1');
+  await skein('trigger add nightly.yaml');
+  assert.match(await skein('trigger run nightly', 1), /copy: skein trigger add FILE\n/);
+  const [, rerun] = /current ones.* --resume (\w+)/.exec(await skein('runs rerun latest', 1))!;
+
+  write('job.sh', 'true');
+  assert.match(
+    await skein(`run nightly.yaml --resume ${rerun}`),
+    /too: skein trigger add nightly.yaml\n/,
+  );
+  assert.match(await skein('status'), /other files.*skein trigger add FILE/s);
+  await until('the recovery', () => received.some((body) => body.includes('"recovery"')));
+  assert.match(received[0]!, /nightly failed.*skein trigger add FILE/);
+  assert.match(received.at(-1)!, /not with its trigger's files.*skein trigger add FILE/);
+
+  write('nightly.yaml', NIGHTLY.replace('sh job.sh', 'exit 1'));
+  await skein('trigger add nightly.yaml');
+  assert.match(await skein('status'), /other files/, 'the pipeline file counts too');
+  write('nightly.yaml', NIGHTLY);
+  await skein('trigger add nightly.yaml');
+  assert.doesNotMatch(await skein('status'), /Trigger/);
+});
