@@ -15,6 +15,8 @@ import { configFlag, optionsToJoin, refuseToLeaveOthers } from './node-switch.ts
 import { isInForeground, readTypedLines } from './typed-lines.ts';
 
 const POLL_MS = 500;
+/** How long a node that mDNS found is passed over, so that a `--bootstrap` address can answer. */
+const BOOTSTRAP_WAIT_MS = 15_000;
 
 type Progress = 'again' | 'done';
 
@@ -35,10 +37,13 @@ export class Joiner implements Observer {
   /** The cluster that the node is joining. */
   #target: JoinRequest | undefined;
   #hasAsked = false;
+  /** Whether a `--bootstrap` address may yet turn out to need the invitation. */
+  #awaitsBootstrap: boolean;
 
   constructor(init: JoinerInit) {
     this.#init = init;
     this.options = init.options;
+    this.#awaitsBootstrap = init.options.bootstrap.length > 0;
   }
 
   /** Follows a node that has started, until the returned function is called. */
@@ -47,13 +52,17 @@ export class Joiner implements Observer {
     const target = this.#target;
     if (target === undefined) void this.#askForInvitation(node);
     else this.#poll(node, () => this.#reportArrival(node, target));
+    const timer = setTimeout(() => this.#stopAwaitingBootstrap(), BOOTSTRAP_WAIT_MS).unref();
     return () => {
+      clearTimeout(timer);
       this.#node = undefined;
     };
   }
 
   notify({ event }: Note): void {
     if (event === 'key-mismatch' && this.#node) void this.#askForInvitation(this.#node);
+    if (event === 'bootstrap-unreachable' || event === 'bootstrap-unresolved')
+      this.#stopAwaitingBootstrap();
   }
 
   /** @throws SkeinError OPTION_INVALID if the node cannot join. It then continues unchanged. */
@@ -76,6 +85,11 @@ export class Joiner implements Observer {
     });
   }
 
+  #stopAwaitingBootstrap(): void {
+    this.#awaitsBootstrap = false;
+    if (this.#node) void this.#askForInvitation(this.#node);
+  }
+
   async #askForInvitation(node: RunningNode): Promise<void> {
     if (this.#hasAsked || !this.#isAlone(node)) return;
     const { neighbours = [] } = node.api.status();
@@ -83,6 +97,7 @@ export class Joiner implements Observer {
       neighbours.find(({ source }) => source === 'bootstrap') ??
       neighbours.find(({ source }) => source === 'discovered');
     if (neighbour === undefined) return;
+    if (neighbour.source === 'discovered' && this.#awaitsBootstrap) return;
     this.#hasAsked = true;
     const { io, observer } = this.#init;
     const { address, source } = neighbour;

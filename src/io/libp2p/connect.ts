@@ -158,10 +158,10 @@ export class Connector {
         failure === 'key'
           ? 'most likely its cluster key differs'
           : 'its cluster key differs, or it is too busy to respond';
-      this.#neighbours?.noteDialled(address, peer);
+      const subject = this.#neighbours?.noteDialled(address, peer) ?? address;
       this.#notes.warn(
         'key-mismatch',
-        address,
+        subject,
         `${address} was reached but the handshake failed: ${why}; start both nodes with the same SKEIN_KEY or --key-file, or use \`skein invite\``,
         { address, code: 'KEY_MISMATCH' },
       );

@@ -583,6 +583,8 @@ class TransportOnLibp2p implements Libp2pTransport {
       notes,
       connectedAt: (address) => dialer.knownAt(address, (peer) => table.hasLink(peer)),
       isConnected: (peer) => table.hasLink(peer),
+      isRejectedAt: (address) =>
+        inZones([address], zonesToTry()).some((each) => this.#connector.isRejectedAt(each)),
       dial: async (address, peer) => {
         // If the bootstrap address contains this node's own ID, dial it without the ID. libp2p
         // would refuse to dial itself, but a clone may be at that address.

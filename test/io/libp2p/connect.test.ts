@@ -1,8 +1,11 @@
 /** Tests when a failed handshake is reported as a key mismatch, and how often it is logged. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { Connector } from '../../../src/io/libp2p/connect.ts';
+import { Bootstrap } from '../../../src/io/libp2p/discovery/bootstrap.ts';
+import { Neighbours } from '../../../src/io/libp2p/discovery/neighbours.ts';
 import {
   DIAL_TIMEOUT_MS,
   KEY_PROVEN_MS,
@@ -98,4 +101,43 @@ test('a rejected handshake is remembered until it expires or the address stops r
   node.dial = () => Promise.reject(new Error('EHOSTUNREACH'));
   await connector.dial(ADDRESS, PEER);
   assert.equal(connector.isRejectedAt(ADDRESS), false);
+});
+
+test('reports a key mismatch once for all addresses of a node', async () => {
+  const logged: Note[] = [];
+  const clock = { now: () => 0 } as Clock;
+  const notes = new TransportLog({ notify: (note) => logged.push(note) }, clock);
+  const connector = new Connector({ dial: resetHandshake }, notes, new Neighbours(clock));
+  const otherNode = '/ip4/127.0.0.1/tcp/9001';
+  await connector.dial(ADDRESS, '');
+  await connector.dialAny([ADDRESS, '/ip6/::1/tcp/9000'], PEER);
+  await connector.dial(otherNode, '');
+  const warnings = logged.filter(({ event }) => event === 'key-mismatch');
+  assert.deepEqual(
+    warnings.map(({ data }) => data?.['address']),
+    [ADDRESS, otherNode],
+  );
+});
+
+test('a bootstrap address that rejects the handshake is not called unreachable', async (t) => {
+  for (const isRejected of [true, false]) {
+    const warn = t.mock.fn();
+    const timers: (() => void)[] = [];
+    new Bootstrap({
+      entries: [ADDRESS],
+      clock: {
+        setTimer: (_ms: number, fire: () => void) => void timers.push(fire),
+      } as unknown as Clock,
+      notes: { warn } as unknown as TransportLog,
+      connectedAt: () => undefined,
+      isConnected: () => false,
+      isRejectedAt: () => isRejected,
+      dial: () => Promise.resolve({ failure: isRejected ? 'key' : 'refused' }),
+    }).start();
+    for (let attempt = 0; attempt < 4; attempt += 1) {
+      timers.shift()!();
+      await setImmediate();
+    }
+    assert.equal(warn.mock.callCount(), isRejected ? 0 : 1);
+  }
 });

@@ -36,6 +36,8 @@ export interface BootstrapInit {
     peer: string,
   ) => Promise<{ readonly peer: NodeId } | { readonly failure: DialFailure }>;
   readonly isConnected: (peer: NodeId) => boolean;
+  /** Whether a node answered at this address but failed the handshake, which has its own warning. */
+  readonly isRejectedAt: (address: string) => boolean;
 }
 
 interface Entry {
@@ -114,7 +116,9 @@ export class Bootstrap {
     entry.failures = all ? 0 : entry.failures + 1;
     // A name that cannot be resolved has been reported already.
     const isUnanswered = addresses.length > 0 && entry.found.size === 0 && !reached.includes(true);
-    if (isUnanswered && entry.failures === ATTEMPTS_BEFORE_WARNING) this.#unanswered(entry);
+    const isRejected = addresses.some(this.#init.isRejectedAt);
+    if (isUnanswered && !isRejected && entry.failures === ATTEMPTS_BEFORE_WARNING)
+      this.#unanswered(entry);
     this.#schedule(entry, all ? REDIAL_BACKOFF_MS_MAX : backoffMs(entry.failures, Math.random()));
   }
 

@@ -8,6 +8,8 @@ interface Sighting {
   readonly atMs: number;
   /** The ID under which the node was dialled, or ''. It links the addresses of one node. */
   readonly peer: string;
+  /** The address at which the node was first seen. */
+  readonly firstAddress: string;
 }
 
 /** All parameters that are addresses are multiaddrs. */
@@ -22,8 +24,14 @@ export class Neighbours {
     this.#clock = clock;
   }
 
-  noteDialled(address: string, peer: string): void {
-    this.#record(this.#dialled, address, peer || (this.#dialled.get(address)?.peer ?? ''));
+  /** Returns the address at which the node was first seen, which stands for all of its addresses. */
+  noteDialled(address: string, peer: string): string {
+    const earlier =
+      this.#dialled.get(address) ??
+      [...this.#dialled.values()].find((sighting) => peer !== '' && sighting.peer === peer);
+    const firstAddress = earlier?.firstAddress ?? address;
+    this.#record(this.#dialled, address, peer || (earlier?.peer ?? ''), firstAddress);
+    return firstAddress;
   }
 
   noteInbound(address: string): void {
@@ -59,10 +67,15 @@ export class Neighbours {
     return neighbours.slice(0, NEIGHBOURS_MAX);
   }
 
-  #record(sightings: Map<string, Sighting>, place: string, peer: string): void {
+  #record(
+    sightings: Map<string, Sighting>,
+    place: string,
+    peer: string,
+    firstAddress = place,
+  ): void {
     sightings.delete(place);
     if (sightings.size >= NEIGHBOUR_ADDRESSES_MAX) sightings.delete(sightings.keys().next().value!);
-    sightings.set(place, { atMs: this.#clock.now(), peer });
+    sightings.set(place, { atMs: this.#clock.now(), peer, firstAddress });
   }
 
   /** The result is sorted, so that the list does not change with every attempt. */
