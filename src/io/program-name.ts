@@ -2,17 +2,23 @@
 import { basename, delimiter, dirname, isAbsolute, resolve } from 'node:path';
 import { isSea } from 'node:sea';
 import { shellQuote } from '../core/text/shell-quote.ts';
+import { tryOr } from '../errors.ts';
 
 /**
  * Returns `skein` for an installed package, the name of the single executable, or the command that
- * runs a source checkout.
+ * runs a source checkout from the current directory.
  * @param script The path with which the program was started.
  * @param code The URL of this module.
  */
 export function programName(script = process.argv[1] ?? '', code = import.meta.url): string {
   if (isSea()) return executableName(process.argv0, process.env['PATH'] ?? '');
   const isInstalled = /[\\/]node_modules[\\/]/.test(code) || /^skein(\.|$)/.test(basename(script));
-  return isInstalled ? 'skein' : 'node dist/node.js';
+  if (isInstalled) return 'skein';
+  const isEmbedded = !/^node\.[jt]s$/.test(basename(script));
+  // The current directory may have been deleted.
+  const isInCheckout = tryOr(() => resolve('dist/node.js') === script, false);
+  if (isEmbedded || isInCheckout) return 'node dist/node.js';
+  return `node ${process.platform === 'win32' ? `"${script}"` : shellQuote(script)}`;
 }
 
 /**

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
 import test from 'node:test';
 import { executableName, programName } from '../../src/io/program-name.ts';
 
@@ -8,7 +9,11 @@ test('the displayed program name is `skein` when installed, or the launch comman
   assert.equal(programName('/usr/bin/skein', checkout), 'skein');
   assert.equal(programName('/usr/lib/node_modules/skein/dist/node.js', installed), 'skein');
   assert.equal(programName('/srv/ada/server.js', installed), 'skein');
-  assert.equal(programName('/srv/ada/skein/dist/node.js', checkout), 'node dist/node.js');
+  assert.equal(programName(resolve('dist/node.js'), checkout), 'node dist/node.js');
+  assert.match(
+    programName('/srv/my skein/dist/node.js', checkout),
+    /^node ['"]\/srv\/my skein\/dist\/node\.js['"]$/,
+  );
 });
 
 test('the standalone executable shows its name without a directory only if it is on PATH', () => {
