@@ -184,11 +184,19 @@ function commanderExit(io: CliIo, error: CommanderError, invoked: string): ExitC
       io,
       usageError(
         `${message}${meant === '' ? '' : ` ${meant}`}`,
-        message.startsWith("too many arguments for 'run'")
-          ? 'Pass parameters as `-p name=value`, and quote values that contain spaces.'
+        message.startsWith('too many arguments')
+          ? excessArgumentsHint(message, invoked)
           : helpHint(invoked),
       ),
     );
   }
   return exitCodes.usage;
+}
+
+function excessArgumentsHint(message: string, invoked: string): string {
+  if (message.startsWith("too many arguments for 'run'"))
+    return 'Pass parameters as `-p name=value`, and quote values that contain spaces.';
+  if (/^skein node (?!list)/.test(invoked))
+    return `Name one node at a time: run \`${invoked} NODE\` for each.`;
+  return helpHint(invoked);
 }

@@ -32,7 +32,7 @@ function tokenIn(file: string): string {
   return tryOr(() => readHttpToken(file) ?? '', '');
 }
 
-function isThisMachine(host: string): boolean {
+export function isThisMachine(host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
   return (
     /^(?:127\.[\d.]+|::1|localhost|.*\.localhost)$/.test(name) ||

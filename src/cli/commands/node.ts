@@ -19,6 +19,7 @@ import { firstLines } from '../../core/text/list.ts';
 import { warnIfDrainUndone } from '../client/undone-write.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { shareTexts } from '../../core/text/shares.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -101,6 +102,7 @@ const drain = defineCommand({
     const { write, flags, print } = session;
     const node = await write('POST /api/v1/nodes/{node}:drain', { node: name });
     const undone = await warnIfDrainUndone(session, node, true);
+    if (undone === undefined) await warnIfLastNode(session, node);
     if (flags.deadline !== undefined) return finishDrain(session, node, flags.deadline);
     const text = `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`;
     print(node, node.name, undone ?? text);
@@ -359,4 +361,21 @@ async function finishDrain(
       : `The deadline passed, and ${shown} is ${stateText(node)} instead of drained. Check it with \`skein node view\`.`,
   );
   return exitCodes.timeout;
+}
+
+async function warnIfLastNode(
+  { io, client }: Session<typeof writeOptions>,
+  drained: NodeJson,
+): Promise<void> {
+  // The drain has succeeded, so a failure of this request must not fail the command.
+  const listed = await client
+    .call('GET /api/v1/nodes', { isOptional: true })
+    .catch(() => undefined);
+  const takesOver = ({ nodeId, state, capabilities }: NodeJson): boolean =>
+    nodeId !== drained.nodeId && state === 'alive' && capabilities.slots > 0;
+  if (listed === undefined || listed.nodes.some(takesOver)) return;
+  line(
+    io.stderr,
+    `warning: no other node accepts modules, so runs will wait. To undo: skein node undrain ${oneLine(shellQuote(drained.name))}`,
+  );
 }

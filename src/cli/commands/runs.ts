@@ -2,6 +2,7 @@
  * `skein runs list|history|view|cancel|pause|resume|rerun|rm|wait|watch|download`, and the shortcuts `ps`
  * and `cancel`.
  */
+import { runTitle } from '../../core/text/run-title.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { download } from '../download/command.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
@@ -259,11 +260,11 @@ export const cancelCommand: CommandRow = {
   run: cancel.run,
 };
 
-function label({ shortId, name }: Pick<RunSummaryJson, 'shortId' | 'name'>): string {
-  return `run ${shortId} ${oneLine(name)}`.trimEnd();
+function label(run: Pick<RunSummaryJson, 'shortId' | 'name' | 'command'>): string {
+  return `run ${run.shortId} ${oneLine(runTitle(run))}`.trimEnd();
 }
 
-type Removable = Pick<RunSummaryJson, 'runId' | 'shortId' | 'name'>;
+type Removable = Pick<RunSummaryJson, 'runId' | 'shortId' | 'name' | 'command'>;
 
 async function findRemovable(
   client: Client,

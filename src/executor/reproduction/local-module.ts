@@ -40,6 +40,12 @@ const SHELL_VARIABLE = 'SKEIN_DEBUG_DIR';
  */
 const LOGIN_VARIABLE =
   /^(?:PATH|HOME|USER|LOGNAME|SHELL|TERM|TMPDIR|TZ|LANG|LC_\w+|(?:HTTPS?|NO)_PROXY|SYSTEMROOT|USERPROFILE|TE?MP|PATHEXT|COMSPEC)$/i;
+/**
+ * Matches the variables with which a shell runs code or changes files when it opens or prompts. The
+ * interactive shell does not get them, but `run` does. Bash reads `ENV` only in POSIX mode.
+ */
+const STARTUP_VARIABLE =
+  /^(?:PROMPT_COMMAND|PS\d|BASH_.*|(?:BASH|SHELL)OPTS|POSIXLY_CORRECT|POSIX_PEDANTIC|MAIL(?:PATH|CHECK)|HISTFILE|INPUTRC|LD_(?:PRELOAD|AUDIT)|DYLD_INSERT_LIBRARIES)$/;
 /** A shell reports a death by signal as this plus the signal's number. */
 const SIGNAL_EXIT_BASE = 128;
 const INTERRUPTED = SIGNAL_EXIT_BASE + constants.signals.SIGINT;
@@ -109,18 +115,19 @@ export class LocalModule {
     const { env } = this.#startOf(':', this.#env, this.#folder);
     const shell = this.#shell!;
     const startup = join(path, 'shellrc');
+    const isBash = shell.name === 'bash';
     const lines = [
+      ...(isBash ? [] : ['unset ENV']),
       "PS1='(skein debug) $ '",
       `HISTFILE=${singleQuote(join(path, 'history'))}`,
       `run() { ${singleQuote(join(path, 'run'))}; }`,
     ];
     writeFileSync(startup, `${lines.join('\n')}\n`);
-    const isBash = shell.name === 'bash';
+    const variables = Object.entries({ ...env, ...this.#program?.env });
     const start = {
       argv: [shell.path, ...(isBash ? ['--rcfile', startup] : []), '-i'],
       env: {
-        ...env,
-        ...this.#program?.env,
+        ...Object.fromEntries(variables.filter(([name]) => !STARTUP_VARIABLE.test(name))),
         ...(!isBash && { ENV: startup }),
         [SHELL_VARIABLE]: path,
       },

@@ -44,7 +44,10 @@ test('reusing the request key of a change that was undone [full]', async (t) => 
     await t.test(`${command.replace(name, 'NODE')} warns and changes nothing`, async () => {
       await skein(undo);
       for (const _ of ['first', 'repeated'])
-        assert.doesNotMatch((await skein(`${command} --request-key old`)).stderr, /warning/);
+        assert.doesNotMatch(
+          (await skein(`${command} --request-key old`)).stderr,
+          /warning: (?!no other node)/,
+        );
       await skein(undo);
       const { stdout, stderr } = await skein(`${command} --request-key old`);
       assert.match(stdout, /(?:exists again|is (?:not )?(?:paused|draining))\n$/);

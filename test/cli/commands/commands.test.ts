@@ -287,6 +287,17 @@ test('lists, drains and undrains nodes', async (t) => {
   assert.match((await bed.run(['node', 'drain', 'node'])).stderr, /"node" matches 3 nodes/);
 });
 
+test('warns when the last node is drained, and says how to undrain several', async (t) => {
+  const bed = new TestBed(t);
+  await bed.serve();
+  for (const name of ['node1', 'node2'])
+    assert.equal((await bed.run(['node', 'drain', name])).stderr, '');
+  const last = await bed.run(['node', 'drain', 'node3']);
+  assert.match(last.stderr, /^warning: no other node .*skein node undrain node3\n$/);
+  const several = await bed.run(['node', 'undrain', 'node1', 'node2']);
+  assert.match(several.stderr, /`skein node undrain NODE` for each/);
+});
+
 test('`node view` shows the CPU model and machine type from the API', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

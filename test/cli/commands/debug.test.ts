@@ -72,6 +72,9 @@ modules:
   secret:
     env: { MY_TOKEN: "\${{ secrets.TOKEN }}" }
     run: echo "[$MY_TOKEN] [$MY_WORD]"; exit 1
+  prompt:
+    env: { PROMPT_COMMAND: touch opened, PS0: $(touch opened), PS1: $(touch opened), ENV: $(touch opened), POSIXLY_CORRECT: y }
+    run: echo "[$PROMPT_COMMAND] [$ENV]"; exit 1
   link: { needs: make, run: cat app.o }
   never: { needs: link, run: "true" }
   function: { uses: ./fail.ts }
@@ -79,7 +82,7 @@ modules:
 
 test('`skein debug` reproduces the modules of a real node [full]', async (t) => {
   const bed = new TestBed(t);
-  await startNode(t, bed.env);
+  const node = await startNode(t, bed.env);
   const skein = async (command: string, expected = 0, stdin = ''): Promise<string> => {
     const options = { now: Date.now, stdin, env: { TMPDIR: bed.home } };
     const { code, stdout, stderr } = await bed.run(command.split(' '), options);
@@ -144,6 +147,22 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
     assert.match(stdout, /^it's\n\[\] \[new\]$/m);
   });
 
+  await t.test(
+    "the shell does not execute the module's variables, but `run` gets them",
+    async () => {
+      await skein('debug latest prompt --dir p');
+      const { stdout } = start(at('p/shell'), {}, 'run\n');
+      assert.equal(existsSync(at('p/work/opened')), false);
+      assert.ok(stdout.includes('[touch opened] [$(touch opened)]'), stdout);
+    },
+  );
+
+  await t.test('advises only commands that reach the node of the failure', async () => {
+    const text = await skein('debug latest plain');
+    assert.match(text, /runs on this machine.*\n.*skein exec --node .*\n.*requires: \{ node: /);
+    assert.doesNotMatch(text, /runs rerun|Log in/);
+  });
+
   await t.test('chooses a failed module or item, and names the others', async () => {
     assert.match(await skein('debug latest'), /^Also failed: .*\nFetched /);
     assert.match(await skein('debug latest grid'), /^Also failed: .*3\.10.*\nFetched grid .*3\.9/);
@@ -162,5 +181,28 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
     const onNode = await bed.run(argv, { now: Date.now, stdin: 'texts/a b.txt\n' });
     assert.equal(onNode.code, 3, onNode.stderr);
     assert.equal(start(await runScript('latest')).stdout, onNode.stdout);
+  });
+
+  await t.test(
+    '`skein exec` advises --in instead of --resume for a script that was not sent',
+    async () => {
+      const text = await skein('exec -- cat probe.sh {}', 1, 'sheet.csv');
+      assert.match(text, /skein exec --in probe\.sh /);
+      assert.doesNotMatch(text, /--resume/);
+      assert.match(await skein('exec -- false {}', 1, 'a'), /skein exec --resume/);
+    },
+  );
+
+  await t.test('a confirmation shows the command of `skein exec`', async () => {
+    assert.match(await skein('runs rm latest'), /exec: false .* was removed/);
+  });
+
+  await t.test('a run that waits for a drained node names the next command', async () => {
+    await skein(`node drain ${node.name}`);
+    writeFileSync(at('one.yaml'), 'modules: { one: { run: "true" } }');
+    assert.match(
+      await skein('run one.yaml --place-timeout 500ms', 5),
+      /waiting: .*is drained\. Undrain a node: skein node undrain /,
+    );
   });
 });

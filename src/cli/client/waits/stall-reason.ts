@@ -4,6 +4,7 @@ import { firstLines } from '../../../core/text/list.ts';
 import { oneLine } from '../../output/format.ts';
 import { groupNames } from '../../output/render.ts';
 import type { Client } from '../client.ts';
+import { askWaits } from './active-runs.ts';
 
 /** How often to check for a stalled run. */
 export const PLACEMENT_CHECK_MS = 3000;
@@ -37,8 +38,11 @@ export async function stallReason(
   const reasons = groups.map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
   const shown = firstLines(reasons, REASONS_SHOWN_MAX);
   const unfit = groups.filter(({ reasons }) => reasons.some(({ code }) => code === 'unfit'));
+  // Callers have their own advice for modules that fit no node.
+  const wait = unfit.length === 0 ? (await askWaits(client, [run])).get(run) : undefined;
+  const advice = wait?.blocked === true && wait.advice !== '' ? `. ${oneLine(wait.advice)}` : '';
   return {
-    text: shown.join('; '),
+    text: shown.join('; ') + advice,
     key: JSON.stringify(
       groups.map(({ modules, reasons }) => [modules, reasons.map(({ code }) => code)]),
     ),

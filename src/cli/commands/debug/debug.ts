@@ -11,7 +11,7 @@ export const debugCommand = defineCommand({
   ],
   arguments: { module: 'The name of a module or item; the default is the first that failed' },
   reference: [
-    '`run` can be repeated, and sees the files and variables that you have changed in the shell. It runs `steps` from the first, and stops at the one that fails. The directory stays until you delete it, and its scripts `run` and `shell` need no cluster.',
+    '`run` can be repeated, and sees the files and variables that you have changed in the shell. It runs `steps` from the first, and stops at the one that fails. The directory stays until you delete it, and its scripts `run` and `shell` need no cluster. Variables that a shell would execute, such as `PROMPT_COMMAND`, are set only for `run`.',
     'Of your own environment, the module gets only basic variables such as `PATH`, `HOME`, the locale and proxies, and those with the names of its secrets. Containers, services, packages, dependency caches and checkpoints are not reproduced.',
     'Functions, modules of HTTP workers and modules that read a share are refused. `skein runs rerun RUN --failed --keep-failed` keeps the working directory on the node instead.',
   ],

@@ -18,6 +18,7 @@ import { isLive, line, type CliIo } from '../../io.ts';
 import { oneLine, titleOf } from '../../output/format.ts';
 import { chooseModules } from './choose-module.ts';
 import { differences } from './differences.ts';
+import { nodeAdvice } from './node-advice.ts';
 
 const COMMAND_LINES_MAX = 20;
 
@@ -63,10 +64,14 @@ export async function reproduce(io: CliIo, client: Client, request: Request): Pr
   say(`Fetched ${oneLine(titleOf(module))} of run ${run.shortId} into ${path}`);
   say('Command:');
   for (const text of commandLines(reproduction, definition)) say(text);
-  say(`Differences from ${oneLine(module.node || 'the node')}:`);
+  say('Differences from the original run:');
   for (const text of differences(reproduction, definition, platform, io.env))
     say(`  - ${oneLine(text)}`);
-  if (module.phase === 'failed') say(`If it fails only there: ${keepCommand(run)}`);
+  if (module.phase === 'failed' && module.node !== '') {
+    const [heading = '', ...choices] = await nodeAdvice(client, run.shortId, module);
+    say(oneLine(heading));
+    for (const text of choices) say(`  - ${oneLine(text)}`);
+  }
   if (execution.spec.effectful)
     line(io.stderr, 'warning: the module is effectful, so running it repeats its side effects');
   if (execution.isFork === true)
@@ -78,7 +83,7 @@ async function enter(io: CliIo, reproduction: Reproduction): Promise<void> {
   const { folder, execution } = reproduction;
   const script = (name: string): string => shellQuote(join(folder.path, name));
   const hasTerminal = isLive(io) && 'isTTY' in io.stdin && io.stdin.isTTY === true;
-  // Variables such as PROMPT_COMMAND would run a stranger's code as soon as the shell opens.
+  // Variables such as PATH and LD_LIBRARY_PATH could run a stranger's code in the shell.
   if (!hasTerminal || execution.isFork === true) {
     line(io.stdout, `\nRun it: ${script('run')}\nOpen a shell: ${script('shell')}`);
     return;

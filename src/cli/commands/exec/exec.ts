@@ -10,6 +10,7 @@ export const execCommand = defineCommand({
   usage: 'exec [command...]',
   summary: 'Run one command on the cluster, without a pipeline file',
   details: [
+    'To run a script of your own, send it with `--in`: `skein exec --in job.py -- python3 job.py`.',
     'The arguments arrive exactly as typed. The command starts in a directory that contains only the files of `--in`, and the files that it creates or changes are downloaded to the current directory. Ctrl-C cancels it.',
     'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command. If nothing is piped in, the items can follow the command, after `:::`.',
     'On a terminal, output is shown as it is printed. Otherwise, or with `-k`, the standard output of each command is written once, in the order of the items. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.',
@@ -19,6 +20,10 @@ export const execCommand = defineCommand({
   reference: execReference,
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
+    [
+      'Send a script, and run it for each file',
+      'skein exec --in resize.py -- python3 resize.py {} ::: a.jpg b.jpg',
+    ],
     ['Run a command on a node with a GPU', 'skein exec --gpu 1 -- nvidia-smi'],
     ['Run a command on one node', 'skein exec --node tower -- df -h'],
     [

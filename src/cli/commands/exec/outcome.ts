@@ -12,6 +12,7 @@ import type { Plan, Task } from './compile.ts';
 import { nameOf } from './layout.ts';
 import type { Invocation } from './invocation.ts';
 import { formatCount } from '../../../core/text/count.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 const FAILURES_SHOWN_MAX = 10;
 /** The exit code of a shell that did not find the program. */
@@ -27,14 +28,18 @@ interface Outcome {
   readonly ended: readonly EndedTask[];
 }
 
-/**
- * Describes the failures, and returns the exit code of the first. A failure of Skein takes
- * precedence.
- */
-export function reportFailures(outcome: Outcome, { words, isShell }: Invocation): number {
+interface FailureReport {
+  /** The exit code of the first failure. A failure of Skein takes precedence. */
+  readonly code: number;
+  /** Whether every item failed and the report advises another command, so resuming would not help. */
+  readonly needsOtherCommand: boolean;
+}
+
+/** Describes the failures. */
+export function reportFailures(outcome: Outcome, { words, isShell }: Invocation): FailureReport {
   const { io, ended, plan } = outcome;
   const failed = ended.filter(({ result }) => result.phase !== 'succeeded');
-  if (failed.length === 0) return exitCodes.ok;
+  if (failed.length === 0) return { code: exitCodes.ok, needsOtherCommand: false };
   const say = (text: string): void => line(io.stderr, `skein: ${oneLine(text)}`);
   for (const task of failed.slice(0, FAILURES_SHOWN_MAX)) {
     const { error, node, phase, note, exitCode } = task.result;
@@ -57,7 +62,10 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
       ? 'the first argument was taken as the name of a program; to run it as a script, add --shell'
       : missingPathAdvice(outcome, words, failed[0]!);
   if (advice !== undefined) say(advice);
-  return codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!;
+  return {
+    code: codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!,
+    needsOtherCommand: advice !== undefined && failed.length === ended.length,
+  };
 }
 
 /** The error of an item begins with its name, its path or, from an older node, its `listedPath`. */
@@ -91,7 +99,8 @@ function missingPathAdvice(
   const paths = mentionedPaths(words).map((text) => (item ? expandPlaceholders(text, item) : text));
   const sentOrExpected = [...present, ...outputs];
   const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
-  if (unsent !== undefined) return `${unsent} exists here but was not sent; to send it, use --in`;
+  if (unsent !== undefined)
+    return `${unsent} exists here but was not sent; to send it, repeat the command as: skein exec --in ${shellQuote(unsent)} …`;
   const created = [...present, ...directories];
   const parent = paths
     .map((text) => path.dirname(text))

@@ -42,6 +42,7 @@ export class Session {
   /** The run that this process has submitted. */
   #shortId: string | undefined;
   #isFollowing = false;
+  #needsOtherCommand = false;
 
   constructor(io: CliIo, client: Client, batch: Batch, numbers: readonly number[]) {
     this.io = io;
@@ -105,6 +106,7 @@ export class Session {
     if (!canResume || (!isSignalled && this.#shortId === undefined)) return;
     const finished = `${this.#numbers.length - left} of ${formatCount(this.#numbers.length, 'item')}`;
     if (isSignalled) line(io.stderr, `skein: interrupted; ${finished} finished`);
+    if (this.#needsOtherCommand && left === this.#numbers.length) return;
     if (left > 0 || (isSignalled && !this.#numbers.every(isDelivered)))
       line(io.stderr, `skein: to run the rest: ${resumeCommand(io)}`);
   }
@@ -202,7 +204,8 @@ export class Session {
     const isComplete = await this.finish();
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);
-    const code = reportFailures({ io, plan, ended }, invocation);
+    const { code, needsOtherCommand } = reportFailures({ io, plan, ended }, invocation);
+    this.#needsOtherCommand = needsOtherCommand;
     await warnOfEditedInputs(io, this.batch, runId);
     return isComplete ? code : EXEC_FAILED;
   }
