@@ -27,7 +27,7 @@ export const statusCommand = defineCommand({
   ],
   options: {
     '--check': 'Exit with code 1 if something is wrong',
-    '--check-blocked': 'Like --check, but also fail if a run is blocked',
+    '--check-blocked': 'Check as --check does, and also fail if a run is blocked',
     '--verbose': 'Also show the cell, leader, voters and Raft log',
     ...readOptions,
   },

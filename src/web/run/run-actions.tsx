@@ -49,7 +49,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
   const secondary = (look: string) =>
     finishedAt === null || rebuildRef ? null : (
       <>
-        {run.git?.event === undefined && (
+        {run.git?.event === undefined && run.command === undefined && (
           <Button class={look} role="runner" to={`/new?from=${runId}`}>
             Edit and rerun
           </Button>

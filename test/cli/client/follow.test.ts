@@ -189,7 +189,7 @@ test('prints plain lines when TERM=dumb or in CI', async (t) => {
     assert.equal(stdout.includes('\u001b'), false);
   }
   const coloured = await bed.run(['runs', 'watch', '7f01'], { env: { FORCE_COLOR: '1' } });
-  assert.ok(coloured.stdout.includes('\u001b[32mSuccess'));
+  assert.ok(coloured.stdout.includes('\u001b[32mSucceeded'));
 });
 
 test('Ctrl-C detaches without stopping the run, and prints how to reattach [full]', async (t) => {

@@ -2,7 +2,6 @@
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
-import { capitalized } from '../../../core/text/phrase.ts';
 import { Lines } from '../../logs/log-lines.tsx';
 import { excerptOf } from '../../logs/log-text.ts';
 import { Button } from '../../ui/button.tsx';
@@ -66,7 +65,7 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
   const step = first.error?.step;
   // The problems of a pipeline file quote its lines, and mark a column below each.
   const problems = first.error?.code === 'PIPELINE_INVALID' ? first.error.message : '';
-  const why = problems === '' ? capitalized(reason) : 'The pipeline could not start';
+  const why = problems === '' ? reason : 'The pipeline could not start';
   const facts = [
     isFirst ? 'First failure' : '',
     `${why}${step === undefined || reason.includes(step) ? '' : ` in “${step}”`}`,
