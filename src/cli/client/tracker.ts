@@ -7,6 +7,7 @@ import { isCounted } from '../../core/lib/module-counts.ts';
 import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { timeOf, titleOf } from '../output/format.ts';
+import { withItemTitles } from '../output/item-titles.ts';
 
 type Phase = ModuleJson['phase'];
 type Reported = Pick<
@@ -196,7 +197,7 @@ export class RunTracker {
         fence,
         startedAt,
         durationMs,
-        note,
+        note: this.#titled(note),
         isWaitOpen: event.waitsFor !== undefined,
         sequence,
       },
@@ -230,13 +231,17 @@ export class RunTracker {
           fence,
           startedAt,
           durationMs,
-          note: module.error?.message ?? note,
+          note: module.error?.message ?? this.#titled(note),
           sequence: Infinity,
         },
         finalPhases.includes(phase) ? ended : startedAt,
       );
       return moved === undefined ? [] : [moved];
     });
+  }
+
+  #titled(note: string): string {
+    return withItemTitles(note, (name) => this.#modules.get(name)?.title);
   }
 
   #move(known: TrackedModule, module: TrackedModule, at: number): Transition | undefined {

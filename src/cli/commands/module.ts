@@ -10,6 +10,7 @@ import type { ModuleJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
+import { withItemTitles } from '../output/item-titles.ts';
 import {
   explainedBlocks,
   explainedLines,
@@ -121,7 +122,8 @@ export function moduleColumns(
     ...(modules.size === 0 ? [] : [progress]),
   ];
   const after = list.some((module) => module.description !== undefined) ? [description] : [];
-  return columns(now).flatMap((each) =>
+  const titles = new Map(list.map((module) => [module.name, titleOf(module)]));
+  return columns(now, titles).flatMap((each) =>
     each.head === 'NOTE' ? [...before, each, ...after] : [each],
   );
 }
@@ -165,7 +167,7 @@ function durationOf(module: ModuleJson, now: number): string {
   return module.durationMs === 0 ? '' : clockDuration(module.durationMs);
 }
 
-const columns = (now: number): Column<ModuleJson>[] => [
+const columns = (now: number, titles: ReadonlyMap<string, string>): Column<ModuleJson>[] => [
   { head: 'MODULE', cell: (module) => oneLine(titleOf(module)) },
   { head: 'PHASE', cell: (module) => module.phase },
   {
@@ -179,7 +181,9 @@ const columns = (now: number): Column<ModuleJson>[] => [
     head: 'NOTE',
     cell: (module) =>
       oneLine(
-        module.error === null ? module.note : `${module.error.code}: ${module.error.message}`,
+        module.error === null
+          ? withItemTitles(module.note, (name) => titles.get(name))
+          : `${module.error.code}: ${module.error.message}`,
       ),
   },
   { head: 'PEER', cell: (module) => nodeLabel('', module.nodeId).trim(), wide: true },

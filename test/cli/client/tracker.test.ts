@@ -40,6 +40,16 @@ test('the progress tracker reports each state change once, in order', async () =
   assert.deepEqual(tracker.reconcile(last), []);
 });
 
+test('the progress tracker shows the items in a note under their titles', async () => {
+  const { first, events } = await finishedRun();
+  const tracker = new RunTracker(first);
+  const event = events.find(({ module }) => module === 'FetchData')!;
+  tracker.apply({ ...event, items: 1 });
+  tracker.apply({ ...event, module: 'FetchData[0]', title: 'FetchData (liver)' });
+  const change = tracker.apply({ ...event, phase: 'failed', note: 'FetchData[0] failed: a[1]' });
+  assert.equal(change?.module.note, 'FetchData (liver) failed: a[1]');
+});
+
 test('the progress tracker reports a cache hit once', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);

@@ -14,7 +14,7 @@ import { waitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
 import { isQueued, isUnstarted } from '../../../core/cell/state/ahead/queued.ts';
 import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
-import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
+import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -148,7 +148,7 @@ function saidOfModule(
     attempt: event.attempt,
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
-    note: record === undefined ? shownNote(event.note) : titledNote(record.run, event.note),
+    note: record === undefined ? shownNote(event.note) : reportedNote(record.run, event.note),
     printed:
       outcome !== undefined &&
       (outcome.tail !== '' || (outcome.log ?? outcome.packedLog) !== undefined),

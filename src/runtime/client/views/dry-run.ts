@@ -49,7 +49,7 @@ import {
   type PackageOutlook,
   type PackageSources,
 } from '../../pins/predicted-packages.ts';
-import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
+import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -276,7 +276,7 @@ function unresolved(module: ModuleRecord): Verdict {
 }
 
 function ended({ run, phase, note }: ModuleRecord): Verdict {
-  return { action: phase === 'failed' ? 'fail' : 'skip', reason: titledNote(run, note) };
+  return { action: phase === 'failed' ? 'fail' : 'skip', reason: reportedNote(run, note) };
 }
 
 /** Says why a module executes without a look at the cache. */

@@ -24,7 +24,7 @@ import { approversField } from '../../waits/views.ts';
 import { pinnedPackages } from '../../../core/cell/images/package-pins.ts';
 import { ShownRun } from './shown-run.ts';
 import { shownErrorOf } from '../../../core/cell/state/names/exec-names.ts';
-import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
+import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
@@ -126,7 +126,7 @@ export function* runTable(
         exitCode: outcome?.exitCode ?? null,
         error: shownErrorOf(module),
         tail: outcome?.tail ?? '',
-        note: titledNote(module.run, module.note),
+        note: reportedNote(module.run, module.note),
       });
     if (slice.spent(ROW_STEPS)) yield undefined;
   }

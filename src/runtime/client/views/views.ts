@@ -73,7 +73,7 @@ import {
   isGeneratedRun,
   shownErrorOf,
 } from '../../../core/cell/state/names/exec-names.ts';
-import { titledNote } from '../../../core/cell/state/names/titled-note.ts';
+import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -344,7 +344,7 @@ export function moduleView(
   const { outcome } = module;
   const open = phase === 'waiting' || phase === 'ready' || module.phase === 'expanded';
   const nodeId = shownNode(module);
-  const note = titledNote(run, module.note);
+  const note = reportedNote(run, module.note);
   return {
     name: moduleName(module),
     item: module.item === -1 ? null : { of: spec.name, index: module.item, name: itemName(module) },

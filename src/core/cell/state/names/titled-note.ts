@@ -13,3 +13,8 @@ export function titledNote(run: RunRecord, note: string): string {
   };
   return inUserTerms(run, shownNote(note, titleOf));
 }
+
+/** Translates a stored note for the API, where programs match an item with its `name`. */
+export function reportedNote(run: RunRecord, note: string): string {
+  return inUserTerms(run, shownNote(note));
+}
