@@ -207,7 +207,7 @@ test(
     await a.up('--name', 'anser');
     const alone = await b.up('--name', 'branta');
     await until('the request', () =>
-      /Found a cluster at .* needs an invitation/.test(alone.text()),
+      /To add it to this cluster, .* To join its cluster instead/.test(alone.text()),
     );
     assert.equal((await b.start(['secret', 'set', 'PASSWORD'], {}, 'hunter22').done).code, 0);
     const joined = await b.start(['join'], {}, (await a.skein('invite')).stdout).done;

@@ -48,6 +48,8 @@ export interface FollowOptions {
   readonly spec?: RunSpec;
   /** The pipeline file as the user typed it, for the commands that the summary suggests. */
   readonly file?: string | undefined;
+  /** The command that adds the run's trigger again, which the summary suggests. */
+  readonly triggerUpdate?: string | undefined;
   /**
    * Whether the run is on the private node of `--local`. It cannot outlive the command, so Ctrl-C
    * cancels it, and no later commands are suggested.
@@ -432,7 +434,7 @@ class Follower {
   async #tellPeople(final: RunJson): Promise<void> {
     const io = this.#io;
     const paint = painter(hasColour(io, io.stdout));
-    const { file, isLocal = false } = this.#options;
+    const { file, triggerUpdate, isLocal = false } = this.#options;
     for (const block of failureBlocks(final, paint, {
       groups: io.env['GITHUB_ACTIONS'] === 'true',
       tails: this.#logs === undefined,
@@ -440,7 +442,7 @@ class Follower {
       isLocal,
     }))
       line(io.stdout, block);
-    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, file, isLocal)}`);
+    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal })}`);
     if (isLocal) return;
     const { httpUrl } = await this.#client
       .call('GET /api/v1/status')

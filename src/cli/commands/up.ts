@@ -31,7 +31,7 @@ export const upCommand = defineCommand({
   summary: 'Start a node (the default command)',
   details: [
     'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
-    'A node that is alone and finds a cluster with another key says that it needs an invitation. Paste the line from `skein invite` into its terminal, or run that line in another one.',
+    'A node that is alone and finds a cluster with another key says how to join it. Paste the line from `skein invite` into its terminal, or run that line in another one.',
     'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
     'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
   ],

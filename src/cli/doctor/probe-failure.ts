@@ -44,8 +44,8 @@ export function explainFailure(
       `Correct the name, or use an IP address; ${compare}.`,
     ],
     'no-host': [
-      `wrong address: no host is reachable at ${host}`,
-      `Check that the host is on and connected to this network, and check the address; ${compare}.`,
+      `no host is reachable at ${host}`,
+      `Check that the host is on, and that both it and this host are connected to the network. Then check the address; ${compare}.`,
     ],
     blocked: [
       `blocked port: ${host} is on the network, but TCP port ${port} does not respond`,

@@ -103,16 +103,22 @@ export class Joiner implements Observer {
     const { address, source } = neighbour;
     const invite = `\`${programName()} invite\``;
     const canPaste = io.stdout.isTTY && (await isInForeground());
-    const sentences = [
-      `Found a cluster at ${address}, but this node needs an invitation to join it.`,
-      canPaste
-        ? `Run ${invite} on that host, paste the line that it prints here, and press Enter.`
-        : `Run ${invite} on that host, and run the line that it prints on this one.`,
-      // Both nodes of a pair discover each other, and neither knows which one is the newcomer.
+    const howToJoin = canPaste
+      ? `${invite} on that host, paste the line that it prints here, and press Enter`
+      : `${invite} on that host, and run the line that it prints on this one`;
+    // Both nodes of a pair discover each other, and neither knows which one is the newcomer.
+    const sentences =
       source === 'discovered'
-        ? `To add that node to this cluster instead, run ${invite} on this host.`
-        : 'Until then, this node works alone.',
-    ];
+        ? [
+            `A node at ${address} has another cluster key.`,
+            `To add it to this cluster, run ${invite} here, and run the line that it prints there.`,
+            `To join its cluster instead, run ${howToJoin}.`,
+          ]
+        : [
+            `Found a cluster at ${address}, but this node needs an invitation to join it.`,
+            `Run ${howToJoin}.`,
+            'Until then, this node works alone.',
+          ];
     const message = sentences.join(' ');
     observer.notify({ level: 'warn', event: 'invitation-needed', message, data: { address } });
     if (io.stdout.isTTY) this.#poll(node, () => this.#acceptPastedLine(node));

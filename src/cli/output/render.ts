@@ -209,13 +209,19 @@ export function durationOf(
   return (run.finishedAt === null ? now : timeOf(run.finishedAt)) - start;
 }
 
-/** @param file The pipeline file as the user typed it, if it is known. */
+interface SummaryOptions {
+  /** The pipeline file as the user typed it, if it is known. */
+  readonly file?: string | undefined;
+  /** The command that adds the run's trigger again, if it is known. */
+  readonly triggerUpdate?: string | undefined;
+  readonly isLocal?: boolean;
+}
+
 export function summaryBlock(
   run: RunJson,
   now: number,
   paint: Paint,
-  file = 'FILE',
-  isLocal = false,
+  { file = 'FILE', triggerUpdate, isLocal = false }: SummaryOptions = {},
 ): string {
   const colour: Colour =
     run.phase === 'succeeded' ? 'green' : run.phase === 'failed' ? 'red' : 'yellow';
@@ -234,7 +240,7 @@ export function summaryBlock(
     );
   if (run.reason !== '' && run.phase !== 'succeeded' && !isExplained)
     lines.push(`   Reason: ${oneLine(run.reason)}`);
-  if (run.phase === 'failed' && !isLocal) lines.push(...retryLines(run, file));
+  if (run.phase === 'failed' && !isLocal) lines.push(...retryLines(run, file, triggerUpdate));
   return lines.join('\n');
 }
 
@@ -247,18 +253,23 @@ function execRetryLines({ shortId, moduleList }: RunJson): string[] {
   ];
 }
 
-function retryLines(run: RunJson, file: string): string[] {
+function retryLines(run: RunJson, file: string, triggerUpdate: string | undefined): string[] {
   const { shortId, git, trigger, rebuildRef, command } = run;
   if (command !== undefined) return execRetryLines(run);
   if (trigger !== undefined && rebuildRef !== undefined)
     return [`   Retry: skein trigger run ${trigger.name} --ref ${oneLine(shellQuote(rebuildRef))}`];
-  const rerun = `   Retry: skein runs rerun ${shortId} --failed`;
+  const rerun = `skein runs rerun ${shortId} --failed`;
   // In a followed repository, changed files arrive with the next push.
-  if (git?.event !== undefined) return [rerun];
-  const resume = `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
-  if (trigger === undefined) return [rerun, resume];
-  const update = oneLine(updateTriggerCommand(trigger.name, run.name, file));
-  return [rerun, resume, `   After a change, also update the trigger's copy: ${update}`];
+  if (git?.event !== undefined) return [`   Retry: ${rerun}`];
+  const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
+  if (trigger === undefined)
+    return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
+  const update = oneLine(triggerUpdate ?? updateTriggerCommand(trigger.name, run.name, file));
+  return [
+    `   After an edit: ${update} && skein trigger run ${oneLine(shellQuote(trigger.name))}`,
+    `   Retry with the same files: ${rerun}`,
+    `   Retry with changed files, without updating the trigger: ${resume}`,
+  ];
 }
 
 /**

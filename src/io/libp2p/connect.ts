@@ -162,7 +162,7 @@ export class Connector {
       this.#notes.warn(
         'key-mismatch',
         subject,
-        `${address} was reached but the handshake failed: ${why}; start both nodes with the same SKEIN_KEY or --key-file, or use \`skein invite\``,
+        `${address} was reached but the handshake failed: ${why}; run \`skein invite\` on a node of the cluster, and run the line that it prints on the new node (or give both the same SKEIN_KEY or --key-file)`,
         { address, code: 'KEY_MISMATCH' },
       );
     }

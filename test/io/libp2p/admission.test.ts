@@ -52,7 +52,7 @@ test('refuses a peer with a different cluster key and logs how to fix it', async
   assert.equal(told().length, 1);
   assert.match(
     told()[0]!.message,
-    new RegExp(`127\\.0\\.0\\.1/tcp/${b.port} .*cluster key differs.*SKEIN_KEY`),
+    new RegExp(`127\\.0\\.0\\.1/tcp/${b.port} .*cluster key differs.*skein invite.*SKEIN_KEY`),
   );
   assert.equal(told()[0]!.level, 'warn');
   assert.deepEqual(ups, []);

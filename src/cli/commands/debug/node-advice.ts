@@ -1,15 +1,17 @@
 /** Says how to investigate a failure that occurs only on one node. */
 import { shellQuote } from '../../../core/text/shell-quote.ts';
-import type { ModuleJson } from '../../../http/views/runs.ts';
+import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
 import { isThisMachine } from '../../client/http-token.ts';
+import { moduleArguments } from '../../output/failures.ts';
 
 /** Returns a heading, followed by the choices. */
 export async function nodeAdvice(
   client: Client,
-  shortId: string,
-  { name, node }: Pick<ModuleJson, 'name' | 'node'>,
+  run: RunJson,
+  module: ModuleJson,
 ): Promise<string[]> {
+  const { node } = module;
   const throughNode = [
     `Try a command in the node's environment: skein exec --node ${shellQuote(node)} -- COMMAND`,
     `Give the module \`requires: { node: ${JSON.stringify(node)} }\`, then: skein run FILE --keep-failed`,
@@ -18,7 +20,7 @@ export async function nodeAdvice(
     return [`${node} runs on this machine. If the module fails only in a run:`, ...throughNode];
   return [
     `If it fails only on ${node}:`,
-    `Log in to that machine, and run: skein debug ${shortId} ${shellQuote(name)}`,
+    `Log in to that machine, and run: skein debug ${moduleArguments(run, module)}`,
     ...throughNode,
   ];
 }

@@ -68,7 +68,7 @@ export async function reproduce(io: CliIo, client: Client, request: Request): Pr
   for (const text of differences(reproduction, definition, platform, io.env))
     say(`  - ${oneLine(text)}`);
   if (module.phase === 'failed' && module.node !== '') {
-    const [heading = '', ...choices] = await nodeAdvice(client, run.shortId, module);
+    const [heading = '', ...choices] = await nodeAdvice(client, run, module);
     say(oneLine(heading));
     for (const text of choices) say(`  - ${oneLine(text)}`);
   }

@@ -97,15 +97,30 @@ export class CopiedFiles {
 
 /** Warns if this user has added the trigger's current version, and has edited its files since. */
 export async function warnOfEdits(io: CliIo, trigger: TriggerSummaryJson): Promise<void> {
-  const read = (): CopyRecord =>
-    JSON.parse(readFileSync(recordPath(io, trigger), 'utf8')) as CopyRecord;
-  const record = tryOr(read, undefined);
-  if (record === undefined || record.version !== trigger.version) return;
+  const record = currentRecord(io, trigger);
+  if (record === undefined) return;
   const edited: CopiedFile[] = [];
   for (const copy of record.copies) if (await isEdited(copy)) edited.push(copy);
   if (edited.length === 0) return;
   const problem = `${namesOf(io, edited)} changed after the trigger ${trigger.name} was added, so it runs the old copy`;
   line(io.stderr, oneLine(`warning: ${problem}. To update it: ${addCommand(io, record)}`));
+}
+
+/** Returns the trigger's file and the command that adds it again, if this user has added it. */
+export function localOrigin(
+  io: CliIo,
+  trigger: TriggerSummaryJson,
+): { file: string; triggerUpdate: string } | undefined {
+  const record = currentRecord(io, trigger);
+  if (record === undefined) return undefined;
+  return { file: relative(io.cwd, record.file), triggerUpdate: addCommand(io, record) };
+}
+
+function currentRecord(io: CliIo, trigger: TriggerSummaryJson): CopyRecord | undefined {
+  const read = (): CopyRecord =>
+    JSON.parse(readFileSync(recordPath(io, trigger), 'utf8')) as CopyRecord;
+  const record = tryOr(read, undefined);
+  return record?.version === trigger.version ? record : undefined;
 }
 
 /** A missing file is no edit, because a trigger is meant to outlive its directory. */

@@ -136,7 +136,7 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['Overlap', repository ? [] : [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
     ['Succeeded', trigger.lastSuccessAt === undefined ? [] : [localTime(trigger.lastSuccessAt)]],
-    ['Next', trigger.next.map(minuteText)],
+    ['Next', trigger.next.map((time) => `${minuteText(time)} (${localZone()})`)],
   ];
   const head = rows.flatMap(([label, lines]) =>
     lines.map((text, at) => `${(at === 0 ? `${label}:` : '').padEnd(HEAD_WIDTH)}${oneLine(text)}`),

@@ -34,7 +34,7 @@ import { olderNodeWarnings } from '../../../cli/client/older-nodes.ts';
 import { uploading } from '../../../cli/client/remote-blobs.ts';
 import { warnIfUndone } from '../../../cli/client/undone-write.ts';
 import { addReference, triggerReference } from './trigger-reference.ts';
-import { CopiedFiles, warnOfEdits } from './copied-files.ts';
+import { CopiedFiles, localOrigin, warnOfEdits } from './copied-files.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 const SCHEDULE_HELP =
@@ -223,7 +223,10 @@ const run = defineCommand({
       body: { params, ref: flags.ref },
     });
     if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
-    return followRun(client, io, accepted.runId, followOptionsOf(flags));
+    return followRun(client, io, accepted.runId, {
+      ...followOptionsOf(flags),
+      ...localOrigin(io, found),
+    });
   },
 });
 

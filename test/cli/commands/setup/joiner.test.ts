@@ -9,12 +9,18 @@ import type { RunningNode } from '../../../../src/start/running-node.ts';
 test('names the bootstrap address instead of a node that was found earlier, unless it is unreachable', (t) => {
   for (const answers of [true, false]) {
     const named: unknown[] = [];
+    let text = '';
     const neighbours = [{ address: 'found:9000', source: 'discovered' }];
     const joiner = new Joiner({
       io: { stdout: { isTTY: false } } as CliIo,
       flags: {},
       options: { bootstrap: ['given:9000'] } as unknown as NodeOptions,
-      observer: { notify: ({ data }) => named.push(data?.['address']) },
+      observer: {
+        notify({ data, message }) {
+          named.push(data?.['address']);
+          text = message;
+        },
+      },
       restart: () => undefined,
     });
     const node = { api: { status: () => ({ nodes: 1, neighbours }) } };
@@ -23,5 +29,9 @@ test('names the bootstrap address instead of a node that was found earlier, unle
     const event = answers ? 'key-mismatch' : 'bootstrap-unreachable';
     joiner.notify({ level: 'warn', event, message: '' });
     assert.deepEqual(named, [answers ? 'given:9000' : 'found:9000']);
+    assert.match(
+      text,
+      answers ? /needs an invitation/ : /To add it to this cluster, .* To join its cluster instead/,
+    );
   }
 });

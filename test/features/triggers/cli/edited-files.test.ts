@@ -41,7 +41,12 @@ test('a resume with edited files does not pass for a repair of the trigger [full
   write('nightly.yaml', NIGHTLY);
   write('job.sh', 'exit 1');
   await skein('trigger add nightly.yaml');
-  assert.match(await skein('trigger run nightly', 1), /copy: skein trigger add FILE\n/);
+  assert.match(
+    await skein('trigger run nightly', 1),
+    /Modules: .*\n +After an edit: skein trigger add nightly.yaml && skein trigger run nightly\n +Retry with the same files: skein runs rerun /,
+  );
+  assert.match(await skein('runs view latest'), /add FILE && skein trigger run nightly\n/);
+  assert.match(await skein('trigger view nightly'), /^Next: +[\d-]+ [\d:]+ \(.+\)$/m);
   const [, rerun] = /current ones.* --resume (\w+)/.exec(await skein('runs rerun latest', 1))!;
 
   write('job.sh', 'true');
