@@ -28,7 +28,7 @@ export const statusCommand = defineCommand({
   options: {
     '--check': 'Exit with code 1 if something is wrong',
     '--check-blocked': 'Check as --check does, and also fail if a run is blocked',
-    '--verbose': 'Also show the cell, leader, voters and Raft log',
+    '--verbose': 'Show the cell, leader, voters and Raft log too',
     ...readOptions,
   },
   async run({ io, client, flags, print }) {
