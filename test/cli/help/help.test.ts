@@ -12,7 +12,7 @@ const pages = commandTree().map(helpPageOf);
 /** A description must begin with one of these. Add a verb when a new description needs it. */
 const verbs = new Set(
   `Accept Add Advertise Allow Approve Begin Cancel Change Check Choose Confirm Connect Convert Create Deduplicate Delete Detect Disable Dismiss Download
-  Elect End Exit Explain Filter Follow Give Include Inspect Join Keep Kill Limit List Listen Lower Make Manage Mark Measure Multiply Notify Offer Open Override
+  Elect End Exit Explain Filter Follow Free Give Include Inspect Join Keep Kill Limit List Listen Lower Make Manage Mark Measure Multiply Notify Offer Open Override
   Overwrite Pause Prefix Print Protect Read Rebuild Record Recover Reject Release Remove Replace Report Reproduce Requeue Resume Retain Return Revoke Run Search Select Send Serve Set Show Simulate Skip Sort
   Start Stop Store Stream Submit Take Trust Use Validate Verify Wait Wake Write`.split(/\s+/),
 );
