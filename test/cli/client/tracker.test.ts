@@ -163,6 +163,7 @@ test('the progress tracker counts foreach items instead of their parent module',
         item: null,
         items: null,
         startedAt: null,
+        note: '',
         ...module,
       })),
     }) as unknown as RunJson;
