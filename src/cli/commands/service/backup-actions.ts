@@ -125,7 +125,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
     io.stdout,
     isRehearsal
       ? `Give other commands --data-dir ${shellQuoteFile(dataDir)}, and delete that directory afterwards.`
-      : 'Then forget the original nodes that will not return: skein node remove NODE',
+      : 'Then forget the original nodes that are listed as offline and will not return: skein node remove NODE',
   );
   return exitCodes.ok;
 }
