@@ -24,9 +24,9 @@ const API = '/api/v1';
  * and the ZIP archive of a run, which is dated. `stored` compares the files.
  */
 const SKIPPED =
-  /^\/api\/v1\/(?:activity|blobs|caches|claims|health|join|key|nodes|openapi|session|status|uploads)|\/(?:events|files|progress|hits|\{key\})$/;
+  /^\/api\/v1\/(?:activity|blobs|caches|claims|cluster\/disk-usage|health|join|key|nodes|openapi|session|status|uploads)|\/(?:events|files|progress|hits|\{key\})$/;
 /** The fields that depend on the nodes, and the event number, which jumps in a new cell. */
-const LOCAL_FIELDS = new Set(['holders', 'nodes', 'slots', 'sequence']);
+const LOCAL_FIELDS = new Set(['holders', 'nodes', 'platform', 'slots', 'sequence']);
 
 type Fields = Readonly<Record<string, unknown>>;
 
