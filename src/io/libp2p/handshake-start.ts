@@ -1,7 +1,8 @@
 /**
  * Tells a node from another program by the first bytes of a connection. Both nodes send a random
  * nonce. The dialer then sends a fixed proposal, encrypted with its cluster key, and waits. Anyone
- * can imitate this, so the result is only used for advice.
+ * can imitate this, so the result never admits a peer. It is used for advice, and to close an
+ * inbound connection with another key early.
  */
 import type { MultiaddrConnection, StreamMessageEvent } from '@libp2p/interface';
 import xsalsa20 from 'xsalsa20';
