@@ -15,6 +15,8 @@ export interface SplitArguments {
   /** It is absent if the arguments have no list. */
   readonly listed?: string[];
   readonly notice?: string;
+  /** Says how to use a list that is passed on as text only because the input is piped. */
+  readonly listAdvice?: string;
 }
 
 /**
@@ -39,9 +41,12 @@ export function splitArguments(
   if (!takesItems(words, flags))
     return asText(`To list items, write {} where each one belongs, as in: ${EXAMPLE}`);
   if (isPiped)
-    return asText(
-      `The items come from standard input, which is a pipe or a file. To list them instead, write: ${EXAMPLE} < ${NO_INPUT}`,
-    );
+    return {
+      ...asText(
+        `The items come from standard input, which is a pipe or a file. To list them instead, write: ${EXAMPLE} < ${NO_INPUT}`,
+      ),
+      listAdvice: `To use the items after ${LIST_MARK}, add \`< ${NO_INPUT}\`.`,
+    };
 
   const listed = typed.slice(at + 1);
   if (typed[at] !== LIST_MARK || listed.some((word) => ANY_MARK.test(word)))

@@ -79,7 +79,7 @@ export async function execute(
   const split: SplitArguments = resumesAsTyped
     ? { words: given }
     : splitArguments(given, flags, isPiped(io));
-  const { words: typed, listed, notice } = split;
+  const { words: typed, listed, notice, listAdvice } = split;
   if (notice !== undefined) say(io, notice);
   const warning = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
   if (warning !== undefined) line(io.stderr, warning);
@@ -101,9 +101,10 @@ export async function execute(
   const items = readsList ? await readItems(io.stdin, flags.null === true) : listed;
   const lines = items && (await expandPatterns(io, flags, items, shares));
   if (lines?.length === 0) {
-    const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
+    const literalAdvice = isPlaced ? 'To pass {} to the command as it is, add --literal.' : '';
+    const advice = listAdvice ?? literalAdvice;
     const source = readsList ? 'standard input' : 'the list after :::';
-    line(io.stderr, `skein: ${source} has no items, so nothing was run.${advice}`);
+    line(io.stderr, `skein: ${source} has no items, so nothing was run. ${advice}`.trimEnd());
     return exitCodes.ok;
   }
   for (const text of listWarnings(io.cwd, lines ?? [], flags)) say(io, `warning: ${text}`);

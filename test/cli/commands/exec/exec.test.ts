@@ -127,7 +127,12 @@ test('`:::` lists items, unless a script may mean it as an argument', async (t) 
     ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
     ['echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
     ['echo {} :::: a ::: b', 'echo piped :::: a ::: b\n', /as text/, 'piped'],
-    ['rm {} ::: a', '', /as text.*nothing was run/s, ''],
+    [
+      'rm {} ::: a',
+      '',
+      /as text.*nothing was run\. To use the items after :::, add `< \S+`\.\n$/s,
+      '',
+    ],
     ['parallel echo {} ::: a', 'parallel echo piped ::: a\n', /^$/, 'piped'],
     ['--literal echo {} ::: a', "echo '{}' ::: a\n", /^$/],
   ];
