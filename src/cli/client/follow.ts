@@ -48,7 +48,7 @@ export interface FollowOptions {
   readonly spec?: RunSpec;
   /** The pipeline file as the user typed it, for the commands that the summary suggests. */
   readonly file?: string | undefined;
-  /** The command that adds the run's trigger again, which the summary suggests. */
+  /** The command that adds the run's trigger again and runs it, which the summary suggests. */
   readonly triggerUpdate?: string | undefined;
   /**
    * Whether the run is on the private node of `--local`. It cannot outlive the command, so Ctrl-C

@@ -212,7 +212,7 @@ export function durationOf(
 interface SummaryOptions {
   /** The pipeline file as the user typed it, if it is known. */
   readonly file?: string | undefined;
-  /** The command that adds the run's trigger again, if it is known. */
+  /** The command that adds the run's trigger again and runs it, if all its options are known. */
   readonly triggerUpdate?: string | undefined;
   readonly isLocal?: boolean;
 }
@@ -265,8 +265,10 @@ function retryLines(run: RunJson, file: string, triggerUpdate: string | undefine
   if (trigger === undefined)
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
   const update = oneLine(triggerUpdate ?? updateTriggerCommand(trigger.name, run.name, file));
+  const test = `   Then test it: skein trigger run ${oneLine(shellQuote(trigger.name))}`;
   return [
-    `   After an edit: ${update} && skein trigger run ${oneLine(shellQuote(trigger.name))}`,
+    `   After an edit: ${update}`,
+    ...(triggerUpdate === undefined ? [test] : []),
     `   Retry with the same files: ${rerun}`,
     `   Retry with changed files, without updating the trigger: ${resume}`,
   ];

@@ -6,8 +6,10 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { line, type CliIo } from '../../../cli/io.ts';
 import { oneLine } from '../../../cli/output/format.ts';
+import type { ParamFlags } from '../../../cli/params.ts';
 import { formatList } from '../../../core/text/list.ts';
 import { shellQuote, shellQuoteFile } from '../../../core/text/shell-quote.ts';
+import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 import { tryOr } from '../../../errors.ts';
 import { hashFile } from '../../../io/blobs/import-file.ts';
 import { cacheRoot } from '../../../io/paths.ts';
@@ -26,12 +28,20 @@ interface CopiedFile extends NamedBlob {
 interface CopyRecord {
   /** The version of the trigger that has these copies. */
   readonly version: string;
+  readonly pipeline: string;
   /** The absolute path of the pipeline file. */
   readonly file: string;
-  /** The text that follows the file in the advice to add it again. */
-  readonly options: string;
+  /** The options of `trigger add`, unless they cannot be repeated. */
+  readonly options: string | undefined;
+  /** The working directory of `trigger add`, if it had parameters, which may be relative paths. */
+  readonly directory: string | undefined;
   readonly copies: readonly CopiedFile[];
 }
+
+type AddFlags = ParamFlags & {
+  readonly id?: string | undefined;
+  readonly skipUnplaceable?: boolean | undefined;
+};
 
 export class CopiedFiles {
   readonly #blobs = new Map<string, NamedBlob | undefined>();
@@ -65,7 +75,12 @@ export class CopiedFiles {
   }
 
   /** Saves the record, and returns the sentence that says what was copied. */
-  async save(io: CliIo, { origin, modules }: Pipeline, trigger: TriggerJson): Promise<string> {
+  async save(
+    io: CliIo,
+    { origin, modules }: Pipeline,
+    trigger: TriggerJson,
+    flags: AddFlags,
+  ): Promise<string> {
     const file = resolve(io.cwd, origin.file);
     const functions = modules.flatMap(({ action }) =>
       action.type === 'uses' ? resolve(dirname(file), action.file) : [],
@@ -80,8 +95,10 @@ export class CopiedFiles {
     }
     const record: CopyRecord = {
       version: trigger.version,
+      pipeline: trigger.pipeline,
       file,
-      options: optionsOf(trigger),
+      options: optionsOf(trigger, flags),
+      directory: paramOptionsOf(flags) === '' ? undefined : io.cwd,
       copies,
     };
     try {
@@ -91,7 +108,9 @@ export class CopiedFiles {
       // The trigger works without the record. Only the warning about edits is lost.
     }
     const copied = namesOf(io, copies) || 'the pipeline';
-    return oneLine(`It runs a copy of ${copied}. After an edit: ${addCommand(io, record)}`);
+    return oneLine(
+      `It runs a copy of ${copied}. After an edit: ${addCommand(io, trigger, record)}`,
+    );
   }
 }
 
@@ -103,17 +122,25 @@ export async function warnOfEdits(io: CliIo, trigger: TriggerSummaryJson): Promi
   for (const copy of record.copies) if (await isEdited(copy)) edited.push(copy);
   if (edited.length === 0) return;
   const problem = `${namesOf(io, edited)} changed after the trigger ${trigger.name} was added, so it runs the old copy`;
-  line(io.stderr, oneLine(`warning: ${problem}. To update it: ${addCommand(io, record)}`));
+  line(io.stderr, oneLine(`warning: ${problem}. To update it: ${addCommand(io, trigger, record)}`));
 }
 
-/** Returns the trigger's file and the command that adds it again, if this user has added it. */
+/**
+ * Returns the trigger's file and the command that adds and runs it again, if this user has added it.
+ * @param flags The flags of `trigger run`.
+ */
 export function localOrigin(
   io: CliIo,
   trigger: TriggerSummaryJson,
-): { file: string; triggerUpdate: string } | undefined {
+  flags: ParamFlags,
+): { file: string; triggerUpdate?: string } | undefined {
   const record = currentRecord(io, trigger);
   if (record === undefined) return undefined;
-  return { file: relative(io.cwd, record.file), triggerUpdate: addCommand(io, record) };
+  const file = relative(io.cwd, record.file);
+  const params = paramOptionsOf(flags);
+  if (record.options === undefined || params === undefined) return { file };
+  const run = `skein trigger run ${shellQuote(trigger.name)}${params}`;
+  return { file, triggerUpdate: `${addCommand(io, trigger, record)} && ${run}` };
 }
 
 function currentRecord(io: CliIo, trigger: TriggerSummaryJson): CopyRecord | undefined {
@@ -140,16 +167,31 @@ function recordPath({ env }: CliIo, { id }: TriggerSummaryJson): string {
   return join(cacheRoot(env), 'triggers', `${encodeURIComponent(id)}.json`);
 }
 
-function optionsOf({ name, pipeline, given, on }: TriggerJson): string {
+function optionsOf({ name, pipeline }: TriggerJson, flags: AddFlags): string | undefined {
+  const params = paramOptionsOf(flags);
+  if (params === undefined) return undefined;
   return [
     name === pipeline ? '' : ` --name ${shellQuote(name)}`,
-    on.unplaceable === undefined ? '' : ' --skip-unplaceable',
-    ...given.map((param) => ` -p ${param}=…`),
+    flags.id === undefined ? '' : ` --id ${shellQuote(flags.id)}`,
+    flags.skipUnplaceable === true ? ' --skip-unplaceable' : '',
+    params,
   ].join('');
 }
 
-function addCommand({ cwd }: CliIo, { file, options }: CopyRecord): string {
-  return `skein trigger add ${shellQuoteFile(relative(cwd, file))}${options}`;
+/** Returns undefined if the parameters came from a pipe, or if printing would alter them. */
+function paramOptionsOf({ param = [], paramsFile }: ParamFlags): string | undefined {
+  if (paramsFile === '-' || paramsFile?.startsWith('/dev/') === true) return undefined;
+  const options = param.map((each) => `-p ${shellQuote(each)}`);
+  if (paramsFile !== undefined) options.unshift(`--params-file ${shellQuoteFile(paramsFile)}`);
+  if (options.some((option) => oneLine(option) !== option)) return undefined;
+  return options.map((option) => ` ${option}`).join('');
+}
+
+function addCommand({ cwd }: CliIo, { name }: TriggerSummaryJson, record: CopyRecord): string {
+  const { pipeline, file, options, directory = cwd } = record;
+  if (options === undefined) return updateTriggerCommand(name, pipeline, relative(cwd, file));
+  const add = `skein trigger add ${shellQuoteFile(relative(directory, file))}${options}`;
+  return directory === cwd ? add : `(cd ${shellQuoteFile(relative(cwd, directory))} && ${add})`;
 }
 
 function namesOf({ cwd }: CliIo, files: readonly CopiedFile[]): string {

@@ -112,7 +112,7 @@ const add = defineCommand({
       });
     });
     const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
-    if (file !== '-') lines.push(await copied.save(io, pipeline, added));
+    if (file !== '-') lines.push(await copied.save(io, pipeline, added, flags));
     print(added, name, lines.join('\n'));
     for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
     await warnOfDayRule(io, added);
@@ -225,7 +225,7 @@ const run = defineCommand({
     if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
     return followRun(client, io, accepted.runId, {
       ...followOptionsOf(flags),
-      ...localOrigin(io, found),
+      ...localOrigin(io, found, flags),
     });
   },
 });
