@@ -5,7 +5,7 @@ import { line, type CliIo } from '../io.ts';
 const SILENT_MS = 700;
 /** The minimum interval between repaints on a terminal. */
 const REPAINT_MS = 200;
-/** The same for a pipe or file, where a line cannot be taken back. */
+/** A pipe or file shows progress only after this long, because its lines cannot be erased. */
 const SILENT_PIPE_MS = 5000;
 /** The minimum interval between lines when stderr is a pipe or file. */
 const LINE_MS = 30_000;
