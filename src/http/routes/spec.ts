@@ -1,6 +1,7 @@
 /**
  * Routes for the specification and pipeline file of a run, and for the specification of a module.
  */
+import * as z from 'zod';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { newerNamesIn, ownFunctions } from '../../records/expression-names.ts';
@@ -18,9 +19,17 @@ import {
   runPipelineSchema,
 } from '../views/specs.ts';
 import { withMatrixNames } from '../views/matrix-names.ts';
+import { execCommandField } from '../views/written-command.ts';
 import { operation } from '../server/operation.ts';
 import { reproductionSchema } from '../views/reproduction.ts';
 import { SkeinError } from '../../errors.ts';
+
+/** It is not strict, because earlier versions ignored the query of this route. */
+const definitionQuerySchema = z.object({
+  display: z.enum(['true', 'false']).optional().meta({
+    description: 'Show `matrix.KEY` and the command of `skein exec` as the user wrote them',
+  }),
+});
 
 export const specOperations = [
   operation('GET /api/v1/runs/{run}/spec', {
@@ -57,8 +66,9 @@ export const specOperations = [
   operation('GET /api/v1/runs/{run}/modules/{module}/spec', {
     summary: "Get a module's command, environment variables and inputs",
     role: 'viewer',
+    query: definitionQuerySchema,
     answer: moduleDefinitionSchema,
-    handle: async ({ api, blobs }, { params: { run, module: name }, reply }) => {
+    handle: async ({ api, blobs }, { params: { run, module: name }, query, reply }) => {
       const { runId } = await api.summary(run);
       const [spec, view] = await Promise.all([
         api.spec(runId),
@@ -74,11 +84,13 @@ export const specOperations = [
       // Hide the internal input that carries the pipeline's source files.
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
       const hidden = spec.occasion?.build?.role === 'problem' && { command: '', written: '' };
+      const definition = { ...told, ...hidden, module: view.name, inputs };
+      if (query.display !== 'true') return definition;
       // The command is still worth showing if the pipeline file is on no reachable node.
       const text =
         found.foreach && (await textOfRun(spec, blobs, abortOf(reply)).catch(() => undefined));
-      const shown = text === undefined ? told : withMatrixNames(told, text);
-      return { ...shown, ...hidden, module: view.name, inputs };
+      const shown = text === undefined ? definition : withMatrixNames(definition, text);
+      return { ...shown, ...execCommandField(spec, found) };
     },
   }),
   operation('GET /api/v1/runs/{run}/modules/{module}/reproduction', {

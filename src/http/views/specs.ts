@@ -3,9 +3,8 @@ import * as z from 'zod';
 import { graceMsOf } from '../../core/cell/spec/policy.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { values } from './common.ts';
-import { typedCommand, writtenCommand } from './written-command.ts';
+import { writtenCommand } from './written-command.ts';
 import { kindOf } from '../../records/actions.ts';
-import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
 
 export const authoredShape = {
   authored: z
@@ -89,9 +88,7 @@ export function presentModuleDefinition(
   module: ModuleSpec,
   known: Readonly<Record<string, string>>,
 ): ModuleDefinitionJson {
-  const { name, action, files, retry, timeoutMs, invocation } = module;
-  // A `skein exec` run of level 5 has no invocation.
-  const typed = invocation === undefined ? execCommandOf(spec) : typedCommand(invocation);
+  const { name, action, files, retry, timeoutMs } = module;
   return {
     runId,
     module: name,
@@ -99,7 +96,6 @@ export function presentModuleDefinition(
     command:
       module.wait === undefined ? kindOf(action).describe(action) : `wait: ${module.wait.kind}`,
     ...writtenCommand(module),
-    ...(typed !== undefined && { written: typed }),
     variables: Object.entries({ ...spec.env, ...module.env }).map(([variable, written]) => ({
       name: variable,
       written,

@@ -1,5 +1,6 @@
 /** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
-import type { InvocationSpec, ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { InvocationSpec, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { describeSteps } from '../../records/steps.ts';
 import { decodeServices, splitDirectory } from '../../records/stored-services.ts';
@@ -45,8 +46,15 @@ const placeholders: ReadonlyMap<string, string> = new Map(
   Object.entries(placeholderVariables).map(([placeholder, variable]) => [variable, placeholder]),
 );
 
+/** Returns the user's command as `written`, if the module belongs to a run of `skein exec`. */
+export function execCommandField(spec: RunSpec, { invocation }: ModuleSpec): { written?: string } {
+  // A `skein exec` run of level 5 has no invocation.
+  const written = invocation === undefined ? execCommandOf(spec) : typedCommand(invocation);
+  return written === undefined ? {} : { written };
+}
+
 /** Returns the whole command of `skein exec`, with its placeholders. */
-export function typedCommand({ words, isShell }: InvocationSpec): string {
+function typedCommand({ words, isShell }: InvocationSpec): string {
   const placeholderOf = (name: string): string => placeholders.get(name) ?? `$${name}`;
   const textOf = (piece: string): string => {
     const text = piece.replaceAll(SCRIPT_VARIABLE, (_all, name: string) => placeholderOf(name));

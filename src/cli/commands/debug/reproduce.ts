@@ -41,7 +41,10 @@ export async function reproduce(io: CliIo, client: Client, request: Request): Pr
   const { execution, platform } = await client
     .call('GET /api/v1/runs/{run}/modules/{module}/reproduction', names)
     .catch((error: unknown) => Promise.reject(withNextCommand(error, run)));
-  const definition = await client.call('GET /api/v1/runs/{run}/modules/{module}/spec', names);
+  const definition = await client.call('GET /api/v1/runs/{run}/modules/{module}/spec', {
+    ...names,
+    query: { display: 'true' },
+  });
 
   const path = makeDirectory(io, run, request.directory);
   const downloads = new AbortController();

@@ -91,7 +91,11 @@ function Module({ model, position }: { model: RunModel; position: number }) {
   const state = stateOf(model.phases[position]!);
   const version = `${state} ${model.attempts[position]}`;
   const loaded = useModule(run, name, version);
-  const spec = useQuery('runs/{run}/modules/{module}/spec', { run, module: name }, { version });
+  const spec = useQuery(
+    'runs/{run}/modules/{module}/spec',
+    { run, module: name, display: 'true' },
+    { version },
+  );
   const module = loaded.value;
   const pane = Object.hasOwn(panes, query('pane')) ? query('pane') : 'logs';
   const [files, values] = [Object.keys(module?.files ?? {}), Object.entries(module?.values ?? {})];

@@ -182,9 +182,18 @@ test('commands accept the names of runs and items that a real node shows [full]'
     assert.match(await skein(command), /^Using run \w+ \(sweep, /m, command);
   assert.equal(readFileSync(join(bed.home, 'saved', 'model.txt'), 'utf8'), 'rate 1\n');
   assert.match(await skein('runs results nightly ITEM'), /^train \(1, 8\) +1 +8 /m);
-  const spec = await fetch(`http://127.0.0.1:${httpPort}/api/v1/runs/latest/modules/train/spec`);
-  assert.match(await spec.text(), /rate \$\{\{ matrix\.lr \}\}/);
+  const written = async (module: string, query = ''): Promise<string> => {
+    const run = `http://127.0.0.1:${httpPort}/api/v1/runs/latest`;
+    const spec = await fetch(`${run}/modules/${module}/spec${query}`);
+    return ((await spec.json()) as { written: string }).written;
+  };
+  assert.match(await written('train', '?display=true'), /rate \$\{\{ matrix\.lr \}\}/);
+  for (const query of ['', '?unknown=1'])
+    assert.match(await written('train', query), /rate \$\{\{ item\.lr \}\}/);
   await skein('runs rerun sweep --module ITEM --detach');
   for (const command of ['rerun sweep', 'keep sweep', 'reject sweep gate', 'signal sweep go'])
     assert.match(await skein(`runs ${command}`, 2), /sweep has 2 runs/);
+  await skein('exec -- echo hello');
+  assert.equal(await written('command', '?display=true'), 'echo hello');
+  assert.notEqual(await written('command'), 'echo hello');
 });
