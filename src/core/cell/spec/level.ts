@@ -118,6 +118,7 @@
  *    - The refs of a repository have `coverage`, `pullRequest`, `isBaseInDoubt` and `unfetched`.
  *      A queued commit has `pushedFrom`, and the command `build` has `isRewind`.
  *    - The message `askDisk` with its replies, and the query `blobOwners`.
+ *    - Audit entries have `details`. The query `pastClaim`.
  *    - Triggered runs have `tableWarnings`.
  *    - Runs have `readerNode`. Short file lists are stored in `blobs/lists`.
  *    - Triggers have `unplaceable`, and a repository has `skipsUnplaceable`.
