@@ -25,7 +25,7 @@ interface JoinerInit {
   readonly flags: FlagValues;
   readonly options: NodeOptions;
   readonly observer: Observer;
-  /** Drains the node and starts it again. It throws if the node is stopping for good. */
+  /** Drains the node and starts it again. It throws if the node is already shutting down. */
   readonly restart: () => void;
 }
 

@@ -51,7 +51,7 @@ const wordings: Record<Holding['reason'], Wording> = {
   partition: {
     why: 'unreachable nodes may need it',
     stays: 'until they return',
-    advice: '`skein status` names the unreachable nodes, and what to do if they are gone for good.',
+    advice: '`skein status` names the unreachable nodes, and what to do if they will not return.',
   },
   'cached-result': { why: 'cached result', stays: 'until `cache-age` ends', advice: DELETE_RUN },
   'retained-run': { why: 'finished run', advice: DELETE_RUN },
