@@ -158,7 +158,7 @@ const gc = defineCommand({
   ],
   options: {
     '--all-nodes': 'Free space on every node instead of only this one',
-    '--dry-run': 'List the blobs without removing them',
+    '--dry-run': 'Show what would be freed, and remove nothing',
     ...readOptions,
   },
   async run(session) {

@@ -22,8 +22,8 @@ export const execCommand = defineCommand({
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
     [
-      'Send a script, and run it for each file',
-      'skein exec --in resize.py -- python3 resize.py {} ::: a.jpg b.jpg',
+      'Send a script, and run it for each file in a list',
+      'skein exec --in resize.py -- python3 resize.py {} < files.txt',
     ],
     ['Run a command on a node with a GPU', 'skein exec --gpu 1 -- nvidia-smi'],
     ['Run a command on one node', 'skein exec --node tower -- df -h'],
