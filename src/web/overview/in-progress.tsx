@@ -79,7 +79,7 @@ export function InProgress({
                 </div>
                 <div class="num">
                   {estimated.includes(run) ? <Estimate run={run} /> : timeText(run, wait)}
-                  <span class="sub">Started {when(run.submittedAt, now.value)}</span>
+                  <span class="sub">Submitted {when(run.submittedAt, now.value)}</span>
                 </div>
               </li>
             );
