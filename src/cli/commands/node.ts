@@ -21,6 +21,9 @@ import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { shareTexts } from '../../core/text/shares.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 
+const DRAIN_ENDS_AT_SHUTDOWN =
+  'Shutting the node down ends the drain: it accepts modules as soon as it starts again.';
+
 const list = defineCommand({
   usage: 'list',
   alias: 'ls',
@@ -84,7 +87,7 @@ const drain = defineCommand({
   usage: 'drain <node>',
   summary: 'Stop scheduling modules on a node',
   details: [
-    'Modules that are already running on the node finish normally.',
+    'Modules that are already running on the node finish normally. The drain ends with `skein node undrain`, or when the node is shut down. A crash does not end it.',
     'With `--deadline`, the command waits for them. If any still run at the deadline, it lists them and exits with 124. They continue, and the node stays drained. To requeue them, run `skein stop --now` on that node.',
   ],
   examples: [
@@ -105,7 +108,7 @@ const drain = defineCommand({
     if (undone === undefined) await warnIfLastNode(session, node);
     if (flags.deadline !== undefined) return finishDrain(session, node, flags.deadline);
     const text = `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`;
-    print(node, node.name, undone ?? text);
+    print(node, node.name, undone ?? `${text}\n${DRAIN_ENDS_AT_SHUTDOWN}`);
     return exitCodes.ok;
   },
 });
@@ -348,11 +351,11 @@ async function finishDrain(
   const shown = oneLine(name);
   line(io.stderr, `${shown} is draining; waiting for its modules to end`);
   const { node, work, isComplete } = await waitForDrain(client, nodeId, deadlineMs);
-  print({ ...node, work }, name, () =>
-    isComplete
-      ? `${shown} is ${node.state === 'dead' ? 'offline' : 'drained'} and has no modules`
-      : workLines(work, io.now()).join('\n'),
-  );
+  const done =
+    node.state === 'dead'
+      ? [`${shown} is offline and has no modules`]
+      : [`${shown} is drained and has no modules`, DRAIN_ENDS_AT_SHUTDOWN];
+  print({ ...node, work }, name, () => (isComplete ? done : workLines(work, io.now())).join('\n'));
   if (isComplete) return exitCodes.ok;
   line(
     io.stderr,

@@ -28,7 +28,11 @@ export function NodeButtons({ node }: { node: NodeJson }) {
         class="small"
         role="admin"
         title={isDraining ? 'Accept modules again' : 'Finish running modules and accept no more'}
-        done={isDraining ? `${name} accepts modules again.` : `${name} accepts no new modules.`}
+        done={
+          isDraining
+            ? `${name} accepts modules again.`
+            : `${name} accepts no new modules until you undrain or restart it.`
+        }
         onClick={() => writeNode(node, isDraining ? 'undrain' : 'drain')}
       >
         {isDraining ? 'Undrain' : 'Drain'}
