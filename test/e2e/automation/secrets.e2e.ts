@@ -180,7 +180,7 @@ scenario('secrets', {}, async (cluster, step) => {
 
   await step('a restored node can use the secret', async () => {
     await cluster.kill(...cluster.alive);
-    assert.match(cli('n3', ['restore', path('backup')]), /Its secrets need the cluster key/);
+    assert.match(cli('n3', ['restore', path('backup')]), /backup's secrets need the cluster key/);
     await cluster.ready([await cluster.launch('n3', { ...newKey, bootstrap: [] })]);
     await assertWorks('n3');
   });

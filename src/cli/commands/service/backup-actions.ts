@@ -118,7 +118,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   if (keyIds.length > 0)
     line(
       io.stdout,
-      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file. If it was rotated since, give the current key with --key-file, and keep the old one beside the key file, as in cluster.key.retired-${keyIds[0]!}.`,
+      `The backup's secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Unless the node already has that key, pass it in SKEIN_KEY or --key-file. If it was rotated since, give the current key with --key-file, and keep the old one beside the key file, as in cluster.key.retired-${keyIds[0]!}.`,
     );
   line(io.stdout, `Start the node with: skein${options.join('')}`);
   line(
