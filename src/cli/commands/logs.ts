@@ -22,6 +22,7 @@ import { finalPhases } from '../client/tracker.ts';
 import { clientFor } from '../client/connect.ts';
 import { LogSearch } from './logs/grep.ts';
 import { compileSearch } from './logs/line-matcher.ts';
+import { noteStoredStdout } from './logs/stored-stdout.ts';
 import { defineCommand } from '../command.ts';
 import { availableRun } from '../client/available.ts';
 import { logsOptions, type LogsFlags } from './logs/flags.ts';
@@ -98,6 +99,7 @@ export async function printLogs(
       await search.searchRun(view, listed === undefined ? undefined : selectModules(view, listed));
       return search.finish();
     }
+    if (flags.output === 'text') noteStoredStdout(io, view);
     const loop = listed === undefined ? undefined : loopCalled(view, listed);
     const isOne = module !== undefined && loop === undefined;
     const reader = new LogReader(client, view.runId, {

@@ -43,6 +43,18 @@ scenario(
       assert.equal(spec.modules[0]!.timeoutMs, 0);
     });
 
+    await step('`logs` says where redirected output is', async () => {
+      const logs = (...args: string[]) => start(empty, ['logs', 'latest', ...args]).done;
+      await exec(empty, ['echo', 'hello']);
+      const advice = new RegExp(`skein runs download ${(await latest()).shortId}\n`);
+      assert.match((await logs()).stderr, advice);
+      const search = await logs('--grep', 'hello');
+      assert.match(search.stderr, advice);
+      assert.equal(search.code, 1);
+      await exec(empty, ['true']);
+      assert.doesNotMatch((await logs()).stderr, /standard output/);
+    });
+
     await step('an item is never interpreted as shell code', async () => {
       const stdin = AWKWARD.join('\n');
       const script = `printf '%s|' {} "<{}>" '<{}>' "$(printf %s {})"`;

@@ -3,6 +3,7 @@
  * cannot slow a node down.
  */
 import { SUMMARY_TAILS_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
 import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
@@ -15,6 +16,7 @@ import { oneLine, titleOf } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
 import { searchModule, type Match } from './search-module.ts';
+import { hasStoredStdout } from './stored-stdout.ts';
 import { availableRun } from '../../client/available.ts';
 import type { LogsFlags } from './flags.ts';
 
@@ -41,6 +43,8 @@ export class LogSearch {
   #matches = 0;
   #gaps = 0;
   #showsRuns = false;
+  /** The runs whose standard output is not in their logs. */
+  readonly #redirected: string[] = [];
 
   constructor(init: SearchInit) {
     this.#init = init;
@@ -81,6 +85,7 @@ export class LogSearch {
     const reader = new LogReader(client, run.runId, reading);
     const modules = modulesWithLogs(run).filter((name) => only?.has(name) ?? true);
     const titles = new Map(run.moduleList.map((module) => [module.name, titleOf(module)]));
+    if (hasStoredStdout(run)) this.#redirected.push(run.shortId);
     const dropped = possiblyDroppedLogs(run).filter((name) => only?.has(name) ?? true).length;
     if (dropped > 0)
       this.#reportGap(
@@ -110,6 +115,11 @@ export class LogSearch {
       line(
         io.stderr,
         `The search stopped at its limit of ${this.#limit}; use --limit to show more lines.`,
+      );
+    if (this.#redirected.length > 0)
+      line(
+        io.stderr,
+        `The standard output of ${formatCount(this.#redirected.length, 'exec run')} was stored as a file, so it was not searched. To get ${this.#redirected.length === 1 ? 'it' : 'the newest'}: skein runs download ${this.#redirected[0]!}`,
       );
     if (this.#gaps > GAPS_SHOWN_MAX)
       line(io.stderr, `not searched: ${this.#gaps - GAPS_SHOWN_MAX} more logs`);
