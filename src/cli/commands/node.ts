@@ -22,7 +22,7 @@ import { shareTexts } from '../../core/text/shares.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 
 const DRAIN_ENDS_AT_SHUTDOWN =
-  'Shutting the node down ends the drain: it accepts modules as soon as it starts again.';
+  'A shutdown ends the drain, so the node accepts modules as soon as it starts again.';
 
 const list = defineCommand({
   usage: 'list',
@@ -87,7 +87,7 @@ const drain = defineCommand({
   usage: 'drain <node>',
   summary: 'Stop scheduling modules on a node',
   details: [
-    'Modules that are already running on the node finish normally. The drain ends with `skein node undrain`, or when the node is shut down. A crash does not end it.',
+    'Modules that are already running on the node finish normally. The drain ends with `skein node undrain`, or when the node is shut down. It outlasts a crash, or a shutdown while the node is cut off.',
     'With `--deadline`, the command waits for them. If any still run at the deadline, it lists them and exits with 124. They continue, and the node stays drained. To requeue them, run `skein stop --now` on that node.',
   ],
   examples: [
@@ -108,7 +108,8 @@ const drain = defineCommand({
     if (undone === undefined) await warnIfLastNode(session, node);
     if (flags.deadline !== undefined) return finishDrain(session, node, flags.deadline);
     const text = `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`;
-    print(node, node.name, undone ?? `${text}\n${DRAIN_ENDS_AT_SHUTDOWN}`);
+    const lines = node.state === 'dead' ? [text] : [text, DRAIN_ENDS_AT_SHUTDOWN];
+    print(node, node.name, undone ?? lines.join('\n'));
     return exitCodes.ok;
   },
 });

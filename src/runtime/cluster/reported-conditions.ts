@@ -34,7 +34,7 @@ function failingTrouble(
   const next =
     until > now
       ? `${what} for ${formatSpan(until - now + 999)}`
-      : 'it is being retested with one module at a time';
+      : 'it gets one module at a time until one succeeds';
   return {
     node: nodeId,
     code: 'failing',

@@ -54,10 +54,7 @@ scenario('nodes shut down gracefully without losing work', { size: 3 }, async (c
     await held.end(contact!);
     const done = await waiting;
     assert.equal(done.code, 0, done.stderr);
-    assert.match(
-      done.stdout,
-      /is drained and has no modules\nShutting the node down ends the drain/,
-    );
+    assert.match(done.stdout, /is drained and has no modules\nA shutdown ends the drain/);
     const modules = held.executions().map(({ module }) => module);
     assert.equal(new Set(modules).size, modules.length, 'the deadline repeated no module');
     const runId = await cluster.submit(contact!, layers(cluster.ledger, 6, 2, 0.05));
