@@ -5,8 +5,10 @@ import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
+import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
 import type { Client } from '../client/client.ts';
+import { collectWhenFree } from '../client/collect-when-free.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
 import { saveBlob } from '../download/save-blob.ts';
@@ -85,7 +87,7 @@ const list = defineCommand({
   },
   async run(session) {
     const { io, client, flags, printList } = session;
-    if (flags.allNodes === true) return onAllNodes(session, false);
+    if (flags.allNodes === true) return onAllNodes(session, 'list');
     const whole = await client.call('GET /api/v1/blobs', { query: { standing: 'true' } });
     printList({
       whole,
@@ -149,22 +151,32 @@ const gc = defineCommand({
   usage: 'gc',
   summary: 'Free disk space by removing blobs that no run needs',
   details: [
-    'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`. Files that were written or read in the last ten minutes always stay.',
+    'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`. Files that were written or read in the last ten minutes always stay. `--wait` waits until that time is up for deleted runs.',
   ],
   reference: gcReference,
   examples: [
     ['Free disk space on all nodes', 'skein blob gc --all-nodes'],
+    ['Free the results of runs that you have just deleted', 'skein blob gc --all-nodes --wait'],
     ['Preview what would be removed', 'skein blob gc --dry-run'],
   ],
   options: {
     '--all-nodes': 'Free space on every node instead of only this one',
+    '--wait': 'With --all-nodes, wait until the files of deleted runs can be freed, and free them',
     '--dry-run': 'Show what would be freed, and remove nothing',
     ...readOptions,
   },
   async run(session) {
     const { io, client, flags, printList } = session;
     const dryRun = flags.dryRun === true;
-    if (flags.allNodes === true) return onAllNodes(session, !dryRun);
+    if (flags.wait === true) {
+      if (flags.allNodes !== true || dryRun)
+        throw usageError(
+          '--wait requires --all-nodes, and cannot be used with --dry-run',
+          'Run: skein blob gc --all-nodes --wait',
+        );
+      return onAllNodes(session, 'wait');
+    }
+    if (flags.allNodes === true) return onAllNodes(session, dryRun ? 'list' : 'collect');
     const sweep = await client.call('POST /api/v1/blobs:gc', { body: { dryRun } });
     const parts = sweep.parts === 0 ? '' : ` and ${formatCount(sweep.parts, 'incomplete one')}`;
     const empty = `${dryRun ? 'Nothing would be' : 'Nothing was'} removed.`;
@@ -221,15 +233,18 @@ function isForPeople({ flags }: ReadSession): boolean {
   return flags.output === 'table' || flags.output === 'wide';
 }
 
-/** @param sweep Whether the nodes remove their expired blobs before they report. */
 async function onAllNodes(
   { io, client, flags, print }: ReadSession,
-  sweep: boolean,
+  action: 'list' | 'collect' | 'wait',
 ): Promise<ExitCode> {
-  const request = sweep
-    ? client.call('POST /api/v1/cluster:gc')
-    : client.call('GET /api/v1/cluster/disk-usage');
-  const usage = await request.catch((error: unknown) => {
+  const sweep = action !== 'list';
+  const collect = (): Promise<DiskUsageJson> => client.call('POST /api/v1/cluster:gc');
+  const requests = {
+    list: () => client.call('GET /api/v1/cluster/disk-usage'),
+    collect,
+    wait: () => collectWhenFree(io, collect),
+  };
+  const usage = await requests[action]().catch((error: unknown) => {
     if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
     throw new SkeinError('VERSION_MISMATCH', 'The node is too old for --all-nodes', {
       hint: 'Upgrade it, or run the command without --all-nodes on each node.',

@@ -118,7 +118,7 @@ const remove = defineCommand({
   usage: 'rm <run...>',
   summary: 'Delete finished runs and their module results',
   details: [
-    'Their summaries are deleted from the history too. Their files can stay on disk for days. To free the space, run `skein blob gc --all-nodes` once the files have been unused for about ten minutes.',
+    'Their summaries are deleted from the history too. Their files can stay on disk for days. To free their results sooner, run `skein blob gc --all-nodes --wait`.',
   ],
   reference: [
     [
@@ -158,7 +158,7 @@ const remove = defineCommand({
     if (flags.output === 'table')
       line(
         io.stderr,
-        'No disk space is freed yet. Run `skein blob gc --all-nodes` once the files have been unused for about ten minutes; before that, it cannot free them.',
+        'No disk space is freed yet. To free the results, run `skein blob gc --all-nodes --wait`, which can take about ten minutes.',
       );
   },
 });

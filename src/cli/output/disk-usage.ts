@@ -29,7 +29,8 @@ const COMMANDS_SHOWN = 5;
 const MINUTE_MS = 60_000;
 const NOT_COUNTED =
   "Not counted: each node's `log` directory (which reserves up to 16 MiB), Git mirrors, the container engine's storage and running modules.";
-const DELETE_RUN = 'Delete a run with `skein runs rm RUN`.';
+const DELETE_RUN =
+  "To free a run's results, use `skein runs rm RUN` and then `skein blob gc --all-nodes --wait`.";
 const DELETE_CACHE =
   'Find a cache with `skein cache list`, and delete it with `skein cache rm KEY`.';
 
@@ -130,16 +131,24 @@ export function holdingParagraphs(usage: DiskUsageJson, now: number, isWide: boo
   return [lines.join('\n'), advice.join('\n')].filter((text) => text !== '');
 }
 
+/** Returns the size of the deleted runs' files that cannot be freed yet, and when they all can. */
+export function protectedFiles(
+  usage: DiskUsageJson,
+): { bytes: number; until: number; runIds: Set<string> } | undefined {
+  const waiting = rowsOf(usage).filter(({ reason }) => reason === 'deleted-run');
+  if (waiting.length === 0) return undefined;
+  const until = waiting.reduce((last, row) => Math.max(last, timeOf(row.until)), 0);
+  return { bytes: totalBytes(waiting), until, runIds: new Set(waiting.map(({ runId }) => runId)) };
+}
+
 /** Returns a sentence on when the files of deleted runs can be freed, if any have to wait. */
 export function collectLaterAdvice(usage: DiskUsageJson): string[] {
-  const waiting = rowsOf(usage).filter(({ reason }) => reason === 'deleted-run');
-  if (waiting.length === 0) return [];
-  const expiresAt = waiting.reduce((last, { until }) => Math.max(last, timeOf(until)), 0);
-  const nextMinute = new Date(Math.ceil(expiresAt / MINUTE_MS) * MINUTE_MS);
+  const waiting = protectedFiles(usage);
+  if (waiting === undefined) return [];
+  const nextMinute = new Date(Math.ceil(waiting.until / MINUTE_MS) * MINUTE_MS);
   const clock = localTime(nextMinute.toISOString()).slice('YYYY-MM-DD '.length, -':SS'.length);
-  const size = shortSize(totalBytes(waiting));
   return [
-    `Run \`skein blob gc --all-nodes\` at ${clock} or later to free ${size} of deleted runs.`,
+    `${shortSize(waiting.bytes)} of deleted runs can be freed at ${clock}. To wait and free it then: skein blob gc --all-nodes --wait`,
   ];
 }
 

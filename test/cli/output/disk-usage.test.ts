@@ -19,7 +19,6 @@ class ThreeNodes extends FakeNode {
       ...this.moreHoldings,
     ];
     const node = {
-      nodeId: 'id',
       status: 'ok',
       error: '',
       freedBytes: sweep ? 30 * MIB : 0,
@@ -27,9 +26,9 @@ class ThreeNodes extends FakeNode {
       holdings,
     };
     return [
-      { ...node, name: 'desk' },
-      { ...node, name: 'mini' },
-      { ...node, name: 'away', status: 'offline', freedBytes: 0, holdings: [] },
+      { ...node, nodeId: 'a', name: 'desk' },
+      { ...node, nodeId: 'b', name: 'mini' },
+      { ...node, nodeId: 'c', name: 'away', status: 'offline', freedBytes: 0, holdings: [] },
     ];
   }
 }
@@ -53,9 +52,19 @@ test('`blob gc` ends with the time at which to repeat it, and the amount', async
     { reason: 'deleted-run', runId: '8a2c-cd', name: '', bytes: MIB * 15, until },
   ];
   await bed.serve(api);
-  const ending = /gc --all-nodes` at 14:06 or later to free 30 MiB of deleted runs\.\n$/;
+  const ending = /30 MiB of deleted runs can be freed at 14:06\. .* --wait\n$/;
   assert.match((await bed.run(['blob', 'gc', '--all-nodes'])).stdout, ending);
   assert.match((await bed.run(['blob', 'gc'])).stderr, ending);
+});
+
+test('`blob gc --wait` reports what both of its collections freed', async (t) => {
+  const bed = new TestBed(t);
+  const api = new ThreeNodes();
+  api.moreHoldings = [{ reason: 'deleted-run', runId: '', name: '', bytes: MIB, until: 1 }];
+  await bed.serve(api);
+  const { stdout, stderr } = await bed.run(['blob', 'gc', '--all-nodes', '--wait']);
+  assert.match(stderr, /Waiting .* to free 2 MiB\.\n$/);
+  assert.match(stdout, /^desk +21 MiB +60 MiB/m);
 });
 
 test('gives each node a command that deletes the kept directories of one run', async (t) => {
@@ -81,6 +90,8 @@ test('a listing, a dry run and a plain `blob gc` delete nothing on other nodes',
   for (const command of ['list --all-nodes', 'gc --all-nodes --dry-run'])
     assert.equal((await bed.run(['blob', ...command.split(' ')])).code, 0);
   assert.match((await bed.run(['blob', 'gc'])).stderr, /kept run[^]*skein blob gc --all-nodes/);
+  for (const command of ['gc --wait', 'gc --all-nodes --dry-run --wait'])
+    assert.match((await bed.run(['blob', ...command.split(' ')])).stderr, /--wait requires/);
   assert.equal(api.sweeps, 0);
 });
 
