@@ -36,9 +36,11 @@ export async function failureAdvice(
     const hint = isCommand ? missingFileHint(spec, module, tail) : undefined;
     const lines = hint === undefined ? [] : [`Hint: ${hint}`];
     if (isLocal) return lines;
+    // The command of `skein exec` runs in a subdirectory.
+    const list = run.command === undefined ? 'ls -l' : 'ls -lR';
     if (error?.keptDirectory !== undefined)
       lines.push(
-        `List its files: skein exec --node ${shellQuote(node)} -- ls -l ${shellQuote(error.keptDirectory)}`,
+        `List its files: skein exec --node ${shellQuote(node)} -- ${list} ${shellQuote(error.keptDirectory)}`,
       );
     if (isCommand && !usesShares(spec))
       return [...lines, `Reproduce it here: skein debug ${moduleArguments(run, failed)}`];

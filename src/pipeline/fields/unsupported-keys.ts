@@ -53,7 +53,7 @@ export const foreignModuleKeys: Readonly<Record<string, string>> = {
   limits: 'use `limit`',
   semaphore: 'use `limit`',
   resource_group: 'use `mutex`',
-  'runs-on': 'use `requires` with `os` or `labels`',
+  'runs-on': 'use `requires` with `os`, `labels` or `node`',
   environment:
     'use `env` for variables; to protect a deployment, make it need a module with `wait: approval`, and give it a `mutex`',
   image: 'use `container`',

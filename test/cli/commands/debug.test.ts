@@ -189,9 +189,16 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
       const text = await skein('exec -- cat probe.sh {}', 1, 'sheet.csv');
       assert.match(text, /skein exec --in probe\.sh /);
       assert.doesNotMatch(text, /--resume/);
+      assert.match(await skein('exec -- cp {} small/{}', 1, 'sheet.csv'), /mkdir -p small\n/);
       assert.match(await skein('exec -- false {}', 1, 'a'), /skein exec --resume/);
     },
   );
+
+  await t.test('the advice for a failed `skein exec` needs no pipeline file', async () => {
+    const text = await skein('debug latest --dir failed-exec');
+    assert.match(text, /skein runs rerun \w+ --failed --keep-failed/);
+    assert.doesNotMatch(text, /skein run FILE/);
+  });
 
   await t.test('a confirmation shows the command of `skein exec`', async () => {
     assert.match(await skein('runs rm latest'), /exec: false .* was removed/);

@@ -14,7 +14,9 @@ export async function nodeAdvice(
   const { node } = module;
   const throughNode = [
     `Try a command in the node's environment: skein exec --node ${shellQuote(node)} -- COMMAND`,
-    `Give the module \`requires: { node: ${JSON.stringify(node)} }\`, then: skein run FILE --keep-failed`,
+    run.command === undefined
+      ? `Give the module \`requires: { node: ${JSON.stringify(node)} }\`, then: skein run FILE --keep-failed`
+      : `Repeat the failed commands and keep their directories: skein runs rerun ${run.shortId} --failed --keep-failed`,
   ];
   if (await runsHere(client, node))
     return [`${node} runs on this machine. If the module fails only in a run:`, ...throughNode];

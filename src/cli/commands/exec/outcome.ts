@@ -6,7 +6,7 @@ import { isWithin } from '../../../pipeline/files/links.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { mentionedPaths } from './mentioned-paths.ts';
+import { itemDirectories, mentionedPaths } from './mentioned-paths.ts';
 import { expandPlaceholders } from './placeholders.ts';
 import type { Plan, Task } from './compile.ts';
 import { nameOf } from './layout.ts';
@@ -87,7 +87,7 @@ export function exitCodeOf({ error, exitCode }: ModuleJson): number {
 function missingPathAdvice(
   { io, plan }: Outcome,
   words: readonly string[],
-  { item }: EndedTask,
+  { item, result }: EndedTask,
 ): string | undefined {
   const { files, folders, outputs, directories } = plan.local;
   const present = [io.cwd, ...[...files, ...folders].map((entry) => entry.path)];
@@ -101,6 +101,14 @@ function missingPathAdvice(
   const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
   if (unsent !== undefined)
     return `${unsent} exists here but was not sent; to send it, repeat the command as: skein exec --in ${shellQuote(unsent)} …`;
+  const absent = itemDirectories(words).find(
+    (text) =>
+      /^[\w./-]+$/.test(text) &&
+      result.tail.includes(`${text}/`) &&
+      !existsSync(path.resolve(io.cwd, text)),
+  );
+  if (absent !== undefined)
+    return `there is no directory ${absent} here; if the command needs it, create it first: mkdir -p ${shellQuote(absent)}`;
   const created = [...present, ...directories];
   const parent = paths
     .map((text) => path.dirname(text))
