@@ -189,14 +189,19 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
       const text = await skein('exec -- cat probe.sh {}', 1, 'sheet.csv');
       assert.match(text, /skein exec --in probe\.sh /);
       assert.doesNotMatch(text, /--resume/);
-      assert.match(await skein('exec -- cp {} small/{}', 1, 'sheet.csv'), /mkdir -p small\n/);
       assert.match(await skein('exec -- false {}', 1, 'a'), /skein exec --resume/);
     },
   );
 
+  await t.test('`skein exec` names an output directory that does not exist', async () => {
+    const text = await skein('exec -- touch small/{}', 1, 'a');
+    assert.match(text, /mkdir -p small\n[^]*skein exec --resume/);
+    assert.doesNotMatch(await skein('exec -- false small/{}', 1, 'a'), /mkdir/);
+  });
+
   await t.test('the advice for a failed `skein exec` needs no pipeline file', async () => {
     const text = await skein('debug latest --dir failed-exec');
-    assert.match(text, /skein runs rerun \w+ --failed --keep-failed/);
+    assert.match(text, /--node .*, then: skein runs rerun latest --failed --keep-failed/);
     assert.doesNotMatch(text, /skein run FILE/);
   });
 

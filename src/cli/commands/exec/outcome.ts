@@ -15,6 +15,7 @@ import { formatCount } from '../../../core/text/count.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 const FAILURES_SHOWN_MAX = 10;
+const OPEN_FAILED = /no such file|(?:not|unable to) (?:open|create)/i;
 /** The exit code of a shell that did not find the program. */
 const NOT_FOUND = 127;
 
@@ -61,7 +62,8 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
     codes[0] === NOT_FOUND && !isShell && /[\s=|;]/.test(words[0]!)
       ? 'the first argument was taken as the name of a program; to run it as a script, add --shell'
       : missingPathAdvice(outcome, words, failed[0]!);
-  if (advice !== undefined) say(advice);
+  const hint = advice ?? absentDirectoryHint(outcome, words, failed[0]!);
+  if (hint !== undefined) say(hint);
   return {
     code: codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!,
     needsOtherCommand: advice !== undefined && failed.length === ended.length,
@@ -83,11 +85,30 @@ export function exitCodeOf({ error, exitCode }: ModuleJson): number {
   return isOwn && exitCode !== null && exitCode > 0 ? exitCode : EXEC_FAILED;
 }
 
+/** Guesses that a command failed to write a path such as `out/{}`, because `out` does not exist. */
+function absentDirectoryHint(
+  { io }: Outcome,
+  words: readonly string[],
+  { item, result }: EndedTask,
+): string | undefined {
+  const paths = mentionedPaths(words);
+  if (item === undefined || paths.includes('mkdir')) return undefined;
+  const errors = result.tail
+    .split('\n')
+    .filter((text) => OPEN_FAILED.test(text))
+    .join('\n');
+  const blamed = paths.filter((text) => errors.includes(expandPlaceholders(text, item)));
+  const absent = itemDirectories(blamed).find((text) => !existsSync(path.resolve(io.cwd, text)));
+  return (
+    absent && `there is no directory ${absent} here; to create it: mkdir -p ${shellQuote(absent)}`
+  );
+}
+
 /** Explains a failure by a local file or directory that the command mentions but did not have. */
 function missingPathAdvice(
   { io, plan }: Outcome,
   words: readonly string[],
-  { item, result }: EndedTask,
+  { item }: EndedTask,
 ): string | undefined {
   const { files, folders, outputs, directories } = plan.local;
   const present = [io.cwd, ...[...files, ...folders].map((entry) => entry.path)];
@@ -101,14 +122,6 @@ function missingPathAdvice(
   const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
   if (unsent !== undefined)
     return `${unsent} exists here but was not sent; to send it, repeat the command as: skein exec --in ${shellQuote(unsent)} …`;
-  const absent = itemDirectories(words).find(
-    (text) =>
-      /^[\w./-]+$/.test(text) &&
-      result.tail.includes(`${text}/`) &&
-      !existsSync(path.resolve(io.cwd, text)),
-  );
-  if (absent !== undefined)
-    return `there is no directory ${absent} here; if the command needs it, create it first: mkdir -p ${shellQuote(absent)}`;
   const created = [...present, ...directories];
   const parent = paths
     .map((text) => path.dirname(text))
