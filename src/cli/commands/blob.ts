@@ -161,7 +161,8 @@ const gc = defineCommand({
   ],
   options: {
     '--all-nodes': 'Free space on every node instead of only this one',
-    '--wait': 'With --all-nodes, wait until the files of deleted runs can be freed, and free them',
+    '--wait':
+      'Wait until the files of deleted runs can be freed, and free them (needs --all-nodes)',
     '--dry-run': 'Show what would be freed, and remove nothing',
     ...readOptions,
   },
