@@ -201,7 +201,7 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
 
   await t.test('the advice for a failed `skein exec` needs no pipeline file', async () => {
     const text = await skein('debug latest --dir failed-exec');
-    assert.match(text, /--node .*, then: skein runs rerun latest --failed --keep-failed/);
+    assert.match(text, /--node .*: skein runs rerun RUN --failed --keep-failed/);
     assert.doesNotMatch(text, /skein run FILE/);
   });
 

@@ -16,7 +16,7 @@ export async function nodeAdvice(
     `Try a command in the node's environment: skein exec --node ${shellQuote(node)} -- COMMAND`,
     run.command === undefined
       ? `Give the module \`requires: { node: ${JSON.stringify(node)} }\`, then: skein run FILE --keep-failed`
-      : `Repeat your command with --node ${shellQuote(node)}, then: skein runs rerun latest --failed --keep-failed`,
+      : `Repeat your command with --node ${shellQuote(node)}. Then, with the ID of that run: skein runs rerun RUN --failed --keep-failed`,
   ];
   if (await runsHere(client, node))
     return [`${node} runs on this machine. If the module fails only in a run:`, ...throughNode];
