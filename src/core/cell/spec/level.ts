@@ -107,7 +107,7 @@
  *      Deleting a secret leaves a tombstone for each of its versions.
  *    - Triggers may follow a `repository`: the tables `repositories` and `repositoryRefs`, the
  *      commands `revisions` and `build`, and the query `knownRef`. An occasion has a `build`.
- * 7: Version 0.4.0.
+ * 7: Commit be7634bb, version 0.4.0.
  *    - The tables `fenceTimeout` and `fenceGrants`, the query `fenceTimeout`, and `fenceMs` in the
  *      replies that renew a lease. The messages `pollVoter` and `cellClosed`.
  *    - Results and claims carry large output values as JSON text.
@@ -127,8 +127,9 @@
  *    - The assignments of a written table's rows have `booleanColumns`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  *    - The command `runProgress`. Repositories have `passFiltered`, and `build` has `isPassed`.
+ * 8: Version 0.5.0.
  */
-export const LEVEL = 7;
+export const LEVEL = 8;
 
 /** The level that introduced each feature. */
 export const featureLevels = {
