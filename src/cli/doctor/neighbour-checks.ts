@@ -4,7 +4,7 @@
  */
 import { neighbourText, type Neighbour } from '../../core/text/neighbours.ts';
 import { probePeer } from '../../io/diagnosis/peer-probe.ts';
-import { joinAddresses } from '../../io/libp2p/addresses.ts';
+import { joinAddresses } from '../../io/libp2p/paths/ranking.ts';
 import { NEIGHBOURS_MAX } from '../../io/libp2p/limits.ts';
 import { warn, type Check } from './check.ts';
 import { explainFailure, shownAddress } from './probe-failure.ts';

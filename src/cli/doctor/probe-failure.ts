@@ -1,7 +1,8 @@
 /** Explains why a node could not be reached, for `skein doctor` and `skein join`. */
 import { openCommands } from '../../io/diagnosis/firewall.ts';
 import type { ProbeFailure } from '../../io/diagnosis/peer-probe.ts';
-import { hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
+import { hostPort } from '../../io/libp2p/addresses.ts';
+import { joinAddresses } from '../../io/libp2p/paths/ranking.ts';
 import { P2P_PORT_DEFAULT } from '../../options/values.ts';
 import { VERSION } from '../../version.ts';
 

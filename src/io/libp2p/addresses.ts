@@ -1,4 +1,4 @@
-/** Pure functions on multiaddr strings that choose which addresses to dial and to display. */
+/** Pure functions that parse, convert and merge multiaddr strings. */
 import { isIP } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { ADDRESSES_PER_PEER_MAX } from './limits.ts';
@@ -170,50 +170,11 @@ export function mergedAddresses(known: readonly string[], seen: readonly string[
   return [...merged];
 }
 
-/**
- * Returns the addresses of a peer that are worth dialling, best first. Remote peers also advertise
- * their loopback addresses, which would reach this host instead. Loopback addresses are therefore
- * used only if the peer is on this host or has no other address.
- * @param preferredHost The IP address at which the peer was last reached. It is tried first.
- */
-export function dialOrder(
-  addresses: readonly string[],
-  own: readonly string[],
-  preferredHost = '',
-): string[] {
-  const ownHosts = new Set(own.map(hostOf).filter((host) => !isLoopback(host)));
-  const sameMachine =
-    isLoopback(preferredHost) || addresses.some((address) => ownHosts.has(hostOf(address)));
-  const away = addresses.filter((address) => !isLoopback(hostOf(address)));
-  const candidates = sameMachine || away.length === 0 ? addresses : away;
-  const rank = (address: string): number => {
-    const host = hostOf(address);
-    if (host === preferredHost) return 0;
-    if (isLoopback(host)) return sameMachine ? 1 : 4;
-    return isIP(host) === 4 ? 2 : 3;
-  };
-  return candidates.toSorted((a, b) => rank(a) - rank(b));
-}
-
-/**
- * Returns the addresses for join commands as `host:port` or as WebSocket URLs, with proxies and
- * routable IPv4 first and loopback last.
- */
-export function joinAddresses(addresses: readonly string[]): string[] {
-  const rank = (address: string): number => {
-    const host = hostOf(address);
-    if (isProxied(address)) return -1;
-    if (isLoopback(host)) return 4;
-    return isLinkLocal(host) ? 3 : isIP(host) === 4 ? 0 : isIP(host) === 6 ? 2 : 1;
-  };
-  const texts = addresses
-    .toSorted((a, b) => rank(a) - rank(b))
-    .flatMap((address) => {
-      const place = hostPort(address);
-      if (place === undefined) return [];
-      return webSocketUrl(address) ?? `${bracketed(place.host)}:${place.port}`;
-    });
-  return [...new Set(texts)];
+/** Returns a multiaddr as `host:port` or as a WebSocket URL, or undefined if it has no host. */
+export function shortAddress(address: string): string | undefined {
+  const place = hostPort(address);
+  if (place === undefined) return undefined;
+  return webSocketUrl(address) ?? `${bracketed(place.host)}:${place.port}`;
 }
 
 function bracketed(host: string): string {
@@ -224,10 +185,10 @@ export function isLoopback(host: string): boolean {
   return host.startsWith('127.') || host === '::1' || host === 'localhost';
 }
 
-function isLinkLocal(host: string): boolean {
+export function isLinkLocal(host: string): boolean {
   return host.startsWith('169.254.') || /^fe[89ab]/i.test(host);
 }
 
-function hostOf(address: string): string {
+export function hostOf(address: string): string {
   return hostPort(address)?.host ?? '';
 }

@@ -23,17 +23,16 @@ import type {
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import {
   bareAddress,
-  dialOrder,
   hostPort,
   inZones,
   isProxied,
   isRelayed,
-  joinAddresses,
   linkLocalAddresses,
   webSocketUrl,
   withoutZone,
   type Listening,
 } from './addresses.ts';
+import { dialOrder, joinAddresses } from './paths/ranking.ts';
 import { StreamSockets } from './blob-stream/sockets.ts';
 import { Bootstrap } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';

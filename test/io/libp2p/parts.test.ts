@@ -6,14 +6,13 @@ import * as fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
 import {
   bareAddress,
-  dialOrder,
   hostPort,
   inZones,
-  joinAddresses,
   linkLocalAddresses,
   mergedAddresses,
   socketAddress,
 } from '../../../src/io/libp2p/addresses.ts';
+import { dialOrder, joinAddresses } from '../../../src/io/libp2p/paths/ranking.ts';
 import { backoffMs } from '../../../src/io/libp2p/backoff.ts';
 import { FrameParser, splitPayload } from '../../../src/io/libp2p/channels/frame.ts';
 import {
@@ -205,7 +204,7 @@ test("merges a peer's addresses into a bounded list without duplicates, newest f
 test('dials loopback addresses only for peers on the same host', () => {
   const own = ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.5/tcp/9000'];
   const away = ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.6/tcp/9000'];
-  assert.deepEqual(dialOrder(away, own), ['/ip4/192.168.1.6/tcp/9000']);
+  assert.deepEqual(dialOrder(away, own, '', []), ['/ip4/192.168.1.6/tcp/9000']);
   const neighbour = ['/ip4/192.168.1.5/tcp/9001', '/ip4/127.0.0.1/tcp/9001'];
   assert.deepEqual(dialOrder(neighbour, own), [
     '/ip4/127.0.0.1/tcp/9001',
@@ -223,7 +222,7 @@ test('the join command prefers a LAN IPv4 address', () => {
     '/ip4/169.254.1.1/tcp/9000',
     '/ip4/192.168.1.5/tcp/9000',
   ];
-  assert.deepEqual(joinAddresses(addresses), [
+  assert.deepEqual(joinAddresses(addresses, []), [
     '192.168.1.5:9000',
     '[fd00::2]:9000',
     '169.254.1.1:9000',

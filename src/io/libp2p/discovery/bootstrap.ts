@@ -6,14 +6,8 @@
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
-import {
-  addressAt,
-  bareAddress,
-  hostPort,
-  joinAddresses,
-  peerOf,
-  webSocketUrl,
-} from '../addresses.ts';
+import { addressAt, bareAddress, hostPort, peerOf, webSocketUrl } from '../addresses.ts';
+import { joinAddresses } from '../paths/ranking.ts';
 import { backoffMs } from '../backoff.ts';
 import { REDIAL_BACKOFF_MS_MAX } from '../limits.ts';
 import type { TransportLog } from '../transport-log.ts';

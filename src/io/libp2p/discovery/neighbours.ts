@@ -1,7 +1,8 @@
 /** Remembers the nodes that were recently found to have another cluster key. */
 import type { Neighbour } from '../../../core/text/neighbours.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { hostPort, joinAddresses } from '../addresses.ts';
+import { hostPort } from '../addresses.ts';
+import { joinAddresses } from '../paths/ranking.ts';
 import { NEIGHBOUR_ADDRESSES_MAX, NEIGHBOUR_KEPT_MS, NEIGHBOURS_MAX } from '../limits.ts';
 
 interface Sighting {
