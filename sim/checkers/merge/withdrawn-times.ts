@@ -5,10 +5,11 @@
  *   in a cell that the change has reached. This applies from level 6.
  */
 import { supports } from '../../../src/core/cell/spec/level.ts';
-import type { Command } from '../../../src/core/cell/spec/types.ts';
+import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { getOrCreate } from '../../../src/core/lib/collections/get-or-create.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
@@ -16,7 +17,7 @@ import type { LogListener, LogTrack } from '../consensus/logs.ts';
 import { continues, newClaims } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
 
-type Write = Extract<Command, { type: 'trigger' }>;
+type Write = CommandOf<'trigger'>;
 
 interface Withdrawal extends Position {
   readonly write: Write;
@@ -26,12 +27,20 @@ interface Withdrawal extends Position {
   readonly earlier: ReadonlySet<string>;
 }
 
+interface Resume {
+  readonly row: string;
+  /** The entries that hold it. A resent write has several. */
+  readonly positions: Position[];
+  /** The first time that is no longer paused. */
+  from: number;
+}
+
 export class WithdrawnTimeChecker implements Checker, LogListener {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
   readonly #withdrawals: Withdrawal[] = [];
   /** The resumes in any log. A takeover commits entries that no replica applies. */
-  readonly #resumes = new Map<string, Write>();
+  readonly #resumes = new Map<string, Resume>();
   readonly #appliedResumes = new Set<string>();
   readonly #writes = new Set<string>();
   /** The latest time that each trigger has fired in any cell. */
@@ -42,10 +51,13 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     this.#knowledge = knowledge;
   }
 
-  appended(_node: NodeView, _replica: ReplicaView, _track: LogTrack, { kind, data }: Entry): void {
+  appended(_node: NodeView, { cell }: ReplicaView, _track: LogTrack, entry: Entry): void {
+    const { kind, data, index } = entry;
     if (kind !== 'command' || commandType(data) !== 'trigger') return;
     const write = decodeCommand(data) as Write;
-    if (write.action === 'resume') this.#resumes.set(keyOf(write), write);
+    if (write.action !== 'resume') return;
+    const create = (): Resume => ({ row: write.row, positions: [], from: write.wall });
+    getOrCreate(this.#resumes, keyOf(write), create).positions.push({ cell, index });
   }
 
   applied(applied: Applied): void {
@@ -55,6 +67,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     if (command?.type === 'fire' && command.kind === 'schedule') {
       const { row, occasion } = command;
       this.#fired.set(row, Math.max(Number(occasion), this.#fired.get(row) ?? 0));
+      if (reply?.type === 'run') this.#redateResumes(command, positionOf(applied));
     }
     if (command?.type === 'trigger' && reply?.type === 'ok')
       this.#written(state, command, positionOf(applied));
@@ -78,6 +91,18 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     }
   }
 
+  /**
+   * A resume is dated by its leader's clock. If a later entry has an earlier date, the clock has gone
+   * back, and only the order of the log shows that the pause had ended when this time came.
+   */
+  #redateResumes({ row, wall, occasion }: CommandOf<'fire'>, fired: Position): void {
+    const isEarlier = (one: Position): boolean =>
+      one.cell === fired.cell ? one.index < fired.index : this.#knowledge.knows(fired.cell, one);
+    for (const resume of this.#resumes.values())
+      if (resume.row === row && wall < resume.from && resume.positions.some(isEarlier))
+        resume.from = Number(occasion);
+  }
+
   #written({ level }: CellState, write: Write, position: Position): void {
     const { action, row, wall } = write;
     if (action === 'resume') this.#appliedResumes.add(keyOf(write));
@@ -93,8 +118,8 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
 
   #covers({ write, after, earlier }: Withdrawal, time: number): boolean {
     if (time <= after) return false;
-    const endsPause = ([key, { row, wall }]: readonly [string, Write]): boolean =>
-      row === write.row && wall <= time && !earlier.has(key);
+    const endsPause = ([key, { row, from }]: readonly [string, Resume]): boolean =>
+      row === write.row && from <= time && !earlier.has(key);
     return write.action === 'remove' || ![...this.#resumes].some(endsPause);
   }
 }

@@ -170,3 +170,23 @@ test('a level 4 cluster rejects triggers', async () => {
       { code: 'VERSION_MISMATCH' },
     );
 });
+
+test('a trigger that was resumed under a clock far ahead fires once the clock is corrected', async () => {
+  const { scene, on, runTo, effects } = stage({ nodes: 1 });
+  const { leader, cluster } = scene;
+  const client = new TriggerClient();
+  const yearMs = 365 * 24 * 60 * MINUTE;
+  await on(leader, (triggers) => triggers.put('t', definition));
+  client.change(leader, 'pause', 't');
+  runTo(1.2 * MINUTE);
+  cluster.setWallClock(leader, yearMs);
+  scene.run(5000);
+  client.change(leader, 'resume', 't');
+  scene.run(1000);
+  cluster.setWallClock(leader, -yearMs);
+  runTo(1.9 * MINUTE);
+  assert.equal(effects(), 0, 'the time during the pause is not made up');
+  runTo(2.1 * MINUTE);
+  assert.equal(cluster.violation, undefined);
+  assert.equal(effects(), 1);
+});
