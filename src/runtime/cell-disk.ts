@@ -24,7 +24,7 @@ import {
 } from './storage/previous-log.ts';
 import { recoverLog, type Damage, type Recovered } from './storage/recover.ts';
 import { LogReserve } from './storage/reserve.ts';
-import { damagedLogOf, type DamagedLog } from './cluster/log-heir.ts';
+import { damagedLogOf, type DamagedLog } from './cluster/damaged-log.ts';
 import { salvageLog } from './member/salvage.ts';
 
 type Identity = Omit<StorageIdentity, 'nodeId'>;

@@ -144,7 +144,7 @@ export class NodeContext {
   }
 
   /** Whether `node` is reachable: it is the local node or a connected peer. */
-  isThere(node: NodeId): boolean {
+  isConnected(node: NodeId): boolean {
     return node === this.self || this.ports.transport.isConnected(node);
   }
 

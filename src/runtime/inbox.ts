@@ -11,7 +11,7 @@ import type { Caches } from './caches/caches.ts';
 import type { CellHost } from './cell-host.ts';
 import type { Gateway } from './client/gateway.ts';
 import type { WatchClient, WatchServer } from './client/events/watch.ts';
-import type { Discovery } from './cluster/discovery.ts';
+import type { Beacons } from './cluster/beacons.ts';
 import type { Roster } from './cluster/roster.ts';
 import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
@@ -30,7 +30,7 @@ import { CheckedWork } from './rpc/checked-work.ts';
 export interface InboxParts {
   readonly blobs: Blobs;
   readonly caches: Caches;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly elastic: Elastic;
   readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
@@ -149,7 +149,7 @@ export class Inbox {
     const parts = this.#parts;
     switch (message.type) {
       case 'beacon':
-        parts.discovery.receive(from, message.beacon, 'direct');
+        parts.beacons.receive(from, message.beacon, 'direct');
         return;
       case 'roster':
         parts.roster.answer(from, message);

@@ -36,7 +36,7 @@ import { MergeSource } from './cluster/merge-source.ts';
 import { CellHost } from './cell-host.ts';
 import { NodeContext } from './context.ts';
 import { DiskReports } from './disk-usage/disk-reports.ts';
-import { Discovery } from './cluster/discovery.ts';
+import { Beacons } from './cluster/beacons.ts';
 import { Mesh } from './cluster/mesh.ts';
 import type { Leaders } from './client/views/activity.ts';
 import { memberEvents } from './client/events/cluster-events.ts';
@@ -103,7 +103,7 @@ export class NodeRuntime {
   readonly context: NodeContext;
   readonly host: CellHost;
   readonly worker: Worker;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly #mesh: Mesh;
   readonly feed: EventFeed;
   readonly watches: WatchClient;
@@ -172,7 +172,7 @@ export class NodeRuntime {
     });
     this.#finder = new CellFinder(this.context, () => this);
     this.cutOff = this.#newCutOff();
-    this.discovery = this.#newDiscovery();
+    this.beacons = this.#newBeacons();
     this.context.mesh = this.#mesh = new Mesh(this);
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
@@ -207,7 +207,7 @@ export class NodeRuntime {
     this.#reads = this.#newReads(floor);
     this.#gateway = this.#newGateway(floor);
     this.httpWorkers = this.#newHttpWorkers();
-    const leaderOf = (cell: CellId) => this.discovery.leaderOf(cell);
+    const leaderOf = (cell: CellId) => this.beacons.leaderOf(cell);
     const mergeClient = new MergeClient(this.context, {
       leaderOf,
       newId: () => this.#gateway.newId(),
@@ -217,7 +217,7 @@ export class NodeRuntime {
       mergeClient,
       leader: () => this.host.leader,
       leaderOf,
-      votersOf: (cell) => this.discovery.votersOf(cell),
+      votersOf: (cell) => this.beacons.votersOf(cell),
       replica: () => this.replica,
     });
     const watchServer = new WatchServer(
@@ -257,7 +257,7 @@ export class NodeRuntime {
       images: this.images,
       diskReports: this.diskReports,
       receiveShare: (from, message) => this.shareRequests?.receive(from, message),
-      discovery: this.discovery,
+      beacons: this.beacons,
       elastic: this.#elastic,
       mergeClient,
       gateway: this.#gateway,
@@ -279,9 +279,9 @@ export class NodeRuntime {
 
   // ── Component wiring ──
 
-  #newDiscovery(): Discovery {
+  #newBeacons(): Beacons {
     const finder = this.#finder;
-    return new Discovery(this.context, {
+    return new Beacons(this.context, {
       self: () => ({
         cell: finder.sighting(),
         stopping: finder.stopping,
@@ -307,7 +307,7 @@ export class NodeRuntime {
 
   #newCutOff(): CutOff {
     return new CutOff(this.context, {
-      discovery: () => this.discovery,
+      beacons: () => this.beacons,
       cell: () => this.cell,
       readLastKnown: (done) => this.host.readLastKnown(done),
       changed: () => this.#cutOffChanged(),
@@ -327,7 +327,7 @@ export class NodeRuntime {
       configured: () => this.worker.lease.review(),
       founded: (cell) => finder.setCell(cell),
       tookOver: (cell, before) => finder.tookOver(cell, before),
-      knownNode: (node) => this.discovery.node(node),
+      knownNode: (node) => this.beacons.node(node),
       checkSuspended: () => this.#suspend.check(),
       worksFor: (cell) => cell === finder.cell,
     });
@@ -354,10 +354,17 @@ export class NodeRuntime {
 
   #newWorker(): Worker {
     const finder = this.#finder;
-    const teller = new ProgressReporter(this.context, { leader: () => this.#sessionTarget() });
-    const images = new ClaimImages(this.context, this.images, this.#pins, teller.showPreparation);
+    const progressReporter = new ProgressReporter(this.context, {
+      leader: () => this.#sessionTarget(),
+    });
+    const images = new ClaimImages(
+      this.context,
+      this.images,
+      this.#pins,
+      progressReporter.showPreparation,
+    );
     return new Worker(this.context, {
-      inputs: teller.around(new InputGate(this.context, this.blobs, this.caches, images)),
+      inputs: progressReporter.around(new InputGate(this.context, this.blobs, this.caches, images)),
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
       lostBlobs: () => this.blobs.losses,
@@ -409,9 +416,9 @@ export class NodeRuntime {
           (node) =>
             node === this.context.self
               ? this.context.troubles.list()
-              : (this.discovery.node(node)?.beacon.troubles ?? []),
+              : (this.beacons.node(node)?.beacon.troubles ?? []),
         ),
-        capabilitiesOf: (node) => this.discovery.node(node)?.beacon.capabilities,
+        capabilitiesOf: (node) => this.beacons.node(node)?.beacon.capabilities,
       }),
       cutOff: this.cutOff,
       packs: () => this.#packs,
@@ -502,14 +509,14 @@ export class NodeRuntime {
       peerUp: (peer, bootId) => this.#peerUp(peer, bootId),
       peerDown: (peer) => this.#peerDown(peer),
       incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
-      gossip: (from, bytes) => this.discovery.receive(from, bytes, 'gossip'),
+      gossip: (from, bytes) => this.beacons.receive(from, bytes, 'gossip'),
       found: (peer) => this.#mesh.found(peer),
     });
     this.#finder.start();
     this.host.start();
     this.#suspend.start();
     this.#room.start();
-    this.discovery.start();
+    this.beacons.start();
     this.context.every(
       () => this.context.checkIntervalMs(Math.min(250, this.context.timing.electionMs / 2)),
       () => this.#tick(),
@@ -547,7 +554,7 @@ export class NodeRuntime {
   #leave(now: boolean, isPatient: boolean, done: (departure: Departure) => void): void {
     this.#finder.stop();
     const left = (departure: Departure): void => {
-      this.discovery.publish();
+      this.beacons.publish();
       this.context.after(50, () => {
         this.stop();
         done(departure);
@@ -603,7 +610,7 @@ export class NodeRuntime {
     if (this.current !== undefined || !host.isMember || host.hasLiveLeader()) return false;
     if (report.silentMs(context.now()) > context.timing.sessionTtlMs) return false;
     const { node: leader } = this.#finder.target();
-    if (leader === '' || !context.isThere(leader)) return false;
+    if (leader === '' || !context.isConnected(leader)) return false;
     const members = [...report.voters(host.cell), ...report.standbys(host.cell)];
     return members.length > 0 && !members.includes(context.self);
   }
@@ -643,7 +650,7 @@ export class NodeRuntime {
 
   /** The feature level of this node's cell; 0 while it is unknown. */
   get cellLevel(): number {
-    const advertised = this.cell === '' ? undefined : this.discovery.leaderOf(this.cell)?.level;
+    const advertised = this.cell === '' ? undefined : this.beacons.leaderOf(this.cell)?.level;
     return this.current?.state.level ?? advertised ?? 0;
   }
 
@@ -773,7 +780,7 @@ export class NodeRuntime {
   // ── Event handlers ──
 
   #peerUp(peer: NodeId, bootId: string): void {
-    this.discovery.greet(peer);
+    this.beacons.sendTo(peer);
     this.#finder.peerUp(peer);
     this.host.peerUp(peer, bootId);
     this.worker.peerUp(peer);
@@ -808,7 +815,7 @@ export class NodeRuntime {
       known === undefined || isApplied ? undefined : { ...known.state, appliedIndex: known.agreed };
     const state = this.#cutOffFeedState ?? (before && this.replica?.state);
     if (state !== undefined) this.feed.reset(state);
-    this.discovery.publishIfChanged();
+    this.beacons.publishIfChanged();
   }
 
   #applied(index: LogIndex, events: readonly CellEvent[]): void {
@@ -820,7 +827,7 @@ export class NodeRuntime {
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
-      if (establishes.has(event.type)) this.discovery.publishIfChanged();
+      if (establishes.has(event.type)) this.beacons.publishIfChanged();
       if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event);
     }
   }
@@ -848,7 +855,7 @@ export class NodeRuntime {
     this.#noteLeader();
     this.context.keyWait.tick();
     this.#finder.tick();
-    this.discovery.forgetOld();
+    this.beacons.forgetOld();
     this.#mesh.tick();
     this.host.tick();
     // A replaced voter would otherwise request pre-votes forever. The hold expires by itself.
@@ -874,7 +881,7 @@ export class NodeRuntime {
     if (node === this.context.self) return this.context.init.name;
     if (node === '') return 'an unknown node';
     return (
-      this.discovery.node(node)?.beacon.name ??
+      this.beacons.node(node)?.beacon.name ??
       (this.cutOff.known ?? this.replica)?.state.nodeNames.get(node) ??
       node.slice(-8)
     );

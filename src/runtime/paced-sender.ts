@@ -139,7 +139,7 @@ interface SenderContext {
   readonly ports: NodePorts;
   readonly largeMessages: { isSending(to: NodeId): boolean };
   now(): number;
-  isThere(node: NodeId): boolean;
+  isConnected(node: NodeId): boolean;
   after(delayMs: number, callback: () => void): Timer;
   sendWork(to: NodeId, message: WorkMessage): boolean;
 }
@@ -162,7 +162,7 @@ export class PacedSender {
     const transfer = new Outgoing(link, payload);
     (payload.parts > 1 ? link.waiting : link.active).add(transfer);
     if (link.timer === undefined) this.#pump(to, link);
-    if (!this.#context.isThere(to)) this.peerDown(to);
+    if (!this.#context.isConnected(to)) this.peerDown(to);
     return transfer;
   }
 

@@ -228,7 +228,7 @@ test('a node that has been offline for long keeps its last known details [full]'
   };
   const online = details();
   cluster.crashNode(lost, 'power');
-  const isSilent = (): boolean => leader.runtime!.discovery.node(lost.id) === undefined;
+  const isSilent = (): boolean => leader.runtime!.beacons.node(lost.id) === undefined;
   assert.ok(cluster.runUntil(isSilent, 700_000));
   assert.deepEqual(details(), online);
 });

@@ -27,7 +27,7 @@ import {
   maybeCommit,
   maybeFinishJoint,
 } from './leader.ts';
-import { checkQuorum, idleHeartbeatMs, mayPlan } from './lease.ts';
+import { checkQuorum, idleHeartbeatMs, mayPlan } from './leader-lease.ts';
 import { ENTRY_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from './limits.ts';
 import { onProposeConfig } from './membership.ts';
 import { onReadIndex, settleReads } from './read-index.ts';

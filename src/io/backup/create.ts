@@ -95,7 +95,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     ...(unsaved.size > 0 && { missingSummaries: [...unsaved.values()].reduce((a, b) => a + b) }),
     unreachableNodes: api
       .nodes()
-      .filter(({ nodeId }) => !runtime.context.isThere(nodeId))
+      .filter(({ nodeId }) => !runtime.context.isConnected(nodeId))
       .filter(({ nodeId, state }) => state !== 'alive' || !runtime.context.mesh.isDormant(nodeId))
       .map(({ name }) => name),
     stale,

@@ -63,7 +63,7 @@ export class RotationMember {
     addresses: readonly string[] = [],
   ): Promise<RotationAnswer | 'unreachable' | 'outdated'> {
     if (node === this.#init.self) return this.#answer(request);
-    const result = await this.#init.channel.ask(node, addresses, request);
+    const result = await this.#init.channel.request(node, addresses, request);
     if (typeof result === 'string') return result;
     return answerSchema.safeParse(result.answer).data ?? 'unreachable';
   }

@@ -16,8 +16,8 @@ export interface HostPort {
 
 /** Returns the host and TCP port of a multiaddr, or undefined if it has none or is malformed. */
 export function hostPort(address: string): HostPort | undefined {
-  const place = placeOf(address);
-  return place === undefined ? undefined : { host: place.host, port: place.port };
+  const endpoint = endpointOf(address);
+  return endpoint === undefined ? undefined : { host: endpoint.host, port: endpoint.port };
 }
 
 /**
@@ -25,20 +25,20 @@ export function hostPort(address: string): HostPort | undefined {
  * address includes its zone, as in fe80::1%eth0.
  */
 export function socketAddress(address: string): HostPort | undefined {
-  const place = placeOf(address);
-  if (place === undefined) return undefined;
-  const { host, port, zone } = place;
+  const endpoint = endpointOf(address);
+  if (endpoint === undefined) return undefined;
+  const { host, port, zone } = endpoint;
   return { host: zone === '' ? host : `${host}%${zone}`, port };
 }
 
-interface Place extends HostPort {
+interface Endpoint extends HostPort {
   /** The IPv6 zone (a local network interface), or '' if there is none. */
   readonly zone: string;
   /** Set for a WebSocket address. The path is '' or begins with a slash. */
   readonly webSocket?: { readonly isSecure: boolean; readonly path: string };
 }
 
-function placeOf(address: string): Place | undefined {
+function endpointOf(address: string): Endpoint | undefined {
   try {
     const components = multiaddr(address).getComponents();
     const zone = components[0]?.name === 'ip6zone' ? (components.shift()?.value ?? '') : '';
@@ -60,11 +60,11 @@ function placeOf(address: string): Place | undefined {
 
 /** Returns the `ws://` or `wss://` URL of a WebSocket multiaddr, or undefined for any other. */
 export function webSocketUrl(address: string): string | undefined {
-  const place = placeOf(address);
-  if (place?.webSocket === undefined) return undefined;
-  const { isSecure, path } = place.webSocket;
-  const port = place.port === (isSecure ? 443 : 80) ? '' : `:${place.port}`;
-  return `${isSecure ? 'wss' : 'ws'}://${bracketed(place.host)}${port}${path}`;
+  const endpoint = endpointOf(address);
+  if (endpoint?.webSocket === undefined) return undefined;
+  const { isSecure, path } = endpoint.webSocket;
+  const port = endpoint.port === (isSecure ? 443 : 80) ? '' : `:${endpoint.port}`;
+  return `${isSecure ? 'wss' : 'ws'}://${bracketed(endpoint.host)}${port}${path}`;
 }
 
 /**
@@ -72,7 +72,7 @@ export function webSocketUrl(address: string): string | undefined {
  * paths on their p2p port. What happens at such an address says nothing about the node's process.
  */
 export function isProxied(address: string): boolean {
-  const webSocket = placeOf(address)?.webSocket;
+  const webSocket = endpointOf(address)?.webSocket;
   return webSocket !== undefined && (webSocket.isSecure || webSocket.path !== '');
 }
 
@@ -100,11 +100,11 @@ export function peerOf(address: string): string {
  * cannot dial the address.
  */
 export function bareAddress(address: string): string | undefined {
-  const place = placeOf(address);
-  if (place === undefined) return undefined;
-  const tcp = withZone(addressAt(place), place.zone);
-  if (place.webSocket === undefined) return tcp;
-  const { isSecure, path } = place.webSocket;
+  const endpoint = endpointOf(address);
+  if (endpoint === undefined) return undefined;
+  const tcp = withZone(addressAt(endpoint), endpoint.zone);
+  if (endpoint.webSocket === undefined) return tcp;
+  const { isSecure, path } = endpoint.webSocket;
   const at = path.length > 1 ? `/http-path/${encodeURIComponent(path.slice(1))}` : '';
   return `${tcp}${isSecure ? '/tls' : ''}/ws${at}`;
 }
@@ -172,9 +172,9 @@ export function mergedAddresses(known: readonly string[], seen: readonly string[
 
 /** Returns a multiaddr as `host:port` or as a WebSocket URL, or undefined if it has no host. */
 export function shortAddress(address: string): string | undefined {
-  const place = hostPort(address);
-  if (place === undefined) return undefined;
-  return webSocketUrl(address) ?? `${bracketed(place.host)}:${place.port}`;
+  const endpoint = hostPort(address);
+  if (endpoint === undefined) return undefined;
+  return webSocketUrl(address) ?? `${bracketed(endpoint.host)}:${endpoint.port}`;
 }
 
 function bracketed(host: string): string {

@@ -35,7 +35,7 @@ interface Target {
    * The peer's addresses exactly as last reported. The leader repeats its addresses in every
    * response, and comparing with this copy avoids parsing them again.
    */
-  told: readonly string[];
+  reported: readonly string[];
   /** The IP address of the last connection, where the peer is most likely to reappear. */
   lastHost: string;
   failures: number;
@@ -84,18 +84,21 @@ export class Dialer {
     const target = this.#targets.get(peer) ?? this.#add(peer, kind);
     if (target === undefined) return;
     if (kind === 'learned') target.kind = 'learned';
-    const { told } = target;
-    if (told.length === addresses.length && told.every((address, i) => address === addresses[i]))
+    const { reported } = target;
+    if (
+      reported.length === addresses.length &&
+      reported.every((address, i) => address === addresses[i])
+    )
       return;
-    target.told = [...addresses];
+    target.reported = [...addresses];
     const merged = mergedAddresses(target.addresses, addresses);
-    const isNews = merged.some((address) => !target.addresses.includes(address));
+    const hasNewAddress = merged.some((address) => !target.addresses.includes(address));
     target.addresses = merged;
-    if (!isNews) return;
+    if (!hasNewAddress) return;
     target.failures = 0;
     if (target.refused) return;
     if (target.relayed && this.#init.isConnected(peer)) this.#seekDirect(target);
-    else this.#schedule(target, this.#courtesyMs(peer));
+    else this.#schedule(target, this.#tieBreakMs(peer));
   }
 
   forget(peer: NodeId): void {
@@ -126,7 +129,7 @@ export class Dialer {
     if (wasUp) target.failures = 0;
     else if (!target.dialling) this.#failed(target);
     if (!target.refused)
-      this.#schedule(target, backoffMs(target.failures, Math.random()) + this.#courtesyMs(peer));
+      this.#schedule(target, backoffMs(target.failures, Math.random()) + this.#tieBreakMs(peer));
   }
 
   /** Records that a peer is incompatible, and retries only after a long delay. */
@@ -149,7 +152,7 @@ export class Dialer {
       peer,
       kind,
       addresses: [],
-      told: [],
+      reported: [],
       lastHost: '',
       failures: 0,
       failingSinceMs: 0,
@@ -207,7 +210,7 @@ export class Dialer {
    * Dials a relayed peer directly, at once and then periodically. The relay may have been used only
    * because the peer was restarting, or because its new address was not known yet.
    */
-  #seekDirect(target: Target, delayMs = this.#courtesyMs(target.peer)): void {
+  #seekDirect(target: Target, delayMs = this.#tieBreakMs(target.peer)): void {
     target.timer?.cancel();
     target.timer = this.#init.clock.setTimer(delayMs, () => {
       if (!this.#init.isConnected(target.peer)) return;
@@ -221,7 +224,7 @@ export class Dialer {
     target.failures++;
   }
 
-  #courtesyMs(peer: NodeId): number {
+  #tieBreakMs(peer: NodeId): number {
     return this.#init.self < peer ? 0 : DIAL_TIE_BREAK_MS;
   }
 }

@@ -23,7 +23,7 @@ export interface KeyChannel {
   serve(handlers: KeyHandlers): void;
   peers(): NodeId[];
   /** Sends a request. If the peer is not connected, it is dialled, also at `addresses`. */
-  ask(peer: NodeId, addresses: readonly string[], request: unknown): Promise<KeyReply>;
+  request(peer: NodeId, addresses: readonly string[], request: unknown): Promise<KeyReply>;
   /** Sets the swarm keys for new connections. Open connections are not affected. */
   setKeys(current: Uint8Array, next?: Uint8Array): void;
   /** Closes the connections of all other nodes, and those that are still in their handshake. */
@@ -65,7 +65,7 @@ export class Libp2pKeyChannel implements KeyChannel {
     return this.#init.peers();
   }
 
-  async ask(peer: NodeId, addresses: readonly string[], request: unknown): Promise<KeyReply> {
+  async request(peer: NodeId, addresses: readonly string[], request: unknown): Promise<KeyReply> {
     const signal = AbortSignal.timeout(KEY_REQUEST_TIMEOUT_MS);
     let stream: Stream | undefined;
     try {

@@ -15,16 +15,16 @@ export function linkLocalTcp(options: TCPOptions): (components: TCPComponents) =
     const createListener = transport.createListener.bind(transport);
     return Object.assign(transport, {
       dial: (...[address, given]: Parameters<typeof dial>) => {
-        return dial(address, { ...given, ...hostByCard(address) });
+        return dial(address, { ...given, ...hostWithZone(address) });
       },
       createListener: (...given: Parameters<typeof createListener>) => {
         const listener = createListener(...given);
-        const { server, context } = listener as unknown as Inside;
+        const { server, context } = listener as unknown as ListenerFields;
         const listen = listener.listen.bind(listener);
-        server.prependListener('connection', hideCard);
+        server.prependListener('connection', hideZone);
         return Object.assign(listener, {
           listen: (address: Multiaddr) => {
-            Object.assign(context, hostByCard(address));
+            Object.assign(context, hostWithZone(address));
             return listen(address);
           },
         });
@@ -37,17 +37,17 @@ export function linkLocalTcp(options: TCPOptions): (components: TCPComponents) =
  * The private fields of a @libp2p/tcp listener. The options in `context` are passed to the socket,
  * where they override the listen address.
  */
-interface Inside {
+interface ListenerFields {
   readonly server: Server;
   readonly context: object;
 }
 
-function hostByCard(address: Multiaddr): { readonly host?: string } {
+function hostWithZone(address: Multiaddr): { readonly host?: string } {
   const host = socketAddress(address.toString())?.host ?? '';
   return host.includes('%') ? { host } : {};
 }
 
-function hideCard(socket: Socket): void {
-  const [address, card] = (socket.remoteAddress ?? '').split('%');
-  if (card !== undefined) Object.defineProperty(socket, 'remoteAddress', { value: address });
+function hideZone(socket: Socket): void {
+  const [address, zone] = (socket.remoteAddress ?? '').split('%');
+  if (zone !== undefined) Object.defineProperty(socket, 'remoteAddress', { value: address });
 }

@@ -40,7 +40,7 @@ import { noiseCipher } from './noise-cipher.ts';
 import { PrivateNetwork } from './protector.ts';
 import { withFastPath } from './channels/fast-path.ts';
 import { linkLocalTcp } from './link-local-tcp.ts';
-import { withSharedPort, type PortGuest } from './shared-port.ts';
+import { withSharedPort, type SharedPortProtocol } from './shared-port.ts';
 import { avoidDecoderExceptions } from './tuning.ts';
 import { webSocketDialer } from './websocket/dial.ts';
 
@@ -48,10 +48,10 @@ export type SkeinLibp2p = Libp2p<{
   identify: Identify;
   ping: Ping;
   gossip: GossipSub;
-  parts: Parts;
+  internals: Internals;
 }>;
 /** The internal libp2p components that Skein uses. */
-interface Parts {
+interface Internals {
   readonly upgrader: Upgrader;
   readonly registrar: GossipSubComponents['registrar'];
   readonly addressManager: {
@@ -93,7 +93,7 @@ export interface NodeInit {
   readonly announce: readonly string[];
   readonly clones: CloneCheckInit;
   /** Other protocols that are accepted on the same port. */
-  readonly guests?: readonly PortGuest[];
+  readonly sharedProtocols?: readonly SharedPortProtocol[];
   /** If set, receives libp2p's own log. */
   readonly debug: Observer | undefined;
 }
@@ -115,7 +115,7 @@ export async function startLibp2p(init: NodeInit): Promise<{
     const node = await createNode(init, listening, network);
     try {
       await node.start();
-      await batchGossipWindowUpdates(node.services.gossip, node.services.parts.registrar);
+      await batchGossipWindowUpdates(node.services.gossip, node.services.internals.registrar);
       return { node, listening, network };
     } catch (error) {
       if (!/EADDRINUSE/.test(String(error))) throw cannotListen(hosts, port, error);
@@ -161,10 +161,10 @@ async function createNode(
     transports: [
       (components) =>
         withSharedPort(tcp(components), (server, options) => [
-          ...(init.guests ?? []),
+          ...(init.sharedProtocols ?? []),
           ...(webSocket === undefined
             ? []
-            : [webSocket.webSocketGuest(components, server, options)]),
+            : [webSocket.webSocketProtocol(components, server, options)]),
         ]),
       webSocketDialer,
     ],
@@ -189,7 +189,7 @@ async function createNode(
       identify: identify(),
       ping: ping({ maxInboundStreams: PINGS_PARALLEL_MAX, maxOutboundStreams: PINGS_PARALLEL_MAX }),
       gossip: gossipService(init.clusterName),
-      parts: (components: Parts): Parts => ({
+      internals: (components: Internals): Internals => ({
         upgrader: components.upgrader,
         registrar: components.registrar,
         addressManager: components.addressManager,

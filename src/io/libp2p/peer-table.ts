@@ -40,7 +40,10 @@ export interface PeerTableInit {
    * Called if the peer uses another protocol version.
    * @param other The peer's versions, if its hello arrived.
    */
-  readonly foreign: (link: Link, other: Pick<Hello, 'wireVersion' | 'version'> | undefined) => void;
+  readonly incompatible: (
+    link: Link,
+    other: Pick<Hello, 'wireVersion' | 'version'> | undefined,
+  ) => void;
 }
 
 interface Peer {
@@ -59,8 +62,8 @@ export class PeerTable {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #links = new Map<string, Link>();
   /** The boot IDs of each peer's earlier processes. */
-  readonly #past = new Map<NodeId, readonly string[]>();
-  readonly #greetings = new Set<(link: Link, bootId: string) => void>();
+  readonly #earlierBoots = new Map<NodeId, readonly string[]>();
+  readonly #helloListeners = new Set<(link: Link, bootId: string) => void>();
   #order = 0;
 
   constructor(init: PeerTableInit) {
@@ -91,9 +94,9 @@ export class PeerTable {
   }
 
   /** Calls `listener` for every accepted hello. Returns a function that unsubscribes it. */
-  onGreeting(listener: (link: Link, bootId: string) => void): () => void {
-    this.#greetings.add(listener);
-    return () => this.#greetings.delete(listener);
+  onHello(listener: (link: Link, bootId: string) => void): () => void {
+    this.#helloListeners.add(listener);
+    return () => this.#helloListeners.delete(listener);
   }
 
   /** The sequence number of the next connection. All existing links have a lower one. */
@@ -150,7 +153,7 @@ export class PeerTable {
       return stream.abort(new Error('the connection is not in use'));
     batchWindowUpdates(stream);
     readChannel(channel, stream, {
-      hello: (bytes) => this.#greeted(link, decodeHello(bytes)),
+      hello: (bytes) => this.#receiveHello(link, decodeHello(bytes)),
       message: (bytes) => {
         if (link.hello === undefined || !this.#links.has(connection.id)) return;
         if (channel === 'blob' && link.blobs !== undefined) link.blobs.receive(bytes);
@@ -168,15 +171,15 @@ export class PeerTable {
     for (const link of this.#links.values()) link.closed();
     this.#links.clear();
     this.#peers.clear();
-    this.#greetings.clear();
+    this.#helloListeners.clear();
   }
 
-  #greeted(link: Link, hello: Hello): boolean {
+  #receiveHello(link: Link, hello: Hello): boolean {
     const { notes } = this.#init;
     if (!this.#links.has(link.connection.id) || link.isRefused) return false;
     const why = refusal(this.#init.hello, hello);
     if (why === 'version-mismatch') {
-      this.#init.foreign(link, hello);
+      this.#init.incompatible(link, hello);
       this.#refuse(link);
       return false;
     }
@@ -212,21 +215,21 @@ export class PeerTable {
 
   #admit(link: Link, hello: Hello): boolean {
     const peer = this.#peers.get(link.peer)!;
-    const present = peer.primary;
-    if (present !== undefined && present.hello.bootId !== hello.bootId) {
-      if (present.order > link.order) {
+    const current = peer.primary;
+    if (current !== undefined && current.hello.bootId !== hello.bootId) {
+      if (current.order > link.order) {
         this.#drop(link, 'a newer process of this peer is connected');
         return false;
       }
-      this.#replaced(present, link, hello.bootId);
+      this.#replaced(current, link, hello.bootId);
       this.abortOlder(link.peer, link.order, 'a newer process of this peer is connected');
-    } else if (present !== undefined && viaRelay(present) && !viaRelay(link)) {
+    } else if (current !== undefined && viaRelay(current) && !viaRelay(link)) {
       for (const other of peer.links)
         if (viaRelay(other)) this.#drop(other, 'a direct connection replaces this one');
     } else if (
-      present !== undefined &&
+      current !== undefined &&
       link.connection.direction === 'inbound' &&
-      link.openedAt - present.openedAt > DIAL_TIMEOUT_MS
+      link.openedAt - current.openedAt > DIAL_TIMEOUT_MS
     ) {
       this.abortOlder(link.peer, link.order, 'the peer reconnected, so this connection is stale');
     }
@@ -234,11 +237,11 @@ export class PeerTable {
       this.#drop(link, 'the peer is connected directly');
       return false;
     }
-    link.greeted(hello);
+    link.acceptHello(hello);
     if (supports(Math.min(hello.level, this.#init.hello.level), 'blobStream'))
       this.#enableBlobStreams(link);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
-    for (const listener of this.#greetings) listener(link, hello.bootId);
+    for (const listener of this.#helloListeners) listener(link, hello.bootId);
     return true;
   }
 
@@ -277,21 +280,21 @@ export class PeerTable {
    * been replaced before, because two processes must then share a node key.
    */
   #replaced(before: Link & { hello: Hello }, now: Link, bootId: string): void {
-    const past = this.#past.get(before.peer) ?? [];
-    if (past.includes(bootId)) {
+    const earlierBoots = this.#earlierBoots.get(before.peer) ?? [];
+    if (earlierBoots.includes(bootId)) {
       const [here, there] = [now, before].map(shownAddress);
       const message = `two processes, at ${here} and ${there}, have the same node identity: a data directory was copied with its node.key. Stop one of them and remove its node.key file and log directory before restarting it`;
       this.#init.notes.warn('node-twice', now.peer, message, { peer: now.peer });
     }
-    this.#past.delete(before.peer);
-    this.#past.set(
+    this.#earlierBoots.delete(before.peer);
+    this.#earlierBoots.set(
       before.peer,
-      [...past.filter((id) => id !== before.hello.bootId), before.hello.bootId].slice(
+      [...earlierBoots.filter((id) => id !== before.hello.bootId), before.hello.bootId].slice(
         -BOOTS_REMEMBERED_MAX,
       ),
     );
-    for (const oldest of this.#past.keys())
-      if (this.#past.size > KNOWN_PEERS_MAX) this.#past.delete(oldest);
+    for (const oldest of this.#earlierBoots.keys())
+      if (this.#earlierBoots.size > KNOWN_PEERS_MAX) this.#earlierBoots.delete(oldest);
   }
 
   /**
@@ -332,7 +335,7 @@ export class PeerTable {
   }
 
   #unsupported(link: Link): void {
-    this.#init.foreign(link, undefined);
+    this.#init.incompatible(link, undefined);
     this.#refuse(link);
   }
 

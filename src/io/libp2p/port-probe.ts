@@ -11,8 +11,8 @@ import { LISTENS_TIMEOUT_MS } from './limits.ts';
  * @returns True as soon as one of them accepts a connection.
  */
 export async function listensAt(addresses: readonly string[]): Promise<boolean> {
-  const places = addresses.map(socketAddress).filter((place) => place !== undefined);
-  return Promise.any(places.map(connected)).then(
+  const endpoints = addresses.map(socketAddress).filter((endpoint) => endpoint !== undefined);
+  return Promise.any(endpoints.map(connected)).then(
     () => true,
     () => false,
   );

@@ -15,7 +15,7 @@ import { watchForOtherKey, watchForOtherProgram } from './handshake-start.ts';
 import { CIPHER_CHUNK_BYTES, KNOWN_PEERS_MAX } from './limits.ts';
 import { withSecondKey, type Cipher, type Ciphers } from './second-key.ts';
 
-interface BoxFields extends Ciphers {
+interface ConnectionFields extends Ciphers {
   maxMessageSize?: number;
 }
 
@@ -108,19 +108,19 @@ export class PrivateNetwork implements ConnectionProtector {
  * Limits the size of outgoing chunks, and frees the connection's ciphers when it closes. Incoming
  * chunks need no limit, because sockets are read at most 64 KiB at a time.
  */
-function bounded(box: MultiaddrConnection): MultiaddrConnection {
-  const fields = box as unknown as BoxFields;
+function bounded(encrypted: MultiaddrConnection): MultiaddrConnection {
+  const fields = encrypted as unknown as ConnectionFields;
   fields.maxMessageSize = CIPHER_CHUNK_BYTES;
-  box.addEventListener('close', () => {
+  encrypted.addEventListener('close', () => {
     for (const name of ['inboundXor', 'outboundXor'] as const) {
       const cipher = fields[name];
-      if (cipher === spent) continue;
+      if (cipher === freedCipher) continue;
       // Replace the freed cipher with a stub that discards any data arriving after the close.
-      fields[name] = spent;
+      fields[name] = freedCipher;
       cipher.final();
     }
   });
-  return box;
+  return encrypted;
 }
 
-const spent: Cipher = { update: () => new Uint8Array(0), final() {} };
+const freedCipher: Cipher = { update: () => new Uint8Array(0), final() {} };

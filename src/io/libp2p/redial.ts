@@ -11,7 +11,7 @@ import type { PeerTable } from './peer-table.ts';
 
 export interface RedialInit {
   readonly clock: Pick<Clock, 'setTimer'>;
-  readonly table: Pick<PeerTable, 'nextOrder' | 'bootIdOf' | 'abortOlder' | 'onGreeting'>;
+  readonly table: Pick<PeerTable, 'nextOrder' | 'bootIdOf' | 'abortOlder' | 'onHello'>;
   /** Pings the peer over the current connection, with a timeout of CONFIRM_TIMEOUT_MS. */
   readonly confirm: (peer: NodeId) => Promise<boolean>;
   readonly dial: (peer: NodeId) => Promise<DialResult>;
@@ -26,13 +26,13 @@ export async function redial(
   const verdict = (bootId: string): RedialOutcome =>
     bootId === lastBootId ? 'connected' : 'rebooted';
   const before = table.nextOrder;
-  const present = table.bootIdOf(peer);
-  if (present !== undefined && (await init.confirm(peer)))
-    return verdict(table.bootIdOf(peer) ?? present);
-  const outcome = await dialledOrGreeted(init, peer, (bootId, order) => {
+  const currentBootId = table.bootIdOf(peer);
+  if (currentBootId !== undefined && (await init.confirm(peer)))
+    return verdict(table.bootIdOf(peer) ?? currentBootId);
+  const outcome = await dialUntilHello(init, peer, (bootId, order) => {
     // The peer responded on another connection. Close the unresponsive one, which would otherwise
     // carry our messages until TCP times out.
-    if (present !== undefined)
+    if (currentBootId !== undefined)
       table.abortOlder(
         peer,
         Math.min(before, order),
@@ -53,10 +53,10 @@ export async function redial(
  * A dying process may close its listening port after its connections, so a dial can be accepted and
  * then reset. That is inconclusive, so the dial is retried with exponential backoff.
  */
-function dialledOrGreeted(
+function dialUntilHello(
   init: RedialInit,
   peer: NodeId,
-  greeted: (bootId: string, order: number) => RedialOutcome,
+  helloReceived: (bootId: string, order: number) => RedialOutcome,
 ): Promise<RedialOutcome> {
   return new Promise((resolve) => {
     const timers = new Set<Timer>();
@@ -67,16 +67,16 @@ function dialledOrGreeted(
       unsubscribe();
       resolve(outcome);
     };
-    const unsubscribe = init.table.onGreeting((link, bootId) => {
-      if (link.peer === peer) settle(greeted(bootId, link.order));
+    const unsubscribe = init.table.onHello((link, bootId) => {
+      if (link.peer === peer) settle(helloReceived(bootId, link.order));
     });
-    const dial = async (againMs: number): Promise<void> => {
+    const dial = async (retryMs: number): Promise<void> => {
       const result = await init.dial(peer);
       if (settled || 'connection' in result) return;
       if (result.failure === 'refused') settle('refused');
       else if (result.failure === 'other-peer') settle('rebooted');
       else if (result.failure === 'stopped') settle('unreachable');
-      else timers.add(init.clock.setTimer(againMs, () => void dial(2 * againMs)));
+      else timers.add(init.clock.setTimer(retryMs, () => void dial(2 * retryMs)));
     };
     timers.add(init.clock.setTimer(REDIAL_TIMEOUT_MS, () => settle('unreachable')));
     void dial(REDIAL_RETRY_MS);

@@ -29,8 +29,8 @@ export async function withSecondKey(
   protect: () => Promise<MultiaddrConnection>,
 ): Promise<MultiaddrConnection> {
   const nonces = watchNonces(connection);
-  const box = await protect();
-  const ciphers = box as unknown as Ciphers;
+  const encrypted = await protect();
+  const ciphers = encrypted as unknown as Ciphers;
   const key = cipherKeyOf(psk);
   const first = ciphers.inboundXor;
   let received = Buffer.alloc(0);
@@ -40,8 +40,8 @@ export async function withSecondKey(
       received = Buffer.concat([received, bytes]);
       if (received.length < HEADER.length) return new Uint8Array(0);
       const second = xsalsa20(nonces.remote, key);
-      const plain = second.update(received);
-      if (!HEADER.equals(plain.subarray(0, HEADER.length))) {
+      const plaintext = second.update(received);
+      if (!HEADER.equals(plaintext.subarray(0, HEADER.length))) {
         second.final();
         ciphers.inboundXor = first;
         return first.update(received);
@@ -50,11 +50,11 @@ export async function withSecondKey(
       ciphers.outboundXor.final();
       ciphers.inboundXor = second;
       ciphers.outboundXor = xsalsa20(nonces.local, key);
-      return plain;
+      return plaintext;
     },
   };
   if (readStatusOf(connection) === 'paused') connection.resume();
-  return box;
+  return encrypted;
 }
 
 /**

@@ -9,8 +9,8 @@ import { DIAL_TIMEOUT_MS, INBOUND_PENDING_MAX } from './limits.ts';
 const START_BYTES = 6;
 
 /** A protocol that shares the port. */
-export interface PortGuest {
-  /** While no guest is listening, connections go straight to libp2p. */
+export interface SharedPortProtocol {
+  /** While no other protocol is listening, connections go straight to libp2p. */
   readonly isListening: boolean;
   recognizes(start: Buffer): boolean;
   /** Takes a paused socket, which is closed unless `admit` is called within DIAL_TIMEOUT_MS. */
@@ -19,18 +19,18 @@ export interface PortGuest {
 
 export function withSharedPort(
   tcp: Transport,
-  guestsOf: (server: Server, options: CreateListenerOptions) => readonly PortGuest[],
+  protocolsOf: (server: Server, options: CreateListenerOptions) => readonly SharedPortProtocol[],
 ): Transport {
   const createListener = tcp.createListener.bind(tcp);
   return Object.assign(tcp, {
     createListener: (options: CreateListenerOptions): Listener => {
       const listener = createListener(options);
       const { server } = listener as unknown as { readonly server: Server };
-      const closeGuests = shareServer(server, guestsOf(server, options));
+      const closeSockets = shareServer(server, protocolsOf(server, options));
       const close = listener.close.bind(listener);
       return Object.assign(listener, {
         close: (...given: Parameters<typeof close>) => {
-          closeGuests();
+          closeSockets();
           return close(...given);
         },
       });
@@ -39,10 +39,13 @@ export function withSharedPort(
 }
 
 /**
- * Diverts the guests' connections from the server's last listener.
+ * Diverts the other protocols' connections from the server's last listener.
  * @returns A function that closes all sockets that this listener has not received.
  */
-export function shareServer(server: Server, guests: readonly PortGuest[]): () => void {
+export function shareServer(
+  server: Server,
+  sharedProtocols: readonly SharedPortProtocol[],
+): () => void {
   const acceptTcp = server.listeners('connection').at(-1) as (socket: Socket) => void;
   /** The sockets that no protocol has admitted yet, with the timers that close them. */
   const pending = new Map<Socket, NodeJS.Timeout>();
@@ -52,9 +55,9 @@ export function shareServer(server: Server, guests: readonly PortGuest[]): () =>
     pending.delete(socket);
   };
   const route = (socket: Socket, start: Buffer): void => {
-    const guest = guests.find((one) => one.recognizes(start));
-    if (guest !== undefined)
-      return guest.accept(socket, () => {
+    const protocol = sharedProtocols.find((one) => one.recognizes(start));
+    if (protocol !== undefined)
+      return protocol.accept(socket, () => {
         settle(socket);
         admitted.add(socket);
       });
@@ -63,7 +66,7 @@ export function shareServer(server: Server, guests: readonly PortGuest[]): () =>
     socket.resume();
   };
   server.off('connection', acceptTcp).on('connection', (socket) => {
-    if (!guests.some(({ isListening }) => isListening)) return acceptTcp(socket);
+    if (!sharedProtocols.some(({ isListening }) => isListening)) return acceptTcp(socket);
     if (pending.size >= INBOUND_PENDING_MAX) return void socket.destroy();
     pending.set(
       socket,

@@ -34,7 +34,7 @@ export async function createSolitaryTransport({
     keys: {
       serve: ignore,
       peers: () => [],
-      ask: () => Promise.resolve('unreachable'),
+      request: () => Promise.resolve('unreachable'),
       setKeys: ignore,
       disconnectAllBut: ignore,
     },

@@ -41,7 +41,7 @@ import { CloneProbe } from './discovery/clone-probe.ts';
 import { serveClock } from './clock-protocol.ts';
 import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
-import { Discovery } from './discovery/discovery.ts';
+import { MdnsDiscovery } from './discovery/mdns.ts';
 import type { EarlySearch } from './discovery/early-search.ts';
 import { Neighbours } from './discovery/neighbours.ts';
 import { Gossip } from './gossip.ts';
@@ -160,7 +160,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
     ...init,
     announce,
     clones: cloneCheck(init),
-    guests: streamSockets === undefined ? [] : [streamSockets],
+    sharedProtocols: streamSockets === undefined ? [] : [streamSockets],
     debug: init.libp2pLog === true ? init.observer : undefined,
   });
   await serveClock(node, init.clock);
@@ -225,7 +225,7 @@ interface Running {
   readonly table: PeerTable;
   readonly dialer: Dialer;
   readonly bootstrap: Bootstrap;
-  readonly discovery: Discovery | undefined;
+  readonly mdns: MdnsDiscovery | undefined;
 }
 
 class TransportOnLibp2p implements Libp2pTransport {
@@ -283,7 +283,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
     this.relay = new Relay({
       node,
-      upgrader: node.services.parts.upgrader,
+      upgrader: node.services.internals.upgrader,
       peers: () => (supports(init.level ?? LEVEL, 'relay') ? this.peers() : []),
       connectionTo: (peer) =>
         supports(this.levelOf(peer), 'relay')
@@ -310,7 +310,7 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   start(events: TransportEvents): void {
     if (this.#running !== undefined || this.#stopped !== undefined) return;
-    const { table, dialer, bootstrap, discovery } = (this.#running = this.#parts(events));
+    const { table, dialer, bootstrap, mdns } = (this.#running = this.#createComponents(events));
     // A bootstrap address and an open connection are both signs of another node.
     if (this.#init.bootstrap.length === 0 && this.#node.getConnections().length === 0)
       this.#headStartMs = this.#init.earlySearch?.elapsedMs() ?? 0;
@@ -334,8 +334,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     for (const [peer, addresses] of this.#early) dialer.learn(peer, addresses, 'learned');
     this.#early.clear();
     bootstrap.start();
-    discovery?.setSeeking(this.#seeking);
-    discovery?.start();
+    mdns?.setSeeking(this.#seeking);
+    mdns?.start();
   }
 
   stop(): void {
@@ -347,7 +347,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     running?.table.stop();
     this.#gossip.stop();
     this.#stopped = Promise.all([
-      running?.discovery?.stop() ?? Promise.resolve(),
+      running?.mdns?.stop() ?? Promise.resolve(),
       this.#node.stop(),
     ]).then(
       () => undefined,
@@ -424,7 +424,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   setQuiet(on: boolean): void {
-    if (this.#running?.discovery !== undefined) this.#running.discovery.isQuiet = on;
+    if (this.#running?.mdns !== undefined) this.#running.mdns.isQuiet = on;
   }
 
   addresses(): string[] {
@@ -432,7 +432,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     // the rest of a keepalive.
     const now = this.#init.clock.now();
     if (now >= this.#addressesUntil) {
-      this.#tellPublic();
+      this.#confirmPublicAddresses();
       this.#addresses = this.#node.getMultiaddrs().map(String);
       this.#addressesUntil = now + ADDRESS_CACHE_MS;
     }
@@ -444,8 +444,8 @@ class TransportOnLibp2p implements Libp2pTransport {
    * Because of NAT, libp2p normally waits for an outside peer to confirm a public address. An
    * address on a local interface needs no confirmation, and many servers have no other address.
    */
-  #tellPublic(): void {
-    const { addressManager } = this.#node.services.parts;
+  #confirmPublicAddresses(): void {
+    const { addressManager } = this.#node.services.internals;
     for (const { multiaddr, type, verified } of addressManager.getAddressesWithMetadata())
       if (type === 'transport' && !verified)
         addressManager.confirmObservedAddr(multiaddr, { type: 'transport' });
@@ -457,13 +457,13 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   isRejectedBy(peer: NodeId): boolean {
     if (this.isConnected(peer)) return false;
-    const known = this.#lastPlaces(peer);
+    const known = this.#lastAddresses(peer);
     // A restarted node learns its peers' addresses only once one of them accepts it.
-    const places =
+    const candidates =
       known.length === 0 && this.peers().length === 0
         ? inZones(this.#running?.bootstrap.addresses() ?? [], zonesToTry())
         : known;
-    return places.some((address) => this.#connector.isRejectedAt(address));
+    return candidates.some((address) => this.#connector.isRejectedAt(address));
   }
 
   isLockedOut(): boolean {
@@ -480,7 +480,7 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   setSeeking(on: boolean): void {
     this.#seeking = on;
-    this.#running?.discovery?.setSeeking(on);
+    this.#running?.mdns?.setSeeking(on);
   }
 
   publish(bytes: Uint8Array): void {
@@ -490,7 +490,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   redial(peer: NodeId, lastBootId: string, done: (outcome: RedialOutcome) => void): void {
     const running = this.#running;
     if (running === undefined) return;
-    const answer = (outcome: RedialOutcome): void => {
+    const finish = (outcome: RedialOutcome): void => {
       if (this.#running === running) done(outcome);
     };
     const init = {
@@ -499,7 +499,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       confirm: (id: NodeId) => this.#confirm(id),
       dial: (id: NodeId) => this.#dialAgain(id),
     };
-    void redial(init, peer, lastBootId).then((outcome) => queueMicrotask(() => answer(outcome)));
+    void redial(init, peer, lastBootId).then((outcome) => queueMicrotask(() => finish(outcome)));
   }
 
   /**
@@ -513,19 +513,19 @@ class TransportOnLibp2p implements Libp2pTransport {
     if (running === undefined) return;
     const { dialer } = running;
     if (this.#isIndirect(peer)) return queueMicrotask(() => done(this.isConnected(peer)));
-    const isThere = (other: NodeId): boolean =>
+    const isOtherNodeOnHost = (other: NodeId): boolean =>
       other !== peer &&
       this.isConnected(other) &&
       dialer.lastHostOf(other) === dialer.lastHostOf(peer);
-    const places = this.#lastPlaces(peer).filter(
-      (address) => dialer.knownAt(address, isThere) === undefined,
+    const candidates = this.#lastAddresses(peer).filter(
+      (address) => dialer.knownAt(address, isOtherNodeOnHost) === undefined,
     );
-    void listensAt(places).then((listens) => {
+    void listensAt(candidates).then((listens) => {
       if (this.#running === running) done(listens);
     });
   }
 
-  #parts(events: TransportEvents): Running {
+  #createComponents(events: TransportEvents): Running {
     const { clock, bootId, clusterName, version } = this.#init;
     const notes = this.#notes;
     const { level = LEVEL } = this.#init;
@@ -557,15 +557,15 @@ class TransportOnLibp2p implements Libp2pTransport {
         if (wasUp) bootstrap.gone(peer);
       },
       refused: (peer) => dialer.refused(peer),
-      foreign: ({ peer, connection }, other) => {
+      incompatible: ({ peer, connection }, other) => {
         const remote = connection.remoteAddr.toString();
         const address = bareAddress(remote) ?? remote;
-        const tell = (known: typeof other): void => {
+        const report = (known: typeof other): void => {
           if (this.#running?.table === table)
             events.incompatiblePeer(peer, versionAdvice(hello, address, known));
         };
-        if (other === undefined) void this.#softwareOf(peer).then(tell);
-        else queueMicrotask(() => tell(other));
+        if (other === undefined) void this.#versionsOf(peer).then(report);
+        else queueMicrotask(() => report(other));
       },
     });
     const dialer: Dialer = new Dialer({
@@ -594,13 +594,13 @@ class TransportOnLibp2p implements Libp2pTransport {
           : { peer: nodeId(result.connection.remotePeer.toString()) };
       },
     });
-    const discovery = this.#init.mdns
-      ? new Discovery({
+    const mdns = this.#init.mdns
+      ? new MdnsDiscovery({
           self: this.self,
           clusterName,
           clock,
           notes,
-          addresses: (card, family) => this.#addressesBehind(card, family),
+          addresses: (iface, family) => this.#addressesOnInterface(iface, family),
           found: (peer, addresses) => {
             if (peer === this.self) return this.#clones.reported(addresses);
             this.#headStartMs = 0;
@@ -609,14 +609,14 @@ class TransportOnLibp2p implements Libp2pTransport {
           earlySearch: this.#init.earlySearch,
         })
       : undefined;
-    return { events, table, dialer, bootstrap, discovery };
+    return { events, table, dialer, bootstrap, mdns };
   }
 
   /**
    * Returns a peer's protocol and Skein versions from libp2p's identify data. This is the fallback
    * for an incompatible peer that cannot exchange hello messages with us.
    */
-  async #softwareOf(
+  async #versionsOf(
     peer: NodeId,
   ): Promise<{ readonly wireVersion: number; readonly version: string } | undefined> {
     await new Promise<void>((resolve) => {
@@ -628,9 +628,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   #isOwn(address: string): boolean {
-    const place = hostPort(withoutZone(address));
+    const endpoint = hostPort(withoutZone(address));
     const hosts = listInterfaces().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
-    const isListening = place?.port === this.port && hosts.includes(place.host);
+    const isListening = endpoint?.port === this.port && hosts.includes(endpoint.host);
     return isListening || this.addresses().includes(`${address}/p2p/${this.self}`);
   }
 
@@ -643,8 +643,8 @@ class TransportOnLibp2p implements Libp2pTransport {
    * Returns the addresses to announce on an interface. The interface's own addresses come first,
    * including link-local ones.
    */
-  #addressesBehind(card: NetworkInterface, family: Family): string[] {
-    const hosts = family === 4 ? card.ip4 : card.ip6;
+  #addressesOnInterface(iface: NetworkInterface, family: Family): string[] {
+    const hosts = family === 4 ? iface.ip4 : iface.ip6;
     const own = this.addresses();
     const onLink =
       (this.#init.announce ?? []).length > 0 ? [] : linkLocalAddresses(hosts, this.#listening);
@@ -667,14 +667,14 @@ class TransportOnLibp2p implements Libp2pTransport {
       await this.relay.connect(peer);
       return { failure: 'unreachable' };
     }
-    const result = await this.#connector.dialAny(this.#lastPlaces(peer), peer, { force: true });
+    const result = await this.#connector.dialAny(this.#lastAddresses(peer), peer, { force: true });
     return 'failure' in result && this.#isIndirect(peer) ? { failure: 'unreachable' } : result;
   }
 
   /** Whether a relay or proxy is in the way, so that a dial says nothing about the peer's process. */
   #isIndirect(peer: NodeId): boolean {
     return (
-      this.#running?.dialer.wasRelayed(peer) === true || this.#lastPlaces(peer).some(isProxied)
+      this.#running?.dialer.wasRelayed(peer) === true || this.#lastAddresses(peer).some(isProxied)
     );
   }
 
@@ -697,12 +697,12 @@ class TransportOnLibp2p implements Libp2pTransport {
     return result;
   }
 
-  #lastPlaces(peer: NodeId): string[] {
+  #lastAddresses(peer: NodeId): string[] {
     const dialer = this.#running?.dialer;
     const order = this.#order(peer, dialer?.addressesOf(peer) ?? []);
     const host = dialer?.lastHostOf(peer) ?? '';
-    const there = order.filter((address) => hostPort(address)?.host === host);
-    return there.length > 0 ? there : order;
+    const onLastHost = order.filter((address) => hostPort(address)?.host === host);
+    return onLastHost.length > 0 ? onLastHost : order;
   }
 
   async #confirm(peer: NodeId): Promise<boolean> {

@@ -1,20 +1,20 @@
 /** Chooses the nodes that a worker first asks to store a copy of its files. */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
-import { storesLog, type Discovery } from '../cluster/discovery.ts';
+import { storesLog, type Beacons } from '../cluster/beacons.ts';
 import type { NodeContext } from '../context.ts';
 
 /** The parts of `NodeRuntime` that are needed here. */
 interface Node {
   readonly context: NodeContext;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly cell: CellId | '';
 }
 
 /** Omits temporary nodes, which the leader names if no other node can take a copy. */
-export function copyTargets({ context, discovery, cell }: Node): NodeId[] {
-  const able = discovery
+export function copyTargets({ context, beacons, cell }: Node): NodeId[] {
+  const able = beacons
     .connected()
-    .filter((known) => discovery.isFresh(known))
+    .filter((known) => beacons.isFresh(known))
     .map(({ beacon }) => beacon)
     .filter((beacon) => beacon.cell?.id === cell && beacon.capabilities.temporary !== true);
   // In a sparse mesh the members are half of a node's peers, and would get half of all copies.

@@ -71,7 +71,7 @@ export function nameOfflineHolders(
     const { holders, others } = answer ?? {};
     const offline = (nodes: unknown): string[] =>
       (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>
-        typeof node?.name !== 'string' || context.isThere(node.nodeId) ? [] : [node.name],
+        typeof node?.name !== 'string' || context.isConnected(node.nodeId) ? [] : [node.name],
       );
     const text = describe(offline(holders), offline(others));
     if (text === '') return done(error);

@@ -407,7 +407,7 @@ export class Gateway {
     attempt.timer.attempted();
     // Wait until the leader is connected, because its protocol level determines which requests it
     // supports.
-    if (cell === '' || node === '' || !this.#context.isThere(node)) return;
+    if (cell === '' || node === '' || !this.#context.isConnected(node)) return;
     attempt.node = node;
     attempt.asked.add(node);
     if (!attempt.send(id, node, cell)) attempt.node = '';

@@ -16,13 +16,13 @@ export function partitionWarning(
   for (const { nodeId, name } of status.apart?.nodes ?? []) names.set(nodeId, name);
   const members = new Set([...status.voters, ...status.standbys].map(({ nodeId }) => nodeId));
   for (const view of views) {
-    if (view.self || runtime.discovery.node(view.nodeId) !== undefined) members.delete(view.nodeId);
+    if (view.self || runtime.beacons.node(view.nodeId) !== undefined) members.delete(view.nodeId);
     if (!view.asleep && mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
   }
   // Some members have no beacon, because this node started during the partition and never received
   // one. Take their names from the log.
   for (const nodeId of members)
-    if (runtime.host.isMember && !runtime.context.isThere(nodeId))
+    if (runtime.host.isMember && !runtime.context.isConnected(nodeId))
       names.set(nodeId, runtime.replica?.state.nodeNames.get(nodeId) ?? nodeId.slice(-8));
   if (names.size === 0) return undefined;
   const nodes = Array.from(names, ([nodeId, name]) => ({ nodeId, name }));
@@ -34,8 +34,8 @@ export function partitionWarning(
  * qualifies, because an unreachable member keeps its log even after the leader replaces it.
  */
 function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: NodeView): boolean {
-  const { discovery, context, host } = runtime;
-  const beacon = discovery.node(nodeId)?.beacon;
+  const { beacons, context, host } = runtime;
+  const beacon = beacons.node(nodeId)?.beacon;
   if (beacon === undefined || beacon.stopping || !beacon.votes || beacon.cell === null)
     return false;
   // A node that performed a takeover stays in a separate cell until the merge, even if it is
@@ -45,7 +45,7 @@ function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: N
   if (state !== 'draining') return state !== 'alive';
   // A draining node is never shown as `suspect`, so check its last beacon and its connection
   // directly.
-  return lastSeenMs > discovery.silentMs || (host.isMember && !context.isThere(nodeId));
+  return lastSeenMs > beacons.silentMs || (host.isMember && !context.isConnected(nodeId));
 }
 
 function messageOf(names: readonly string[]): string {

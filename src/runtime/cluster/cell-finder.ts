@@ -15,13 +15,13 @@ import type { CellPhase } from '../api.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
-import type { Discovery } from './discovery.ts';
+import type { Beacons } from './beacons.ts';
 import { KnownCell } from './known-cell.ts';
 import type { MergeSource } from './merge-source.ts';
 import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
 import type { CutOff, DueTakeover } from './cut-off.ts';
-import { isHeir } from './log-heir.ts';
+import { supersedesLog } from './damaged-log.ts';
 
 /**
  * How long a member waits before it abandons its cell for another visible cell. This applies only
@@ -38,12 +38,12 @@ const HINT_ADDRESSES_MAX = 16;
  * How long this node refrains from creating a cell after it meets a peer with an incompatible
  * version. Such a peer is redialled every minute.
  */
-const FOREIGN_MS = 3 * 60_000;
+const INCOMPATIBLE_PEER_MS = 3 * 60_000;
 
 export interface CellFinderParts {
   readonly host: CellHost;
   readonly worker: Worker;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly mergeSource: MergeSource;
   readonly cutOff: CutOff;
 }
@@ -68,7 +68,7 @@ export class CellFinder {
    * Whether this cell's leader was contacted since the node started. Until then, the node's view of
    * the cell may be outdated.
    */
-  #hasHeardLeader = false;
+  #hasSeenLeader = false;
   #closing = false;
   #closedSince: number | undefined;
   #stopping = false;
@@ -79,9 +79,9 @@ export class CellFinder {
   /** The cell that this node, which has no log, has left for a successor that yields to it. */
   #yieldedTo: CellId | '' = '';
   /** Peers with an incompatible version, and when each was last seen. */
-  readonly #foreign = new Map<NodeId, number>();
-  readonly #known: KnownCell;
-  readonly #transit: LogTransition;
+  readonly #incompatiblePeers = new Map<NodeId, number>();
+  readonly #knownCell: KnownCell;
+  readonly #logTransition: LogTransition;
 
   /**
    * @param parts Resolved lazily, because the host and the worker are constructed with hooks that
@@ -90,8 +90,8 @@ export class CellFinder {
   constructor(context: NodeContext, parts: () => CellFinderParts) {
     this.#context = context;
     this.#parts = parts;
-    this.#known = new KnownCell(context);
-    this.#transit = new LogTransition(context, parts);
+    this.#knownCell = new KnownCell(context);
+    this.#logTransition = new LogTransition(context, parts);
     this.#seekingSince = context.now();
     this.#leaderSeenAt = context.now();
     this.#awakeSince = context.now();
@@ -148,12 +148,12 @@ export class CellFinder {
   stop(): void {
     this.#stopping = true;
     this.#endCutOff();
-    this.#parts().discovery.publishIfChanged();
+    this.#parts().beacons.publishIfChanged();
   }
 
   /** Treats the node as freshly started, because it gave up its place in the cell to sleep. */
   wokeUp(): void {
-    this.#hasHeardLeader = false;
+    this.#hasSeenLeader = false;
   }
 
   // ── Leader tracking ──
@@ -191,11 +191,11 @@ export class CellFinder {
   }
 
   #sighting(): CellSighting | null {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     if (this.#cell === '') return null;
     const replica = host.replica;
     if (replica === undefined || replica.state.cellId !== this.#cell) {
-      const known = discovery.leaderOf(this.#cell);
+      const known = beacons.leaderOf(this.#cell);
       return {
         id: this.#cell,
         createdAt: known?.createdAt ?? 0,
@@ -241,8 +241,8 @@ export class CellFinder {
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#endCutOff();
-    this.#transit.contacts(this.#cell, contacts);
-    this.#known.contacts(this.#cell, contacts);
+    this.#logTransition.contacts(this.#cell, contacts);
+    this.#knownCell.contacts(this.#cell, contacts);
     // Pass this node's own entry to the transport too, because an unfamiliar address in it may
     // reveal a clone of this node.
     for (const { node, addresses } of contacts)
@@ -254,19 +254,19 @@ export class CellFinder {
     const { cell, node } = this.target();
     // A node that leads forgets its predecessor, so that it does not name it once it is deposed.
     if (node === this.#context.self) this.#hint = { cell, node, addresses: [] };
-    const { worker, discovery } = this.#parts();
+    const { worker, beacons } = this.#parts();
     worker.follow(cell, node);
-    discovery.publishIfChanged();
+    beacons.publishIfChanged();
   }
 
   // ── Joining ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   beaconReceived(beacon: Beacon): void {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const { cell } = beacon;
     if (cell === null || this.#context.keyWait.isWaiting) return;
     if (cell.id === this.#cell && cell.leader !== '' && !host.hasLiveLeader()) {
-      const known = discovery.leaderOf(cell.id);
+      const known = beacons.leaderOf(cell.id);
       if (known !== undefined) this.#hintedBy(known);
     }
     if (this.#cell === '') this.#maybeJoin();
@@ -285,7 +285,7 @@ export class CellFinder {
     this.#leaderSeenAt = this.#context.now();
     this.#otherSeenSince = undefined;
     this.#closing = false;
-    this.#hasHeardLeader = false;
+    this.#hasSeenLeader = false;
     this.#yieldedTo = '';
     this.#endCutOff();
     this.followLeader();
@@ -305,7 +305,7 @@ export class CellFinder {
    * @param yields Whether to leave the unfinished runs to the unreachable merge target.
    */
   restore(yields: boolean): void {
-    this.#transit.restore(yields);
+    this.#logTransition.restore(yields);
   }
 
   /**
@@ -318,7 +318,7 @@ export class CellFinder {
     // If the local log has runs but its cell ID is unknown, join no cell, because that cell might
     // not have those runs.
     if (host.founding || host.holdsRuns) return;
-    const best = this.#parts().discovery.bestCell('');
+    const best = this.#parts().beacons.bestCell('');
     if (best !== undefined && !this.#stopping) this.#join(best);
   }
 
@@ -371,13 +371,13 @@ export class CellFinder {
    * Leaves the cell once its `close` command is committed. The leader waits briefly, so that its
    * followers learn of the commit.
    */
-  closed(senior: CellId): void {
+  closed(mergeTarget: CellId): void {
     const closed = this.#cell;
-    this.#parts().discovery.publishIfChanged();
+    this.#parts().beacons.publishIfChanged();
     const delay =
       this.#parts().host.leader === undefined ? 0 : 5 * this.#context.timing.heartbeatMs;
     this.#context.after(delay, () => {
-      if (this.#cell === closed) this.#goOver(senior);
+      if (this.#cell === closed) this.#switchCell(mergeTarget);
     });
   }
 
@@ -389,7 +389,7 @@ export class CellFinder {
         'member-removed',
         'the leader removed this node from the Raft configuration; rejoining as a new member',
       );
-      this.#transit.leave(this.#cell, () => this.followLeader());
+      this.#logTransition.leave(this.#cell, () => this.followLeader());
     } else if (code === 'CELL_CLOSED') {
       this.#leaveClosedCell();
     }
@@ -400,20 +400,20 @@ export class CellFinder {
    * beacons are the fallback.
    */
   #leaveClosedCell(): void {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const state = host.replica?.state;
-    const senior =
-      state?.closedFor || state?.lineage.mergingInto || discovery.bestCell(this.#cell)?.id;
-    if (senior !== undefined) this.#goOver(senior);
-    else if (!host.holdsRuns && host.previous === undefined) this.#goOver('');
+    const mergeTarget =
+      state?.closedFor || state?.lineage.mergingInto || beacons.bestCell(this.#cell)?.id;
+    if (mergeTarget !== undefined) this.#switchCell(mergeTarget);
+    else if (!host.holdsRuns && host.previous === undefined) this.#switchCell('');
   }
 
   /** Leaves the current cell for another one, or starts a new search if `to` is ''. */
-  #goOver(to: CellId | ''): void {
-    const { host, discovery } = this.#parts();
-    this.#transit.leave(to, () => {
+  #switchCell(to: CellId | ''): void {
+    const { host, beacons } = this.#parts();
+    this.#logTransition.leave(to, () => {
       this.setCell('');
-      const sighting = to === '' ? undefined : discovery.leaderOf(to);
+      const sighting = to === '' ? undefined : beacons.leaderOf(to);
       if (sighting !== undefined) this.#join(sighting);
       // Wait for the merge target, because no other cell is known to have the runs in the previous
       // log.
@@ -427,19 +427,19 @@ export class CellFinder {
   tick(): void {
     const now = this.#context.now();
     const { host, worker } = this.#parts();
-    const wasHeldUp = now - this.#tickedAt > this.#context.timing.electionMs;
-    if (wasHeldUp && !mutant(this.#context.init, 'held-up-goes-on')) this.#awakeSince = now;
+    const wasPaused = now - this.#tickedAt > this.#context.timing.electionMs;
+    if (wasPaused && !mutant(this.#context.init, 'held-up-goes-on')) this.#awakeSince = now;
     this.#tickedAt = now;
     if (host.hasLiveLeader()) {
       this.#leaderSeenAt = now;
-      this.#hasHeardLeader = true;
+      this.#hasSeenLeader = true;
     }
     this.followLeader();
     if (this.#stopping || this.#context.keyWait.isWaiting) return;
     if (this.#cell !== '' && this.#cell === host.cell && worker.sessionId !== 0) host.heldByCell();
-    if (worker.sessionId !== 0 && host.cell === '') this.#known.worksFor(this.#cell);
+    if (worker.sessionId !== 0 && host.cell === '') this.#knownCell.record(this.#cell);
     if (this.#cell === '') this.#seek(now);
-    else if (this.#isLeftBehind(now)) this.#goOver(host.replica?.state.closedFor ?? '');
+    else if (this.#isStuckInClosedCell(now)) this.#switchCell(host.replica?.state.closedFor ?? '');
     else this.#checkLeader(this.#cell, now);
   }
 
@@ -459,19 +459,19 @@ export class CellFinder {
     const needsMember = !host.holdsRuns && this.leaderSilentMs > this.#context.timing.sessionTtlMs;
     this.#cutOffMember = needsMember ? cutOff.visibleMember() : '';
     this.#maybeAbandon(now);
-    this.#maybeJoinHeir(cell, now);
+    this.#maybeLeaveDamagedLog(cell, now);
   }
 
-  #maybeJoinHeir(cell: CellId, now: number): void {
-    const { host, discovery } = this.#parts();
+  #maybeLeaveDamagedLog(cell: CellId, now: number): void {
+    const { host, beacons } = this.#parts();
     const { init, timing } = this.#context;
     const log = host.damagedLog;
     if (log === undefined || this.#silentMs(now) <= timing.stalledMs) return;
-    if (discovery.leaderOf(cell) !== undefined || mutant(init, 'damaged-log-has-no-heir')) return;
+    if (beacons.leaderOf(cell) !== undefined || mutant(init, 'damaged-log-has-no-heir')) return;
     if (log.mayHideVoters && !mutant(init, 'damaged-voters-trusted')) return;
-    const other = discovery.bestCell(cell);
-    if (other !== undefined && isHeir(other, log, discovery))
-      host.leaveDamagedLog(() => this.#goOver(other.id));
+    const other = beacons.bestCell(cell);
+    if (other !== undefined && supersedesLog(other, log, beacons))
+      host.leaveDamagedLog(() => this.#switchCell(other.id));
   }
 
   #dueTakeover(cell: CellId, now: number): DueTakeover | undefined {
@@ -479,7 +479,7 @@ export class CellFinder {
     // A node that is cut off stays so across a pause, or it would turn its clients away again.
     if (!cutOff.isWaiting && this.#silentMs(now) <= this.#context.timing.stalledMs)
       return undefined;
-    if (host.restorable !== undefined) return this.#transit.dueTakeover(cell);
+    if (host.restorable !== undefined) return this.#logTransition.dueTakeover(cell);
     if (!this.#isOnItsOwn()) return undefined;
     const yields = this.#wouldYield();
     return { yields, awaited: host.possibleLeaders, perform: () => host.takeOver(yields) };
@@ -495,7 +495,7 @@ export class CellFinder {
    * happens if the close arrived in a snapshot, which emits no events, or if the node became leader
    * afterwards.
    */
-  #isLeftBehind(now: number): boolean {
+  #isStuckInClosedCell(now: number): boolean {
     const { host } = this.#parts();
     const { closedFor = '' } = host.replica?.state ?? {};
     if (closedFor === '' || host.busy) {
@@ -511,7 +511,7 @@ export class CellFinder {
    * others are alive behind a partition, both sides continue and merge later.
    */
   #isOnItsOwn(): boolean {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const { replica } = host;
     if (this.#context.init.takeover === 'never' || replica === undefined || host.busy) return false;
     if (mutant(this.#context.init, 'nobody-goes-on')) return false;
@@ -519,19 +519,19 @@ export class CellFinder {
     // A disk that was removed from the configuration may still hold the last copy of the cell's
     // runs.
     if (!host.isMember && !host.holdsRuns) return false;
-    if (state.closedFor !== '' || discovery.leaderOf(replica.cell) !== undefined) return false;
+    if (state.closedFor !== '' || beacons.leaderOf(replica.cell) !== undefined) return false;
     // Do not count a voter whose node also appears as a standby. That node rejoined with a new
     // disk, so its old vote is lost.
     const anew = new Set(config.standbys.map(nodeOfMember));
     // A single voter would elect itself. If it is cut off instead, it has passed the vote on.
     const hasPassedOn = (voter: NodeId): boolean =>
       config.voters.length + config.outgoing.length === 1 &&
-      discovery.node(voter)?.beacon.cell?.cutOff === true &&
+      beacons.node(voter)?.beacon.cell?.cutOff === true &&
       !mutant(this.#context.init, 'cut-off-voter-counted');
     const lacksMajority = [config.voters, config.outgoing].some((voters) => {
       const there = voters
         .map(nodeOfMember)
-        .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#isThere(voter));
+        .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#canVote(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
     return lacksMajority && (supports(replica.levelInLog, 'merges') || this.#isReplaced(replica));
@@ -542,13 +542,13 @@ export class CellFinder {
    * voters that no quorum is left. Even a log from before takeovers existed may then continue.
    */
   #isReplaced({ cell, config }: Replica): boolean {
-    const { discovery } = this.#parts();
+    const { beacons } = this.#parts();
     const { init, level } = this.#context;
     if (!supports(level, 'merges') || mutant(init, 'old-log-ignores-successor')) return false;
-    if (discovery.successorOf(cell) !== undefined) return true;
+    if (beacons.successorOf(cell) !== undefined) return true;
     const hasMoved = (voter: NodeId): boolean => {
-      const other = discovery.node(voter)?.beacon.cell?.id ?? cell;
-      return other !== cell && supports(discovery.leaderOf(other)?.level ?? 0, 'merges');
+      const other = beacons.node(voter)?.beacon.cell?.id ?? cell;
+      return other !== cell && supports(beacons.leaderOf(other)?.level ?? 0, 'merges');
     };
     return [config.voters, config.outgoing].some(
       (voters) =>
@@ -562,15 +562,15 @@ export class CellFinder {
   }
 
   /** Whether the node is alive and still in this cell, and so could vote. */
-  #isThere(node: NodeId): boolean {
-    const { discovery } = this.#parts();
-    const known = discovery.node(node);
+  #canVote(node: NodeId): boolean {
+    const { beacons } = this.#parts();
+    const known = beacons.node(node);
     if (node === this.#context.self) return true;
-    if (known === undefined || !discovery.isFresh(known)) return false;
+    if (known === undefined || !beacons.isFresh(known)) return false;
     const { cell } = known.beacon;
     if (cell?.id !== this.#cell) return false;
     // A node whose log is damaged reports no term. It must not keep this one from a successor.
-    return cell.term > 0 || discovery.successorOf(cell.id) === undefined;
+    return cell.term > 0 || beacons.successorOf(cell.id) === undefined;
   }
 
   /**
@@ -582,7 +582,7 @@ export class CellFinder {
     const { init } = this.#context;
     if (init.roaming === true && !mutant(init, 'roaming-takes-over')) return true;
     const wasThere =
-      this.#hasHeardLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
+      this.#hasSeenLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
     const isSecond = this.#parts().host.isSecondOfTwo && wasThere;
     return this.#context.init.takeover !== 'always' && !isSecond;
   }
@@ -608,8 +608,8 @@ export class CellFinder {
    * searching for.
    */
   incompatiblePeer(peer: NodeId, why: string): void {
-    this.#foreign.set(peer, this.#context.now());
-    this.#context.troubles.report('version-mismatch', why, FOREIGN_MS);
+    this.#incompatiblePeers.set(peer, this.#context.now());
+    this.#context.troubles.report('version-mismatch', why, INCOMPATIBLE_PEER_MS);
   }
 
   /**
@@ -617,27 +617,27 @@ export class CellFinder {
    * only just started listening when the mismatch was reported.
    */
   peerUp(peer: NodeId): void {
-    if (this.#foreign.delete(peer) && this.#foreign.size === 0)
+    if (this.#incompatiblePeers.delete(peer) && this.#incompatiblePeers.size === 0)
       this.#context.troubles.clear('version-mismatch');
   }
 
-  #seesForeign(now: number): boolean {
-    for (const [peer, metAt] of this.#foreign)
-      if (now - metAt >= FOREIGN_MS) this.#foreign.delete(peer);
-    return this.#foreign.size > 0;
+  #seesIncompatiblePeer(now: number): boolean {
+    for (const [peer, metAt] of this.#incompatiblePeers)
+      if (now - metAt >= INCOMPATIBLE_PEER_MS) this.#incompatiblePeers.delete(peer);
+    return this.#incompatiblePeers.size > 0;
   }
 
   #seek(now: number): void {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     this.#maybeJoin();
     if (this.#cell !== '' || !this.#context.init.vote || host.busy || host.damaged !== undefined)
       return;
     const { seekMs, seekStepMs, stalledMs } = this.#context.timing;
-    if (this.#seesForeign(now)) return;
+    if (this.#seesIncompatiblePeer(now)) return;
     // Wait longer if a beacon names a leaderless cell, which is probably holding an election, or if
     // this node worked for a cell before it restarted and has not found it yet.
-    const patience = discovery.seesCell() || this.#known.isMissed() ? stalledMs : seekMs;
-    const wait = discovery.lowestSeeker() ? patience : patience + seekStepMs;
+    const searchMs = beacons.seesCell() || this.#knownCell.hadCell() ? stalledMs : seekMs;
+    const wait = beacons.isLowestSeeker() ? searchMs : searchMs + seekStepMs;
     const searchedMs = wait === seekMs ? (this.#context.ports.transport.headStartMs?.() ?? 0) : 0;
     const headStartMs = Math.min(searchedMs, seekMs * HEAD_START_SHARE_MAX);
     const leftMs = Math.ceil(wait - headStartMs - (now - this.#seekingSince));
@@ -654,21 +654,21 @@ export class CellFinder {
    * switches only if the log has no runs, and then joins as a new member.
    */
   #maybeAbandon(now: number): void {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const { electionMs, sessionTtlMs } = this.#context.timing;
     const replica = host.replica;
     const leaderless = now - this.#leaderSeenAt > 3 * electionMs + sessionTtlMs / 2;
     const other = leaderless
       ? this.#cell === ''
         ? undefined
-        : (discovery.successorOf(this.#cell) ?? discovery.bestCell(this.#cell))
+        : (beacons.successorOf(this.#cell) ?? beacons.bestCell(this.#cell))
       : undefined;
     if (
       this.#cell === '' ||
       other === undefined ||
       host.holdsRuns ||
       host.busy ||
-      discovery.leaderOf(this.#cell) !== undefined
+      beacons.leaderOf(this.#cell) !== undefined
     ) {
       this.#otherSeenSince = undefined;
       return;
@@ -688,6 +688,6 @@ export class CellFinder {
       this.tookOver(other.id, before);
       if ((other.generation ?? 0) === this.#generation) this.#yieldedTo = before;
       this.#hintedBy(other);
-    } else this.#goOver(other.id);
+    } else this.#switchCell(other.id);
   }
 }

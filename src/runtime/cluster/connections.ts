@@ -17,7 +17,7 @@ export interface Connections {
    * call is synchronous if there is nothing to wait for, as always in a full mesh.
    */
   connect(nodes: readonly NodeId[], done?: () => void): void;
-  /** Like `connect`, for a question that every node of the cluster must get. */
+  /** Like `connect`, for a request that every node of the cluster must receive. */
   connectAll(done: () => void): void;
   /** Keeps the connection to a peer open, because a message has been exchanged with it. */
   used(peer: NodeId): void;

@@ -11,7 +11,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { Config } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
 import { WorkerDesk } from '../../features/http-workers/runtime/desk.ts';
-import type { Discovery } from './discovery.ts';
+import type { Beacons } from './beacons.ts';
 
 /** What a cut-off member knows. A cell that it founds starts from the same state. */
 export interface LastKnown {
@@ -30,7 +30,7 @@ export interface DueTakeover {
 }
 
 export interface CutOffHooks {
-  discovery(): Discovery;
+  beacons(): Beacons;
   cell(): CellId | '';
   /** `done` receives undefined if the log is unreadable. */
   readLastKnown(done: (known: LastKnown | undefined) => void): void;
@@ -99,10 +99,10 @@ export class CutOff {
   /** Returns a cut-off member of this node's cell, or ''. All nodes on one side choose the same. */
   visibleMember(): NodeId | '' {
     let lowest: NodeId | '' = '';
-    for (const { beacon } of this.#hooks.discovery().nodes()) {
+    for (const { beacon } of this.#hooks.beacons().nodes()) {
       const { node, cell } = beacon;
       if (cell?.cutOff !== true || cell.id !== this.#hooks.cell()) continue;
-      const isUsable = this.#isVisible(node) && this.#context.isThere(node);
+      const isUsable = this.#isVisible(node) && this.#context.isConnected(node);
       if (isUsable && (lowest === '' || node < lowest)) lowest = node;
     }
     return lowest;
@@ -130,23 +130,23 @@ export class CutOff {
     if (!supports(context.level, 'standIns') || mutant(context.init, 'minority-founds-at-once'))
       return true;
     if (awaited.every((node) => this.#isVisible(node))) return true;
-    const discovery = this.#hooks.discovery();
-    for (const known of discovery.nodes()) {
-      if (!discovery.isFresh(known)) continue;
+    const beacons = this.#hooks.beacons();
+    for (const known of beacons.nodes()) {
+      if (!beacons.isFresh(known)) continue;
       const { node, cell } = known.beacon;
       // Only a leader can merge with another cell, or admit a node that has none.
       if (cell?.id !== this.#hooks.cell()) return true;
       // An older node sends its clients' requests only to a leader.
-      if (context.isThere(node) && !supports(context.ports.transport.levelOf(node), 'standIns'))
+      if (context.isConnected(node) && !supports(context.ports.transport.levelOf(node), 'standIns'))
         return true;
     }
     return false;
   }
 
   #isVisible(node: NodeId): boolean {
-    const discovery = this.#hooks.discovery();
-    const known = discovery.node(node);
-    return known !== undefined && discovery.isFresh(known);
+    const beacons = this.#hooks.beacons();
+    const known = beacons.node(node);
+    return known !== undefined && beacons.isFresh(known);
   }
 
   #newDesk(state: CellState): WorkerDesk {

@@ -29,9 +29,9 @@ export function exitWhenIdle(
   done: (error: SkeinError | undefined) => void,
 ): void {
   const { worker } = parts;
-  const patienceMs = Math.max(idleMs, TEMPORARY_PATIENCE_MS);
+  const timeoutMs = Math.max(idleMs, TEMPORARY_PATIENCE_MS);
   let idleSince = context.now();
-  let patientSince = context.now();
+  let disconnectedSince = context.now();
   let hasJoined = false;
   let { claimsReceived } = worker;
   const timer = context.every(
@@ -43,7 +43,7 @@ export function exitWhenIdle(
       hasJoined ||= isConnected;
       // The count reveals modules that began and ended between two polls.
       if (!isConnected || !worker.idle || worker.claimsReceived !== claimsReceived) idleSince = now;
-      if (isConnected || worker.slotsUsed > 0) patientSince = now;
+      if (isConnected || worker.slotsUsed > 0) disconnectedSince = now;
       ({ claimsReceived } = worker);
       // Leaving stops the intake of work in this same turn, so a later claim is declined.
       if (isConnected && now - idleSince >= Math.max(1, idleMs)) {
@@ -51,10 +51,10 @@ export function exitWhenIdle(
         const message = `no work for ${secondsText(idleMs)}; leaving the cluster`;
         context.note('info', 'node-idle', message, { idleMs });
         parts.leave((departure) => done(errorOf(departure)));
-      } else if (now - patientSince >= patienceMs) {
+      } else if (now - disconnectedSince >= timeoutMs) {
         timer.cancel();
         parts.leave((departure) =>
-          done(departure.isReleased ? errorOf(departure) : unreachable(hasJoined, patienceMs)),
+          done(departure.isReleased ? errorOf(departure) : unreachable(hasJoined, timeoutMs)),
         );
       }
     },

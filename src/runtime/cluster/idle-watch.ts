@@ -9,24 +9,24 @@ import type { LogIndex } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { Replica } from '../member/replica.ts';
-import type { Discovery } from './discovery.ts';
+import type { Beacons } from './beacons.ts';
 
 /** A cell is idle after this long without work, a log entry or a doubt about any node. */
-const CALM_MS_MIN = 10_000;
+const QUIET_MS_MIN = 10_000;
 /** A keepalive or its reply is overdue after this many intervals. */
 const OVERDUE_INTERVALS = 1.25;
 
 /** The parts of `NodeRuntime` that are needed here. */
 interface Node {
   readonly context: NodeContext;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly host: { readonly leader: Leader | undefined };
   readonly replica: Replica | undefined;
   readonly worker: { readonly idle: boolean };
 }
 
 /** The period for which a leader has had nothing to do. */
-interface Calm {
+interface QuietPeriod {
   readonly leader: Leader;
   readonly index: LogIndex;
   readonly since: number;
@@ -35,7 +35,7 @@ interface Calm {
 
 export class IdleWatch {
   readonly #node: Node;
-  #calm: Calm | undefined;
+  #quiet: QuietPeriod | undefined;
   /** When the leader last reported that the cell is idle. */
   #confirmedAt = -Infinity;
 
@@ -51,23 +51,23 @@ export class IdleWatch {
 
   /** Whether this node is the leader, and its cell is idle. */
   get leadsIdleCell(): boolean {
-    const { context, discovery, host, replica } = this.#node;
-    const calm = this.#calm;
-    if (calm === undefined || calm.leader !== host.leader || replica === undefined) return false;
-    if (calm.index !== replica.raft.lastIndex || !replica.mayPlan()) return false;
-    // The last beacon of a lost node must be stale everywhere before `Discovery.confirm` resumes.
-    const neededMs = Math.max(CALM_MS_MIN, discovery.silentMs + 2 * this.#overdueMs);
-    if (context.now() - calm.since < neededMs) return false;
+    const { context, beacons, host, replica } = this.#node;
+    const quiet = this.#quiet;
+    if (quiet === undefined || quiet.leader !== host.leader || replica === undefined) return false;
+    if (quiet.index !== replica.raft.lastIndex || !replica.mayPlan()) return false;
+    // The last beacon of a lost node must be stale everywhere before `Beacons.confirm` resumes.
+    const neededMs = Math.max(QUIET_MS_MIN, beacons.silentMs + 2 * this.#overdueMs);
+    if (context.now() - quiet.since < neededMs) return false;
     const { state } = replica;
-    calm.hasWork ??= state.runs.size > state.finished.size && !areAllRunsParked(state);
-    return !calm.hasWork;
+    quiet.hasWork ??= state.runs.size > state.finished.size && !areAllRunsParked(state);
+    return !quiet.hasWork;
   }
 
   /** Handles the `idle` flag of a keepalive reply. */
   answered(isIdle: boolean): void {
-    const { context, discovery } = this.#node;
+    const { context, beacons } = this.#node;
     this.#confirmedAt = isIdle ? context.now() : -Infinity;
-    if (isIdle) discovery.confirm();
+    if (isIdle) beacons.confirm();
   }
 
   /** Returns to the normal intervals without waiting for the leader's next reply. */
@@ -79,24 +79,24 @@ export class IdleWatch {
     const { context, host, replica } = this.#node;
     const { leader } = host;
     if (leader === undefined || replica === undefined || !this.#isComplete(leader, replica))
-      this.#calm = undefined;
-    else if (this.#calm?.leader !== leader || this.#calm.index !== replica.appliedIndex)
-      this.#calm = { leader, index: replica.appliedIndex, since: context.now() };
+      this.#quiet = undefined;
+    else if (this.#quiet?.leader !== leader || this.#quiet.index !== replica.appliedIndex)
+      this.#quiet = { leader, index: replica.appliedIndex, since: context.now() };
   }
 
   /** Whether every visible node is in this cell, is responding, and understands the `idle` flag. */
   #isComplete(leader: Leader, replica: Replica): boolean {
-    const { context, discovery } = this.#node;
+    const { context, beacons } = this.#node;
     if (!supports(leader.level, 'idleCells') || !replica.mayPlan()) return false;
     // Replies stand in for beacons, so they must be at least as frequent.
     if (context.idleKeepaliveMs > context.timing.beaconMs) return false;
     const overdueAt = context.now() - this.#overdueMs;
     for (const { downSince, lastHeardAt, running } of leader.sessions.all())
       if (downSince !== undefined || lastHeardAt < overdueAt || running.length > 0) return false;
-    for (const known of discovery.nodes()) {
+    for (const known of beacons.nodes()) {
       const { cell, node } = known.beacon;
-      const isHere = cell?.id === replica.cell && leader.sessions.ofNode(node) !== undefined;
-      if (!isHere && discovery.isFresh(known)) return false;
+      const isInCell = cell?.id === replica.cell && leader.sessions.ofNode(node) !== undefined;
+      if (!isInCell && beacons.isFresh(known)) return false;
     }
     return !leader.hasOlderWorker;
   }

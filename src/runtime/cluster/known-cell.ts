@@ -37,7 +37,7 @@ export class KnownCell {
    * Whether this node worked for a cell before it restarted. Call this only while the node is
    * searching for a cell.
    */
-  isMissed(): boolean {
+  hadCell(): boolean {
     if (mutant(this.#context.init, 'known-cell-forgotten')) return false;
     if (this.#stored === undefined) {
       this.#stored = readKnownCell(this.#context.ports.disk);
@@ -65,7 +65,7 @@ export class KnownCell {
    * Saves the cell ID to disk. Call this periodically while the node has a session in the cell but
    * stores no log.
    */
-  worksFor(cell: CellId | ''): void {
+  record(cell: CellId | ''): void {
     const now = this.#context.now();
     if (cell !== this.#cell) {
       this.#cell = cell;

@@ -17,7 +17,7 @@ const FINISH_MS = 30_000;
  * The time allowed for reporting requeued modules to the leader, after SIGTERM, the grace period
  * and SIGKILL.
  */
-const TELL_MS = 3_000;
+const REPORT_MS = 3_000;
 /** How long the node waits for the leader to release it, or to respond at all. */
 const DEPART_MS = 10_000;
 /**
@@ -31,7 +31,7 @@ export const TEMPORARY_PATIENCE_MS = 60_000;
  */
 export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
 const POLL_MS = 50;
-const ASK_EVERY_MS = 100;
+const REQUEST_INTERVAL_MS = 100;
 
 export interface Departure {
   /** Whether the leader confirmed that the node has left. */
@@ -51,68 +51,68 @@ export class Leaver {
   readonly #context: NodeContext;
   readonly #parts: LeaverParts;
   readonly #firstId: number;
-  #asked: number;
+  #lastId: number;
   /** The node that received the last leave request. Only its reply can release this node. */
-  #askedNode: NodeId | '' = '';
+  #requestedNode: NodeId | '' = '';
   /** When a leader last replied to a leave request. */
   #repliedAt = -Infinity;
-  #gone = false;
-  #handedBack = false;
+  #isReleased = false;
+  #hasRequeued = false;
   /** The number of modules whose artifacts exist only on this node. */
   #lastCopies = 0;
 
   constructor(context: NodeContext, parts: LeaverParts) {
     this.#context = context;
     this.#parts = parts;
-    this.#firstId = this.#asked = context.firstId();
+    this.#firstId = this.#lastId = context.firstId();
   }
 
   /**
    * Starts leaving the cluster.
    * @param now Whether to requeue running modules immediately. Passing true also speeds up a
    * departure that is already in progress.
-   * @param isPatient Whether to wait much longer for the leader and the hand-over, because the
+   * @param isTemporary Whether to wait much longer for the leader and the hand-over, because the
    * node will not return and nobody is waiting for it to exit.
    */
-  leave(now: boolean, done: (departure: Departure) => void, isPatient = false): void {
-    const handOverMs = isPatient ? TEMPORARY_HAND_OVER_MS : HAND_OVER_MS;
-    const unansweredMs = isPatient ? TEMPORARY_PATIENCE_MS : DEPART_MS;
+  leave(now: boolean, done: (departure: Departure) => void, isTemporary = false): void {
+    const handOverMs = isTemporary ? TEMPORARY_HAND_OVER_MS : HAND_OVER_MS;
+    const unansweredMs = isTemporary ? TEMPORARY_PATIENCE_MS : DEPART_MS;
     const { worker } = this.#parts;
     const started = this.#context.now();
     worker.drain(now);
-    this.#handedBack ||= now;
-    let handBackAt = now ? started : started + FINISH_MS;
-    let handBackMs = GRACE_MS + TELL_MS;
+    this.#hasRequeued ||= now;
+    let requeueAt = now ? started : started + FINISH_MS;
+    let requeueMs = GRACE_MS + REPORT_MS;
     /** When leaving immediately, modules get no more than the default grace period. */
     let killAt = now ? started + GRACE_MS : Infinity;
     let departAt = Infinity;
     let handOverUntil = Infinity;
-    let askingSince = Infinity;
-    let lastAsked = -Infinity;
+    let requestingSince = Infinity;
+    let requestedAt = -Infinity;
     const timer = this.#context.every(
       () => POLL_MS,
       () => {
         const at = this.#context.now();
-        if (this.#handedBack) handBackAt = Math.min(handBackAt, at);
+        if (this.#hasRequeued) requeueAt = Math.min(requeueAt, at);
         if (departAt === Infinity) {
-          if (at >= handBackAt && !this.#handedBack) {
-            this.#handedBack = true;
-            handBackMs = worker.graceMs + TELL_MS;
+          if (at >= requeueAt && !this.#hasRequeued) {
+            this.#hasRequeued = true;
+            requeueMs = worker.graceMs + REPORT_MS;
             worker.drain(true);
           }
           if (at >= killAt) {
             killAt = Infinity;
             worker.kill();
           }
-          if (!worker.idle && at < handBackAt + handBackMs) return;
-          handOverUntil = at + (this.#handedBack ? HAND_OVER_NOW_MS : handOverMs);
+          if (!worker.idle && at < requeueAt + requeueMs) return;
+          handOverUntil = at + (this.#hasRequeued ? HAND_OVER_NOW_MS : handOverMs);
           departAt = handOverUntil + DEPART_MS;
-          askingSince = at;
+          requestingSince = at;
         }
         // Only a leader can hand over files, so without one there is nothing to wait for.
-        const isUnanswered = at - Math.max(askingSince, this.#repliedAt) >= unansweredMs;
+        const isUnanswered = at - Math.max(requestingSince, this.#repliedAt) >= unansweredMs;
         const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
-        if (this.#gone || isUnanswered || at >= departAt || isOutside) {
+        if (this.#isReleased || isUnanswered || at >= departAt || isOutside) {
           timer.cancel();
           if (this.#lastCopies > 0)
             this.#context.note(
@@ -121,12 +121,12 @@ export class Leaver {
               `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
               { modules: this.#lastCopies },
             );
-          done({ isReleased: this.#gone, lastCopies: this.#lastCopies });
+          done({ isReleased: this.#isReleased, lastCopies: this.#lastCopies });
           return;
         }
-        if (at - lastAsked < ASK_EVERY_MS) return;
-        lastAsked = at;
-        this.#ask(at < handOverUntil);
+        if (at - requestedAt < REQUEST_INTERVAL_MS) return;
+        requestedAt = at;
+        this.#sendRequest(at < handOverUntil);
       },
     );
   }
@@ -136,14 +136,14 @@ export class Leaver {
    * @param handOver Whether to stay until other nodes have copied the files that only this node
    * has.
    */
-  #ask(handOver: boolean): void {
+  #sendRequest(handOver: boolean): void {
     const { cell, node } = this.#parts.target();
     if (cell === '' || node === '') return;
-    this.#asked += 1;
-    this.#askedNode = node;
+    this.#lastId += 1;
+    this.#requestedNode = node;
     this.#context.sendWork(node, {
       type: 'leave',
-      id: this.#asked,
+      id: this.#lastId,
       cell,
       node: this.#context.self,
       session: this.#parts.session(),
@@ -153,17 +153,17 @@ export class Leaver {
 
   receive(from: NodeId, message: Extract<WorkMessage, { type: 'leave' | 'leaveReply' }>): void {
     if (message.type === 'leaveReply') {
-      const own = message.id > this.#firstId && message.id <= this.#asked;
+      const own = message.id > this.#firstId && message.id <= this.#lastId;
       if (own) this.#lastCopies = message.lastCopies;
       if (own && message.hint.node === from) this.#repliedAt = this.#context.now();
-      if (message.done && own && from === this.#askedNode) this.#gone = true;
+      if (message.done && own && from === this.#requestedNode) this.#isReleased = true;
       return;
     }
     if (message.node !== from) return;
     const { leader, autopilot, cell } = this.#parts.host;
-    const led = leader !== undefined && autopilot !== undefined && message.cell === cell;
-    const lastCopies = led ? leader.handOver(from) : 0;
-    const done = led && (lastCopies === 0 || !message.handOver) && autopilot.release(from);
+    const isLeader = leader !== undefined && autopilot !== undefined && message.cell === cell;
+    const lastCopies = isLeader ? leader.handOver(from) : 0;
+    const done = isLeader && (lastCopies === 0 || !message.handOver) && autopilot.release(from);
     const { node } = this.#parts.target();
     this.#context.sendWork(from, {
       type: 'leaveReply',

@@ -10,7 +10,7 @@ import type { Contact } from '../../protocol/messages.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
-import type { Discovery } from './discovery.ts';
+import type { Beacons } from './beacons.ts';
 import type { DueTakeover } from './cut-off.ts';
 
 /**
@@ -19,29 +19,29 @@ import type { DueTakeover } from './cut-off.ts';
  */
 export const PREVIOUS_LOG_KEPT_MS = 60_000;
 
-interface TransitParts {
+interface LogTransitionParts {
   readonly host: CellHost;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
 }
 
 export class LogTransition {
   readonly #context: NodeContext;
-  readonly #parts: () => TransitParts;
+  readonly #parts: () => LogTransitionParts;
   /** The members of the target cell, as its leader last listed them. */
   #members: readonly NodeId[] = [];
   /**
    * Since when the leader's replies have continuously omitted this node from the member list.
-   * `#answeredAt` is the time of the latest reply.
+   * `#repliedAt` is the time of the latest reply.
    */
   #workerSince = Infinity;
-  #answeredAt = -Infinity;
+  #repliedAt = -Infinity;
   /**
    * Whether the previous log was set aside since this process started. If it dates from before a
    * restart, the merge target's members may have changed completely.
    */
   #isFresh = false;
 
-  constructor(context: NodeContext, parts: () => TransitParts) {
+  constructor(context: NodeContext, parts: () => LogTransitionParts) {
     this.#context = context;
     this.#parts = parts;
   }
@@ -61,10 +61,10 @@ export class LogTransition {
   }
 
   #toKeep(target: CellId): PreviousLog | undefined {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const { previous, replica } = host;
     const listed = replica?.state.lineage.divergedCells.get(target)?.absent ?? [];
-    const targetNodes = [...new Set([...listed, ...discovery.votersOf(target)])];
+    const targetNodes = [...new Set([...listed, ...beacons.votersOf(target)])];
     // The cell that this node was joining has itself been merged into another one.
     if (previous !== undefined)
       return {
@@ -89,9 +89,9 @@ export class LogTransition {
     const now = this.#context.now();
     this.#members = contacts.map(({ node }) => node);
     if (this.#members.includes(self)) this.#workerSince = Infinity;
-    else if (this.#workerSince === Infinity || now - this.#answeredAt > timing.stalledMs)
+    else if (this.#workerSince === Infinity || now - this.#repliedAt > timing.stalledMs)
       this.#workerSince = now;
-    this.#answeredAt = now;
+    this.#repliedAt = now;
     if (now - this.#workerSince >= PREVIOUS_LOG_KEPT_MS) host.releasePrevious();
   }
 
@@ -100,15 +100,15 @@ export class LogTransition {
    * long time without a leader.
    */
   dueTakeover(cell: CellId): DueTakeover | undefined {
-    const { host, discovery } = this.#parts();
+    const { host, beacons } = this.#parts();
     const { init } = this.#context;
     const { previous } = host;
-    if (previous === undefined || discovery.leaderOf(cell) !== undefined) return undefined;
+    if (previous === undefined || beacons.leaderOf(cell) !== undefined) return undefined;
     const nodes = this.#targetNodes(previous);
     // The merge target may itself have been replaced by a takeover or merge. If another cell is
     // visible, restore the previous log and merge into that cell, which is the only way to be sure
     // that it has these runs.
-    const other = discovery.bestCell(cell);
+    const other = beacons.bestCell(cell);
     const canMerge = other?.established === true;
     // Do not restore if no node of the merge target is known. The new cell would have no node to
     // wait for, so it would start effectful modules that may still be running there.
@@ -118,7 +118,7 @@ export class LogTransition {
     // Never outrank the cell that the target's nodes have joined. All of them would have to move
     // again, which would leave other workers in this node's position, without end.
     const isSuperseded =
-      canMerge && discovery.votersOf(other.id).some((node) => nodes.includes(node));
+      canMerge && beacons.votersOf(other.id).some((node) => nodes.includes(node));
     const yields = init.roaming === true || (init.takeover !== 'always' && !isSecondOfTwo);
     return { yields, awaited: nodes, perform: () => this.restore(yields, yields || isSuperseded) };
   }
@@ -130,7 +130,7 @@ export class LogTransition {
   }
 
   #targetNodes({ target, targetNodes }: PreviousLog): NodeId[] {
-    const seen = this.#parts().discovery.votersOf(target);
+    const seen = this.#parts().beacons.votersOf(target);
     const nodes = new Set([...targetNodes, ...this.#members, ...seen]);
     nodes.delete(this.#context.self);
     return [...nodes];

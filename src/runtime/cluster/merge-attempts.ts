@@ -15,11 +15,11 @@ import type { Merge, MergeObstacle } from './merge-reports.ts';
  * that wasted a large transfer.
  */
 export const MERGE_RETRY_MS = 5000;
-const AGAIN_MS_MAX = 600_000;
+const RETRY_MS_MAX = 600_000;
 /**
  * The maximum pause while waiting for an upgrade, so that the upgrade is noticed within this time.
  */
-const UPGRADE_AGAIN_MS_MAX = 60_000;
+const UPGRADE_RETRY_MS_MAX = 60_000;
 const LARGE_TRANSFER_BYTES = 16 * SLICE_BYTES;
 /** An attempt that has not advanced for this long is reported as waiting. */
 const QUIET_MS = 10_000;
@@ -129,9 +129,9 @@ export class MergeAttempts {
     if (now < this.#notBefore) return;
     // `CELL_CLOSED` is temporary: the target is itself merging into a third cell, which will accept
     // the import.
-    const isPassing = error === undefined || error.code === 'CELL_CLOSED';
-    if (isPassing && bytes < LARGE_TRANSFER_BYTES) return this.pause();
-    const pauseMsMax = obstacle === 'upgrade-needed' ? UPGRADE_AGAIN_MS_MAX : AGAIN_MS_MAX;
+    const isTemporary = error === undefined || error.code === 'CELL_CLOSED';
+    if (isTemporary && bytes < LARGE_TRANSFER_BYTES) return this.pause();
+    const pauseMsMax = obstacle === 'upgrade-needed' ? UPGRADE_RETRY_MS_MAX : RETRY_MS_MAX;
     this.#notBefore = now + this.#pauseMs;
     this.#pauseMs = backoffMs(this.#pauseMs, pauseMsMax, 1);
   }

@@ -17,7 +17,7 @@ const LARGE_SENDS_MAX = 2;
 /** The retry interval while the other cell's leader is unreachable. */
 const RETRY_MS = 100;
 /** The other cell is considered gone after this long without any response. */
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 export interface MergeClientHooks {
   leaderOf(cell: CellId): CellSighting | undefined;
@@ -25,7 +25,7 @@ export interface MergeClientHooks {
   newId(): number;
 }
 
-interface Errand {
+interface PendingRequest {
   readonly cell: CellId;
   readonly request: ClientRequest;
   readonly bytes: Uint8Array;
@@ -45,12 +45,12 @@ interface Errand {
 export class MergeClient {
   readonly #context: NodeContext;
   readonly #hooks: MergeClientHooks;
-  readonly #errands = new Map<number, Errand>();
+  readonly #pending = new Map<number, PendingRequest>();
   /**
    * When each cell last responded or accepted more of a payload. Initially, the time of the first
    * request.
    */
-  readonly #heardAt = new Map<CellId, number>();
+  readonly #respondedAt = new Map<CellId, number>();
 
   constructor(context: NodeContext, hooks: MergeClientHooks) {
     this.#context = context;
@@ -59,18 +59,18 @@ export class MergeClient {
 
   /**
    * Sends a request to a cell.
-   * @param done Receives undefined if the cell has not responded for PATIENCE_MS.
+   * @param done Receives undefined if the cell has not responded for TIMEOUT_MS.
    */
-  ask(
+  request(
     cell: CellId,
     request: ClientRequest,
     bytes: Uint8Array,
     done: (reply: Reply | undefined) => void,
   ): void {
     const id = this.#hooks.newId();
-    const isFirst = [...this.#errands.values()].every((other) => other.cell !== cell);
-    if (isFirst) this.#heardAt.set(cell, this.#context.now());
-    this.#errands.set(id, {
+    const isFirst = [...this.#pending.values()].every((other) => other.cell !== cell);
+    if (isFirst) this.#respondedAt.set(cell, this.#context.now());
+    this.#pending.set(id, {
       cell,
       request,
       bytes,
@@ -85,78 +85,78 @@ export class MergeClient {
   }
 
   #try(id: number): void {
-    const errand = this.#errands.get(id);
-    if (errand === undefined) return;
-    const { cell, request, bytes, done } = errand;
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    const { cell, request, bytes, done } = pending;
     const now = this.#context.now();
     const { leader = '' } = this.#hooks.leaderOf(cell) ?? {};
     const isReachable = leader !== '' && this.#context.ports.transport.isConnected(leader);
-    const { transfer } = errand;
-    if (transfer !== undefined && transfer.parts > 1 && transfer.partsSent > errand.partsSent) {
-      errand.partsSent = transfer.partsSent;
-      this.#heardAt.set(cell, now);
+    const { transfer } = pending;
+    if (transfer !== undefined && transfer.parts > 1 && transfer.partsSent > pending.partsSent) {
+      pending.partsSent = transfer.partsSent;
+      this.#respondedAt.set(cell, now);
     }
     const isAwaited =
-      now < errand.until && errand.node === leader && isReachable && transfer?.state !== 'lost';
+      now < pending.until && pending.node === leader && isReachable && transfer?.state !== 'lost';
     if (!isAwaited) {
       transfer?.cancel();
-      errand.transfer = undefined;
+      pending.transfer = undefined;
       if (transfer !== undefined && transfer.parts > 1 && transfer.partsSent === transfer.parts)
-        errand.largeSends += 1;
-      const patienceMs = PATIENCE_MS + (isReachable ? this.#underWayMs(cell) : 0);
-      const silentMs = now - (this.#heardAt.get(cell) ?? now);
-      if (silentMs >= patienceMs || errand.largeSends >= LARGE_SENDS_MAX) {
-        this.#errands.delete(id);
+        pending.largeSends += 1;
+      const timeoutMs = TIMEOUT_MS + (isReachable ? this.#transferMs(cell) : 0);
+      const silentMs = now - (this.#respondedAt.get(cell) ?? now);
+      if (silentMs >= timeoutMs || pending.largeSends >= LARGE_SENDS_MAX) {
+        this.#pending.delete(id);
         done(undefined);
         return;
       }
       if (isReachable)
-        errand.transfer = forward(this.#context, leader, { id, cell, request }, bytes);
-      const isSent = (errand.transfer?.state ?? 'lost') !== 'lost';
-      errand.node = isSent ? leader : '';
+        pending.transfer = forward(this.#context, leader, { id, cell, request }, bytes);
+      const isSent = (pending.transfer?.state ?? 'lost') !== 'lost';
+      pending.node = isSent ? leader : '';
       // Allow twice the transfer time: the payload travels to the other cell's leader, and from
       // there to its followers.
-      errand.until = isSent ? now + ATTEMPT_MS + 2 * this.#underWayMs(cell) : 0;
+      pending.until = isSent ? now + ATTEMPT_MS + 2 * this.#transferMs(cell) : 0;
     }
-    this.#context.after(errand.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));
+    this.#context.after(pending.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));
   }
 
   hasLargeRequest(): boolean {
-    return [...this.#errands.values()].some(({ bytes }) => bytes.length >= LARGE_REQUEST_BYTES);
+    return [...this.#pending.values()].some(({ bytes }) => bytes.length >= LARGE_REQUEST_BYTES);
   }
 
   /** The bytes of all pending requests that have not been sent yet. */
   bytesLeft(): number {
     let left = 0;
-    for (const { bytes, transfer } of this.#errands.values())
+    for (const { bytes, transfer } of this.#pending.values())
       left += Math.max(0, bytes.length - (transfer?.partsSent ?? 0) * SLICE_BYTES);
     return left;
   }
 
   /** Returns how long all pending requests to this cell would take over a slow link. */
-  #underWayMs(cell: CellId): number {
+  #transferMs(cell: CellId): number {
     let bytes = 0;
-    for (const errand of this.#errands.values())
-      if (errand.cell === cell) bytes += errand.bytes.length;
+    for (const pending of this.#pending.values())
+      if (pending.cell === cell) bytes += pending.bytes.length;
     return slowLinkMs(bytes);
   }
 
   /** Handles a reply. Returns whether it belongs to one of this client's requests. */
   answered(from: NodeId, message: Extract<WorkMessage, { type: 'forwardReply' }>): boolean {
-    const errand = this.#errands.get(message.id);
-    if (errand === undefined) return false;
-    if (errand.node !== from) return true;
+    const pending = this.#pending.get(message.id);
+    if (pending === undefined) return false;
+    if (pending.node !== from) return true;
     // A null reply means that the node is not the leader. The next attempt looks up the leader
     // again.
     if (message.reply === null) {
-      errand.until = 0;
-      errand.transfer?.cancel();
+      pending.until = 0;
+      pending.transfer?.cancel();
       return true;
     }
-    this.#heardAt.set(errand.cell, this.#context.now());
-    this.#errands.delete(message.id);
-    errand.transfer?.cancel();
-    errand.done(message.reply);
+    this.#respondedAt.set(pending.cell, this.#context.now());
+    this.#pending.delete(message.id);
+    pending.transfer?.cancel();
+    pending.done(message.reply);
     return true;
   }
 }

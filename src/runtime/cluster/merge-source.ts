@@ -42,8 +42,8 @@ import { keptRuns } from '../../core/cell/retention/kept.ts';
  * The limits on the number and total size of runs in transit. A single run may exceed the size
  * limit.
  */
-const UNDER_WAY_MAX = 16;
-const UNDER_WAY_BYTES = 2 ** 20;
+const IN_FLIGHT_MAX = 16;
+const IN_FLIGHT_BYTES_MAX = 2 ** 20;
 
 /**
  * The pseudo run number under which `#sent` tracks the replicated tables. No real run has this
@@ -59,7 +59,7 @@ export interface MergeSourceHooks {
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
   readonly packs: PackAccess;
-  readonly mergeClient: Pick<MergeClient, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
+  readonly mergeClient: Pick<MergeClient, 'request' | 'bytesLeft' | 'hasLargeRequest'>;
 }
 
 export class MergeSource {
@@ -86,17 +86,17 @@ export class MergeSource {
   }
 
   /** Starts a merge if possible. Called when a higher-ranked cell with a leader is visible. */
-  sighted(senior: CellSighting): void {
+  sighted(target: CellSighting): void {
     const leader = this.#hooks.leader();
     const replica = this.#hooks.replica();
     if (leader === undefined || replica === undefined || !replica.mayPlan()) return;
     const { transport } = this.#context.ports;
     const { state } = replica;
-    if (this.#leader === leader || state.closedFor !== '' || senior.leader === '') return;
-    const level = transport.isConnected(senior.leader)
-      ? transport.levelOf(senior.leader)
+    if (this.#leader === leader || state.closedFor !== '' || target.leader === '') return;
+    const level = transport.isConnected(target.leader)
+      ? transport.levelOf(target.leader)
       : undefined;
-    if (!this.#attempts.isDue(replica.cell, senior)) return;
+    if (!this.#attempts.isDue(replica.cell, target)) return;
     // If a large run from an earlier term is still being sent, wait for it. The merge target
     // imports it when it arrives.
     const { mergeClient } = this.#hooks;
@@ -106,23 +106,23 @@ export class MergeSource {
       return this.#attempts.tooOld(!supports(level, 'merges'));
     // Do not merge into a cell of a lower level. Its members may not be able to decode this cell's
     // runs, and would continue them by other rules.
-    if (supports(state.level, 'tables') && (senior.level ?? 0) < state.level) {
-      if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
+    if (supports(state.level, 'tables') && (target.level ?? 0) < state.level) {
+      if (state.lineage.mergingInto !== '') this.#cancelMerge(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }
     this.#leader = leader;
     this.#context.note(
       'info',
       'cell-moving',
-      `merging this side's ${state.runs.size} runs into the cluster led by ${this.#context.nameOf(senior.leader)}`,
-      { senior: senior.id },
+      `merging this side's ${state.runs.size} runs into the cluster led by ${this.#context.nameOf(target.leader)}`,
+      { senior: target.id },
     );
-    run(this.#move(leader, replica, senior), {
+    run(this.#merge(leader, replica, target), {
       wanted: () => !this.#context.stopped && this.#hooks.leader() === leader,
-      done: (moved) => {
+      done: (hasMerged) => {
         this.#leader = undefined;
         this.#idleSince = undefined;
-        if (!moved) this.#attempts.pause();
+        if (!hasMerged) this.#attempts.pause();
       },
     });
   }
@@ -130,39 +130,39 @@ export class MergeSource {
   /** Reports progress, and resumes or cancels a merge that a previous leader left unfinished. */
   tick(): void {
     const leader = this.#hooks.leader();
-    const { mergingInto: movingTo = '' } = this.#hooks.replica()?.state.lineage ?? {};
+    const { mergingInto = '' } = this.#hooks.replica()?.state.lineage ?? {};
     const isClosed = this.#hooks.replica()?.state.closedFor !== '';
     if (leader !== undefined && this.#leader === leader && !isClosed)
       this.#attempts.watch(this.#hooks.mergeClient.bytesLeft());
-    if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
-    const senior = this.#hooks.leaderOf(movingTo);
-    if (senior !== undefined) this.sighted(senior);
+    if (leader === undefined || mergingInto === '' || isClosed || this.#leader === leader) return;
+    const target = this.#hooks.leaderOf(mergingInto);
+    if (target !== undefined) this.sighted(target);
     // A merging cell starts no modules, so cancel the merge instead of idling through the pause
     // between attempts.
     if (this.#leader === leader || this.#hooks.mergeClient.hasLargeRequest()) return;
     this.#idleSince ??= this.#context.now();
     if (this.#context.now() - this.#idleSince < MERGE_RETRY_MS) return;
     this.#idleSince = undefined;
-    this.#takeBack(leader, () => undefined);
+    this.#cancelMerge(leader, () => undefined);
   }
 
-  #takeBack(leader: Leader, done: () => void): void {
+  #cancelMerge(leader: Leader, done: () => void): void {
     if (mutant(this.#context.init, 'move-not-taken-back')) done();
     else leader.command([this.#moveCommand(leader, '')], done);
   }
 
-  #moveCommand(leader: Leader, senior: CellId | ''): Command {
-    return { type: 'move', now: leader.stamp(), senior, write: this.#context.newWriteId() };
+  #moveCommand(leader: Leader, target: CellId | ''): Command {
+    return { type: 'move', now: leader.stamp(), senior: target, write: this.#context.newWriteId() };
   }
 
   /** Runs one merge attempt. Returns whether the cell was closed. */
-  *#move(leader: Leader, replica: Replica, senior: CellSighting): Flow<boolean> {
-    const to = senior.id;
+  *#merge(leader: Leader, replica: Replica, target: CellSighting): Flow<boolean> {
+    const to = target.id;
     const from = replica.cell;
-    const isAgain = this.#sent?.from === from && this.#sent.to === to;
-    const sent = isAgain ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
+    const isRetry = this.#sent?.from === from && this.#sent.to === to;
+    const sent = isRetry ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
     this.#sent = { from, to, runs: sent };
-    if (!(yield* this.#sendHeader(replica, senior, sent))) return false;
+    if (!(yield* this.#sendHeader(replica, target, sent))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
@@ -190,17 +190,17 @@ export class MergeSource {
         : undefined;
       if (reply?.type === 'ok') break;
       if (isSent && isBehind(replica.state, sent)) continue;
-      yield* wait((done) => this.#takeBack(leader, () => done(undefined)));
+      yield* wait((done) => this.#cancelMerge(leader, () => done(undefined)));
       this.#context.note(
         'warn',
         'cell-not-moved',
-        `the merge into the cluster led by ${this.#context.nameOf(senior.leader)} was interrupted; this side continues on its own until the next attempt`,
+        `the merge into the cluster led by ${this.#context.nameOf(target.leader)} was interrupted; this side continues on its own until the next attempt`,
       );
       return false;
     }
     this.#context.merges.ended(from);
     yield* wait<Reply | undefined>((done) =>
-      this.#hooks.mergeClient.ask(
+      this.#hooks.mergeClient.request(
         to,
         { type: 'closed', cell: replica.cell },
         new Uint8Array(0),
@@ -216,22 +216,22 @@ export class MergeSource {
    */
   *#sendHeader(
     replica: Replica,
-    senior: CellSighting,
+    target: CellSighting,
     sent: Map<RunNumber, LogIndex>,
   ): Flow<boolean> {
     const { cell, state } = replica;
     const bytes = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
-    const isTaken = yield* wait<boolean | 'needs all'>((done) =>
-      this.#ask(cell, senior.id, HEADER_KEYS.changedRuns, CLUSTER_STATE, bytes, done, () =>
+    const isAccepted = yield* wait<boolean | 'needs all'>((done) =>
+      this.#sendChunk(cell, target.id, HEADER_KEYS.changedRuns, CLUSTER_STATE, bytes, done, () =>
         done('needs all'),
       ),
     );
-    if (isTaken === 'needs all')
-      return yield* this.#send(cell, senior.id, HEADER_KEYS.allRuns, bytes);
-    const common = commonIndex(state, senior);
+    if (isAccepted === 'needs all')
+      return yield* this.#send(cell, target.id, HEADER_KEYS.allRuns, bytes);
+    const common = commonIndex(state, target);
     for (const { number, revision } of state.runs.values())
-      if (isTaken && revision <= common) sent.set(number, revision);
-    return isTaken;
+      if (isAccepted && revision <= common) sent.set(number, revision);
+    return isAccepted;
   }
 
   /**
@@ -242,11 +242,11 @@ export class MergeSource {
     const { sharedRevision } = replica.state;
     if ((sent.get(TABLES) ?? 0) === sharedRevision) return true;
     const bytes = encodeSnapshotValue(tablesChunk(sender(replica), replica.state));
-    const isTaken =
+    const isAccepted =
       mutant(this.#context.init, 'tables-not-sent') === true ||
       (yield* this.#send(replica.cell, to, 'tables', bytes));
-    if (isTaken) sent.set(TABLES, sharedRevision);
-    return isTaken;
+    if (isAccepted) sent.set(TABLES, sharedRevision);
+    return isAccepted;
   }
 
   /** Sends the runs that have changed, and returns whether the merge target has all of them. */
@@ -262,19 +262,19 @@ export class MergeSource {
         (one) =>
           sent.get(one.number) !== one.revision && (which === 'all' || isRunFinal(one.phase)),
       );
-      let underWay = 0;
-      let bytesUnderWay = 0;
+      let inFlight = 0;
+      let bytesInFlight = 0;
       let failed = false;
       let isEncoding = false;
       const leader = this.#leader;
       const leads = (): boolean => this.#hooks.leader() === leader;
       const send = (record: RunRecord, chunk: RunChunk): void => {
         const { revision, bytes } = chunk;
-        bytesUnderWay += bytes.length;
-        this.#sendRun(replica, to, record, chunk, (isTaken) => {
-          underWay -= 1;
-          bytesUnderWay -= bytes.length;
-          if (isTaken) {
+        bytesInFlight += bytes.length;
+        this.#sendRun(replica, to, record, chunk, (isAccepted) => {
+          inFlight -= 1;
+          bytesInFlight -= bytes.length;
+          if (isAccepted) {
             sent.set(record.number, revision);
             return next();
           }
@@ -286,12 +286,12 @@ export class MergeSource {
         if (failed) return;
         failed = !leads();
         if (failed) return done(false);
-        this.#attempts.counted(underWay + waiting.length);
-        if (underWay === 0 && waiting.length === 0) return done(true);
-        if (isEncoding || underWay >= UNDER_WAY_MAX || bytesUnderWay >= UNDER_WAY_BYTES) return;
+        this.#attempts.counted(inFlight + waiting.length);
+        if (inFlight === 0 && waiting.length === 0) return done(true);
+        if (isEncoding || inFlight >= IN_FLIGHT_MAX || bytesInFlight >= IN_FLIGHT_BYTES_MAX) return;
         const record = waiting.shift();
         if (record === undefined) return;
-        underWay += 1;
+        inFlight += 1;
         isEncoding = true;
         encodeRunChunk(this.#context, replica, record, (chunk) => {
           isEncoding = false;
@@ -309,29 +309,31 @@ export class MergeSource {
     to: CellId,
     record: RunRecord,
     chunk: RunChunk,
-    done: (isTaken: boolean) => void,
+    done: (isAccepted: boolean) => void,
   ): void {
     const what = `run ${record.shortId}`;
     const resend = (whole: RunRecord): void =>
       encodeRunChunk(this.#context, replica, whole, ({ key, bytes }) =>
-        this.#ask(replica.cell, to, key + WITH_VALUES, what, bytes, done),
+        this.#sendChunk(replica.cell, to, key + WITH_VALUES, what, bytes, done),
       );
-    this.#ask(replica.cell, to, chunk.key, what, chunk.bytes, done, () =>
+    this.#sendChunk(replica.cell, to, chunk.key, what, chunk.bytes, done, () =>
       run(withReadableValues(this.#hooks.packs, record), { done: resend }),
     );
   }
 
   *#send(cell: CellId, to: CellId, key: string, bytes: Uint8Array): Flow<boolean> {
-    return yield* wait<boolean>((done) => this.#ask(cell, to, key, CLUSTER_STATE, bytes, done));
+    return yield* wait<boolean>((done) =>
+      this.#sendChunk(cell, to, key, CLUSTER_STATE, bytes, done),
+    );
   }
 
-  #ask(
+  #sendChunk(
     cell: CellId,
     to: CellId,
     key: string,
     what: string,
     bytes: Uint8Array,
-    done: (isTaken: boolean) => void,
+    done: (isAccepted: boolean) => void,
     sendMore?: () => void,
   ): void {
     const answered = (reply: Reply | undefined): void => {
@@ -347,7 +349,7 @@ export class MergeSource {
     const isKnown = leader !== '' && ports.transport.isConnected(leader);
     const refusal = chunkRefusal(bytes.length, isKnown ? ports.transport.levelOf(leader) : level);
     if (refusal === undefined)
-      this.#hooks.mergeClient.ask(to, { type: 'adopt', cell, key }, bytes, answered);
+      this.#hooks.mergeClient.request(to, { type: 'adopt', cell, key }, bytes, answered);
     else this.#context.defer(() => answered(refusal));
   }
 
@@ -370,9 +372,9 @@ function isBehind(
  * unchanged since then.
  */
 function commonIndex({ cellId, lineage }: CellState, { id, former = [] }: CellSighting): LogIndex {
-  const there = former.find((one) => one.id === cellId);
-  const here = lineage.former.find((one) => one.id === id);
-  return (there ?? here)?.agreed ?? 0;
+  const inTarget = former.find((one) => one.id === cellId);
+  const inSource = lineage.former.find((one) => one.id === id);
+  return (inTarget ?? inSource)?.agreed ?? 0;
 }
 
 /**

@@ -13,7 +13,7 @@ import type { LeaderReport } from '../client/leader-report.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Connections } from './connections.ts';
-import { storesLog, type Discovery, type KnownNode } from './discovery.ts';
+import { storesLog, type Beacons, type KnownNode } from './beacons.ts';
 import { PendingDials } from './pending-dials.ts';
 import { Roster } from './roster.ts';
 
@@ -30,17 +30,17 @@ const SETTLE_MS = 8000;
 const UNUSED_MS = 15_000;
 const USED_MS = 60_000;
 /** How long connections to all nodes are kept, because opening them again is expensive. */
-const SURVEYED_MS = 30 * 60_000;
+const ALL_CONNECTED_MS = 30 * 60_000;
 /** How long a node that was found on the local network counts towards the size of the cluster. */
 const FOUND_MS = 60_000;
 const SWEEP_MS = 1000;
 /** The most newly found nodes that are dialled between two sweeps. */
-const STRANGERS_MAX = 16;
+const NEW_DIALS_MAX = 16;
 
 /** The parts of `NodeRuntime` that are needed here. */
 interface Node {
   readonly context: NodeContext;
-  readonly discovery: Discovery;
+  readonly beacons: Beacons;
   readonly leaderReport: LeaderReport;
   readonly cell: CellId | '';
   readonly phase: CellPhase;
@@ -66,12 +66,12 @@ export class Mesh implements Connections {
   readonly #older = new Set<NodeId>();
   #sweepAt = -Infinity;
   /** How many more of the nodes found on the local network may be dialled until the next sweep. */
-  #strangersLeft = STRANGERS_MAX;
+  #newDialsLeft = NEW_DIALS_MAX;
 
   constructor(runtime: Node) {
-    const { context, discovery } = runtime;
+    const { context, beacons } = runtime;
     this.#node = runtime;
-    this.roster = new Roster(context, discovery);
+    this.roster = new Roster(context, beacons);
     this.#context = context;
     this.#dials = new PendingDials(context, {
       isDormant: (node) => this.isDormant(node),
@@ -86,7 +86,7 @@ export class Mesh implements Connections {
   }
 
   get size(): number {
-    return Math.max(this.#found.size + 1, this.#node.discovery.size + 1, this.roster.cellSize);
+    return Math.max(this.#found.size + 1, this.#node.beacons.size + 1, this.roster.cellSize);
   }
 
   isLarge(nodes: number): boolean {
@@ -95,8 +95,8 @@ export class Mesh implements Connections {
   }
 
   isDormant(node: NodeId): boolean {
-    if (!this.isSparse || this.#context.isThere(node)) return false;
-    const known = this.#node.discovery.node(node);
+    if (!this.isSparse || this.#context.isConnected(node)) return false;
+    const known = this.#node.beacons.node(node);
     if (known === undefined || this.#unreachable.has(known) || this.#isMember(node)) return false;
     // Gossip can be late, so only a dial shows that a silent node is gone. A node that is stopping
     // may still be handing over its files.
@@ -104,8 +104,8 @@ export class Mesh implements Connections {
   }
 
   #isSilent(node: NodeId): boolean {
-    const { discovery } = this.#node;
-    return this.#context.now() - (discovery.node(node)?.seenAt ?? -Infinity) > discovery.silentMs;
+    const { beacons } = this.#node;
+    return this.#context.now() - (beacons.node(node)?.seenAt ?? -Infinity) > beacons.silentMs;
   }
 
   // ── Connections on demand ──
@@ -117,16 +117,16 @@ export class Mesh implements Connections {
 
   connectAll(done: () => void): void {
     if (!this.isSparse) return done();
-    const { discovery } = this.#node;
+    const { beacons } = this.#node;
     this.roster.complete(() => {
-      const nodes = Array.from(discovery.nodes(), ({ beacon }) => beacon.node);
-      this.#connect(nodes, SURVEYED_MS, done);
+      const nodes = Array.from(beacons.nodes(), ({ beacon }) => beacon.node);
+      this.#connect(nodes, ALL_CONNECTED_MS, done);
     });
   }
 
   #connect(nodes: readonly NodeId[], holdMs: number, done: () => void): void {
     for (const node of nodes) {
-      if (this.#context.isThere(node) || this.isDormant(node)) this.#hold(node, holdMs);
+      if (this.#context.isConnected(node) || this.isDormant(node)) this.#hold(node, holdMs);
       else this.#dial(node, UNUSED_MS);
     }
     this.#dials.await(nodes, done);
@@ -137,7 +137,7 @@ export class Mesh implements Connections {
   }
 
   #dial(node: NodeId, holdMs: number): void {
-    const known = this.#node.discovery.node(node);
+    const known = this.#node.beacons.node(node);
     if (known === undefined) return;
     this.#hold(node, holdMs);
     this.#context.ports.transport.learn(node, known.beacon.addresses);
@@ -150,7 +150,7 @@ export class Mesh implements Connections {
   }
 
   #timedOut(node: NodeId): void {
-    const known = this.#node.discovery.node(node);
+    const known = this.#node.beacons.node(node);
     if (known !== undefined) this.#unreachable.add(known);
     if (this.#held.has(node)) this.#held.set(node, this.#context.now() + UNUSED_MS);
   }
@@ -178,8 +178,8 @@ export class Mesh implements Connections {
     if (!supports(this.#context.level, 'sparseMesh')) return true;
     if (isNew && !this.isSparse) this.#update();
     if (this.isSparse ? !this.#held.has(peer) : isNew) {
-      if (this.#strangersLeft === 0) return false;
-      this.#strangersLeft -= 1;
+      if (this.#newDialsLeft === 0) return false;
+      this.#newDialsLeft -= 1;
       if (this.isSparse) this.#hold(peer, UNUSED_MS);
     }
     entry.isDialled = true;
@@ -189,7 +189,7 @@ export class Mesh implements Connections {
   peerUp(peer: NodeId): void {
     if (!supports(this.#context.ports.transport.levelOf(peer), 'sparseMesh')) this.#older.add(peer);
     if (this.isSparse) this.#hold(peer, UNUSED_MS);
-    const known = this.#node.discovery.node(peer);
+    const known = this.#node.beacons.node(peer);
     if (known !== undefined) this.#unreachable.delete(known);
     this.#dials.connected(peer);
   }
@@ -208,7 +208,7 @@ export class Mesh implements Connections {
     this.#update();
     const isSettled = this.isSparse && this.#node.phase === 'worker';
     // The members dial every node that they find, so the others try one only without a leader.
-    this.#strangersLeft = this.isSparse ? Number(!isSettled) : STRANGERS_MAX;
+    this.#newDialsLeft = this.isSparse ? Number(!isSettled) : NEW_DIALS_MAX;
     this.#context.ports.transport.setQuiet?.(isSettled);
     if (this.#sparseSince === undefined) return;
     this.roster.tick();
@@ -221,7 +221,7 @@ export class Mesh implements Connections {
 
   /** Switches between the full and the sparse mesh. */
   #update(): void {
-    const { discovery, replica, cell } = this.#node;
+    const { beacons, replica, cell } = this.#node;
     const hasLog = cell !== '' && replica?.state.cellId === cell;
     // An older member does not report the size of its cell, which a new node must know.
     const isSparse =
@@ -229,7 +229,7 @@ export class Mesh implements Connections {
     if (isSparse === this.isSparse) return;
     this.#sparseSince = isSparse ? this.#context.now() : undefined;
     const { transport } = this.#context.ports;
-    const known = Array.from(discovery.nodes(), ({ beacon }) => beacon);
+    const known = Array.from(beacons.nodes(), ({ beacon }) => beacon);
     if (isSparse) {
       const peers = [...transport.peers(), ...known.map(({ node }) => node)];
       for (const [peer, { isDialled }] of this.#found) if (isDialled) peers.push(peer);
@@ -244,14 +244,14 @@ export class Mesh implements Connections {
   /** Replaces the neighbours that are gone by random nodes, which keeps the mesh connected. */
   #chooseNeighbours(): void {
     const context = this.#context;
-    const { discovery } = this.#node;
+    const { beacons } = this.#node;
     for (const node of this.#neighbours)
-      if (this.#isMember(node) || (!context.isThere(node) && !this.#dials.has(node)))
+      if (this.#isMember(node) || (!context.isConnected(node) && !this.#dials.has(node)))
         this.#neighbours.delete(node);
     if (this.#neighbours.size === NEIGHBOURS || this.roster.isPending) return;
-    const candidates = [...discovery.nodes()].filter(
+    const candidates = [...beacons.nodes()].filter(
       (known) =>
-        discovery.isFresh(known) &&
+        beacons.isFresh(known) &&
         !storesLog(known.beacon.cell) &&
         !this.#unreachable.has(known) &&
         !this.#neighbours.has(known.beacon.node),
@@ -277,9 +277,9 @@ export class Mesh implements Connections {
 
   /** Whether a node stores the log of any cell. Cells find each other through their members. */
   #isMember(node: NodeId): boolean {
-    const { discovery, leaderReport, cell } = this.#node;
+    const { beacons, leaderReport, cell } = this.#node;
     return (
-      storesLog(discovery.node(node)?.beacon.cell ?? null) ||
+      storesLog(beacons.node(node)?.beacon.cell ?? null) ||
       this.#node.leaderHint().node === node ||
       [...leaderReport.voters(cell), ...leaderReport.standbys(cell)].includes(node)
     );

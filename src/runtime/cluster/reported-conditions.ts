@@ -16,13 +16,13 @@ export function reportedConditions(
   { self, troubles }: Pick<NodeContext, 'self' | 'troubles'>,
   leader: Pick<Leader, 'failingNodes' | 'stamp'> | undefined,
 ): ReportedCondition[] {
-  const own = troubles.list().map((trouble): ReportedCondition => ({ node: self, ...trouble }));
+  const own = troubles.list().map((condition): ReportedCondition => ({ node: self, ...condition }));
   if (leader === undefined) return own;
   const now = leader.stamp();
-  return [...own, ...leader.failingNodes().map((node) => failingTrouble(node, now))];
+  return [...own, ...leader.failingNodes().map((node) => failingCondition(node, now))];
 }
 
-function failingTrouble(
+function failingCondition(
   { nodeId, since, until, failures, isWhole, succeedsElsewhere }: FailingNode,
   now: number,
 ): ReportedCondition {

@@ -2,7 +2,7 @@
 import { joinedNode } from '../../core/cell/rules/joined-nodes.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
-import type { KnownNode } from './discovery.ts';
+import type { KnownNode } from './beacons.ts';
 
 /**
  * Whether another node is roaming. Its last beacon takes precedence, because a cell below level 6

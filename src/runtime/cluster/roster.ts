@@ -1,6 +1,6 @@
 /**
- * Fetches the beacons of all nodes from a member. A node that joins a sparse mesh is not greeted by
- * the others, and gossip would take minutes to bring their beacons.
+ * Fetches the beacons of all nodes from a member. A node that joins a sparse mesh is not connected
+ * to the others, and gossip would take minutes to bring their beacons.
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -10,7 +10,7 @@ import type { CellSighting, WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
-import { NODES_MAX, storesLog, type Discovery } from './discovery.ts';
+import { NODES_MAX, storesLog, type Beacons } from './beacons.ts';
 
 type Request = Extract<WorkMessage, { type: 'roster' }>;
 type Page = Extract<WorkMessage, { type: 'rosterReply' }>;
@@ -22,11 +22,11 @@ const POLICY = { resendMs: 2000, silenceMs: 6000 };
  */
 const GRACE_MS_PER_NODE = 10;
 /** The cell may count nodes of which no member has a beacon, so a fetch is not repeated sooner. */
-const AGAIN_MS = 60_000;
+const REFETCH_MS = 60_000;
 const MEMBERS_TRIED_MAX = 3;
 
 export class Roster extends PendingRequests<Page> {
-  readonly #discovery: Discovery;
+  readonly #beacons: Beacons;
   /** The number of nodes with a session, as a member last reported it; 0 for a small cell. */
   cellSize = 0;
   #incompleteSince: number | undefined;
@@ -34,16 +34,16 @@ export class Roster extends PendingRequests<Page> {
   /** The callbacks that wait for the fetch in progress; undefined if there is none. */
   #waiting: Array<() => void> | undefined;
 
-  constructor(context: NodeContext, discovery: Discovery) {
+  constructor(context: NodeContext, beacons: Beacons) {
     super(context, POLICY);
-    this.#discovery = discovery;
+    this.#beacons = beacons;
   }
 
   /** Whether beacons are missing, and are being fetched or soon will be. */
   get isPending(): boolean {
     if (this.#waiting !== undefined) return true;
-    const isIncomplete = this.#discovery.size + 1 < this.cellSize;
-    return isIncomplete && this.context.now() - this.#fetchedAt >= AGAIN_MS;
+    const isIncomplete = this.#beacons.size + 1 < this.cellSize;
+    return isIncomplete && this.context.now() - this.#fetchedAt >= REFETCH_MS;
   }
 
   /** Handles another node's view of the cell that this node is in, or may be about to join. */
@@ -76,14 +76,14 @@ export class Roster extends PendingRequests<Page> {
     const { ports } = this.context;
     const members = ports.transport
       .peers()
-      .filter((peer) => storesLog(this.#discovery.node(peer)?.beacon.cell ?? null))
+      .filter((peer) => storesLog(this.#beacons.node(peer)?.beacon.cell ?? null))
       .filter((peer) => supports(ports.transport.levelOf(peer), 'sparseMesh'));
     const first = Math.floor(ports.random.float() * members.length);
     const order = [...members.slice(first), ...members.slice(0, first)];
     for (const member of order.slice(0, MEMBERS_TRIED_MAX)) {
       if (!(yield* this.#fetchFrom(member))) continue;
       this.#fetchedAt = this.context.now();
-      if (this.#discovery.size + 1 >= this.cellSize) return;
+      if (this.#beacons.size + 1 >= this.cellSize) return;
     }
   }
 
@@ -103,15 +103,15 @@ export class Roster extends PendingRequests<Page> {
       if (page.next <= after || beacons.length >= NODES_MAX) break;
       after = page.next;
     }
-    // `Discovery` forgets nodes in the order in which it has seen them.
+    // `Beacons` forgets nodes in the order in which it has seen them.
     for (const { beacon, ageMs } of beacons.sort((a, b) => b.ageMs - a.ageMs))
-      this.#discovery.introduce(member, beacon, ageMs);
+      this.#beacons.introduce(member, beacon, ageMs);
     return true;
   }
 
   /** Sends stale beacons too, because all nodes must derive the same interval from their number. */
   answer(to: NodeId, { id, after }: Request): void {
-    const rest = [...this.#discovery.nodes()]
+    const rest = [...this.#beacons.nodes()]
       .filter(({ beacon }) => beacon.node > after)
       .sort((a, b) => (a.beacon.node < b.beacon.node ? -1 : 1));
     const page = rest.slice(0, ROSTER_PAGE_MAX);

@@ -39,10 +39,10 @@ export function encodeRunChunk(
     const { number, revision } = run;
     const { state } = replica;
     const sender = senderOf(state, Math.floor(replica.stamp()));
-    const plain = runChunk(sender, originsOf(state, number), section);
+    const encoded = runChunk(sender, originsOf(state, number), section);
     inTurns(
       context,
-      (slice) => encodeSnapshotValueInSlices(plain, slice, 1),
+      (slice) => encodeSnapshotValueInSlices(encoded, slice, 1),
       (bytes) => {
         const isLarge = bytes.length >= LARGE_REQUEST_BYTES;
         done({ key: isLarge ? revisionKey(number, revision) : String(number), revision, bytes });

@@ -77,9 +77,9 @@ export class SuspendWatch {
     const wall = clock.wall();
     const slept = clock.slept();
     const lateMs = now - this.#lastNow - this.#intervalMs;
-    const leaptMs = wall - this.#lastWall - (now - this.#lastNow);
-    const sleptMs = mutant(this.#context.init, 'step-is-sleep') ? leaptMs : slept - this.#lastSlept;
-    const setByMs = leaptMs - sleptMs;
+    const jumpMs = wall - this.#lastWall - (now - this.#lastNow);
+    const sleptMs = mutant(this.#context.init, 'step-is-sleep') ? jumpMs : slept - this.#lastSlept;
+    const setByMs = jumpMs - sleptMs;
     this.#lastNow = now;
     this.#lastWall = wall;
     this.#lastSlept = slept;

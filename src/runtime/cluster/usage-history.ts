@@ -12,9 +12,9 @@ const STEP_MS = 5000;
 /** The number of samples per node, covering ten minutes. */
 const STEPS = 120;
 /** The maximum number of nodes tracked. The least recently seen is dropped first. */
-const MACHINES_MAX = 2000;
+const NODES_MAX = 2000;
 
-interface MachineUse {
+interface NodeUsage {
   readonly load: number;
   readonly slotsUsed: number;
   /** Absent if the node's version does not report it. */
@@ -44,14 +44,14 @@ export class UsageHistory {
    * Records a sample.
    * @param now The monotonic time in milliseconds.
    */
-  note(node: NodeId, now: number, { load, slotsUsed, room }: MachineUse): void {
+  note(node: NodeId, now: number, { load, slotsUsed, room }: NodeUsage): void {
     const step = Math.floor(now / STEP_MS);
     const ring = this.#rings.get(node) ?? emptyRing(step);
     while (step - ring.first >= ring.size && ring.size < STEPS) grow(ring);
     const { values, size } = ring;
     for (let missed = Math.max(ring.last + 1, step - size + 1); missed < step; missed++)
-      values.fill(NaN, ...placeOf(missed, size));
-    const [at] = placeOf(step, size);
+      values.fill(NaN, ...rangeOf(missed, size));
+    const [at] = rangeOf(step, size);
     values[at] = load;
     values[at + 1] = slotsUsed;
     values[at + 2] = room?.memoryUsed ?? NaN;
@@ -59,7 +59,7 @@ export class UsageHistory {
     ring.last = step;
     this.#rings.delete(node);
     this.#rings.set(node, ring);
-    trimOldest(this.#rings, MACHINES_MAX);
+    trimOldest(this.#rings, NODES_MAX);
   }
 
   of(node: NodeId, now: number): NodeHistory {
@@ -69,7 +69,7 @@ export class UsageHistory {
       Array.from({ length: STEPS }, (_, at) => {
         const step = end - STEPS + 1 + at;
         if (ring === undefined || step > ring.last || step <= ring.last - ring.size) return null;
-        const value = ring.values[placeOf(step, ring.size)[0] + measures.indexOf(measure)]!;
+        const value = ring.values[rangeOf(step, ring.size)[0] + measures.indexOf(measure)]!;
         return Number.isNaN(value) ? null : value;
       });
     return {
@@ -91,8 +91,8 @@ function grow(ring: Ring): void {
   ring.size = Math.min(STEPS, 2 * size);
   ring.values = emptyValues(ring.size);
   for (let step = last - size + 1; step <= last; step++) {
-    const [to] = placeOf(step, ring.size);
-    values.slice(...placeOf(step, size)).forEach((value, i) => (ring.values[to + i] = value));
+    const [to] = rangeOf(step, ring.size);
+    values.slice(...rangeOf(step, size)).forEach((value, i) => (ring.values[to + i] = value));
   }
 }
 
@@ -100,7 +100,7 @@ function emptyValues(steps: number): number[] {
   return Array<number>(steps * measures.length).fill(NaN);
 }
 
-function placeOf(step: number, size: number): [from: number, to: number] {
+function rangeOf(step: number, size: number): [from: number, to: number] {
   // The step can be negative, because the monotonic clock has an arbitrary origin.
   const from = (((step % size) + size) % size) * measures.length;
   return [from, from + measures.length];

@@ -79,10 +79,10 @@ function* recover(runtime: NodeRuntime, write: string, options: WriteOptions): F
 }
 
 /** A node that is running joins by itself, and brings the results that only its log has. */
-function isRunning({ context, discovery }: NodeRuntime, node: NodeId): boolean {
+function isRunning({ context, beacons }: NodeRuntime, node: NodeId): boolean {
   if (mutant(context.init, 'reachable-node-vouched')) return false;
-  const known = discovery.node(node);
-  return context.isThere(node) || (known !== undefined && discovery.isFresh(known));
+  const known = beacons.node(node);
+  return context.isConnected(node) || (known !== undefined && beacons.isFresh(known));
 }
 
 function withoutLog(): SkeinError {

@@ -40,7 +40,7 @@ export class DiskReports {
   *ask(node: NodeId, sweep: boolean): Flow<DiskAnswer> {
     const context = this.#context;
     yield* wait((done) => context.mesh.connect([node], done));
-    if (!context.isThere(node)) return 'offline';
+    if (!context.isConnected(node)) return 'offline';
     if (!this.#canAnswer(node)) return 'outdated';
     const reply = yield* wait<Reply | undefined>((done) =>
       this.#requests.start({

@@ -11,7 +11,7 @@ import type { WorkMessage } from '../../protocol/messages.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
-import type { WorkerLease } from './lease.ts';
+import type { WorkerLease } from './worker-lease.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
 
 type Poll = Extract<WorkMessage, { type: 'pollVoter' }>;

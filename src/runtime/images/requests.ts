@@ -20,7 +20,7 @@ export class ImageRequests extends PendingRequests<ImageReply> {
 
   /** Returns undefined if the node disconnects or stays silent. */
   *send(node: NodeId, request: WithoutId<ImageRequest>): Flow<Answer | undefined> {
-    if (!this.context.isThere(node)) return undefined;
+    if (!this.context.isConnected(node)) return undefined;
     return yield* wait<Answer | undefined>((done) =>
       this.start({
         to: [node],

@@ -14,7 +14,7 @@ import {
 import { sizeText } from '../../core/text/size.ts';
 import { CellLevel } from './cell-level.ts';
 import type { NodeContext } from '../context.ts';
-import type { KnownNode } from '../cluster/discovery.ts';
+import type { KnownNode } from '../cluster/beacons.ts';
 import { isRoaming } from '../cluster/roaming.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import type { Leader } from './leader.ts';

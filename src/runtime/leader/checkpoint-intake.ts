@@ -167,7 +167,8 @@ export class CheckpointIntake {
     const { from, copied } = pending;
     // No other node can store a copy, so record the checkpoint with a single copy if its node is
     // still connected.
-    if (node === undefined) return this.#copied(fence, pending, this.#init.context.isThere(from));
+    if (node === undefined)
+      return this.#copied(fence, pending, this.#init.context.isConnected(from));
     pending.giveUp = this.#init.requests.ask({
       node,
       refs: [...blobsOf(copied.files)],

@@ -130,7 +130,7 @@ export class Confirmations {
     }
     // A disconnected node will soon return or lose its session, so give it time. A connected node
     // that does not confirm its files would block the run forever, so treat it as having lost them.
-    const isThere = end !== 'silent' || context.isThere(node);
+    const isThere = end !== 'silent' || context.isConnected(node);
     if (end !== 'missing' && !(isAwaited && isThere)) return;
     context.note(
       'warn',

@@ -98,7 +98,7 @@ export class Applier {
   /** The size of the large entries that were applied since the last pause. */
   #largeBytes = 0;
   #running = false;
-  #planned = false;
+  #isScheduled = false;
   #stopped = false;
 
   /** @param index The index of the last entry included in `state`. */
@@ -132,7 +132,7 @@ export class Applier {
    */
   commit(index: LogIndex): void {
     this.#upTo = Math.max(this.#upTo, index);
-    if (!this.#planned) this.#run();
+    if (!this.#isScheduled) this.#run();
   }
 
   /**
@@ -141,7 +141,7 @@ export class Applier {
    */
   between(work: BetweenEntriesTask): void {
     this.#waiting.push(work);
-    if (!this.#planned) this.#run();
+    if (!this.#isScheduled) this.#run();
   }
 
   /**
@@ -175,7 +175,7 @@ export class Applier {
     this.#runEvents = 0;
     while (this.#busy && !this.#stopped) {
       if (this.#slice.over || this.#largeBytes >= LARGE_ENTRIES_BYTES_PER_TURN) {
-        this.#goOnLater();
+        this.#continueLater();
         break;
       }
       this.#advance();
@@ -187,11 +187,11 @@ export class Applier {
     return this.#work !== undefined || this.#waiting.length > 0 || this.#index < this.#upTo;
   }
 
-  #goOnLater(): void {
-    this.#planned = true;
+  #continueLater(): void {
+    this.#isScheduled = true;
     this.#largeBytes = 0;
     this.#context.after(0, () => {
-      this.#planned = false;
+      this.#isScheduled = false;
       this.#run();
       if (!this.#stopped) this.#hooks.continued();
     });

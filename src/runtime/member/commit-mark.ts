@@ -26,7 +26,7 @@ export class CommitMark {
   readonly #cell: CellId;
   readonly #raft: Raft;
   /** The commit index read from disk at startup; 0 if the files belong to another log. */
-  readonly #found: LogIndex;
+  readonly #indexAtStartup: LogIndex;
   /** The size of each file that this replica has written, in the order of `FILES`. */
   readonly #sizes: (number | undefined)[] = [];
   /** The position in `FILES` of the file that is written next. */
@@ -41,13 +41,15 @@ export class CommitMark {
     this.#cell = cell;
     this.#raft = raft;
     const [first, second] = [this.#read(FILES[0]), this.#read(FILES[1])];
-    this.#found = mutant(context.init, 'commit-mark-ignored') ? 0 : Math.max(first, second);
+    this.#indexAtStartup = mutant(context.init, 'commit-mark-ignored')
+      ? 0
+      : Math.max(first, second);
     this.#next = first > second ? 1 : 0;
   }
 
   /** The last entry that is known to be committed. */
   get index(): LogIndex {
-    return Math.max(this.#found, this.#raft.commitIndex);
+    return Math.max(this.#indexAtStartup, this.#raft.commitIndex);
   }
 
   get quiet(): boolean {

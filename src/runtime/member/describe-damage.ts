@@ -8,10 +8,10 @@ import type { Damage } from '../storage/recover.ts';
 export function describeDamage(damage: Damage, { init }: NodeContext, { state }: Salvaged): string {
   const { file, offset, reason } = damage;
   const runs = formatCount(state.runs.size, 'run');
-  const folder = init.dataDir === undefined ? '' : ` ${shellQuoteFile(init.dataDir)}`;
+  const directory = init.dataDir === undefined ? '' : ` ${shellQuoteFile(init.dataDir)}`;
   return (
     `The log on this disk cannot be used (${file}, byte ${offset}: ${reason}); ${runs} in it can be read. ` +
     'The log has not been changed. This node does not vote and will not start a new cluster; it is waiting for the other nodes. ' +
-    `If there are none, stop the node and run: skein log recover${folder}`
+    `If there are none, stop the node and run: skein log recover${directory}`
   );
 }

@@ -21,7 +21,7 @@ export class DiskWatch {
   }
 
   /** Checks the disk. Call this periodically. */
-  look(replica: Replica): void {
+  check(replica: Replica): void {
     // Report a stall only if two consecutive checks find one. After a process pause, a write can
     // look overdue although it was synced long ago.
     const late = replica.diskStalled();

@@ -29,14 +29,14 @@ export class Links {
     this.#boots.set(peer, bootId);
     // A new boot ID means that the peer restarted and so is no longer a leader. Report the old
     // process as gone, even if no disconnect was seen.
-    if (before !== undefined && before !== bootId) this.#tell(peer, 'gone');
-    this.#tell(peer, 'up');
+    if (before !== undefined && before !== bootId) this.#report(peer, 'gone');
+    this.#report(peer, 'up');
   }
 
   down(peer: NodeId): void {
     const isMember = this.#membersOf(peer).length > 0;
     if (isMember) logMemberLost(this.#context, peer);
-    this.#tell(peer, 'down');
+    this.#report(peer, 'down');
     if (isMember) this.#dial(peer);
   }
 
@@ -52,10 +52,10 @@ export class Links {
       if (this.#context.stopped) return;
       logRedial(this.#context, peer, outcome);
       const state = outcome === 'connected' ? 'up' : outcome === 'unreachable' ? 'down' : 'gone';
-      this.#tell(peer, state);
+      this.#report(peer, state);
       // A connection established during the redial takes precedence over the redial's result.
       const connected = outcome === 'rebooted' || this.#context.ports.transport.isConnected(peer);
-      if (connected && state !== 'up') this.#tell(peer, 'up');
+      if (connected && state !== 'up') this.#report(peer, 'up');
     });
   }
 
@@ -63,7 +63,7 @@ export class Links {
    * Reports a peer's link state to the Raft core. This includes members that were reported
    * unreachable and have since left the configuration, because they may be added again.
    */
-  #tell(peer: NodeId, state: LinkState): void {
+  #report(peer: NodeId, state: LinkState): void {
     const replica = this.#replica();
     const missing = this.#missing.get(peer) ?? [];
     const members = [...new Set([...missing, ...this.#membersOf(peer)])];

@@ -12,7 +12,7 @@ export class LogClock {
   #base = 0;
   #from: number;
   /** Whether no leader has supplied the time since startup or since the wall clock was set. */
-  #asksWall = true;
+  #needsWallClock = true;
   /**
    * Whether log time is ahead of the wall clock. If so, log time is held still while the cell is
    * idle, so that the wall clock can catch up.
@@ -39,9 +39,9 @@ export class LogClock {
    * Adopts the timestamp of an entry that another leader appended while this process was running.
    */
   observe(stamp: number): void {
-    this.#asksWall = false;
+    this.#needsWallClock = false;
     this.#isAhead = false;
-    this.#notBefore(stamp);
+    this.#advanceTo(stamp);
   }
 
   /** Advances log time by a period of sleep, during which the monotonic clock stood still. */
@@ -55,7 +55,7 @@ export class LogClock {
    */
   agreed(aheadMs: number): void {
     this.#aheadMs = Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs;
-    if (Math.abs(this.wall - this.now()) > CLOCKS_AGREE_MS) this.#asksWall = true;
+    if (Math.abs(this.wall - this.now()) > CLOCKS_AGREE_MS) this.#needsWallClock = true;
   }
 
   /** The wall-clock time that most nodes agree on. */
@@ -65,17 +65,17 @@ export class LogClock {
 
   /** Whether log time will be corrected when the cell is next idle. */
   get needsCorrection(): boolean {
-    return this.#asksWall || this.#isAhead;
+    return this.#needsWallClock || this.#isAhead;
   }
 
   wallSet(): void {
     this.#aheadMs = 0;
-    this.#asksWall = true;
+    this.#needsWallClock = true;
   }
 
   elected(lastStamp: number): void {
-    this.#notBefore(lastStamp);
-    if (this.#asksWall) this.#askWall();
+    this.#advanceTo(lastStamp);
+    if (this.#needsWallClock) this.#readWallClock();
   }
 
   /**
@@ -88,26 +88,26 @@ export class LogClock {
    * or stand still.
    */
   stamp(lastStamp: number, idle: boolean): number {
-    this.#notBefore(lastStamp);
-    if (idle && this.#asksWall) this.#askWall();
-    if (idle && this.#isAhead) this.#wait(lastStamp);
+    this.#advanceTo(lastStamp);
+    if (idle && this.#needsWallClock) this.#readWallClock();
+    if (idle && this.#isAhead) this.#waitForWallClock(lastStamp);
     return this.now();
   }
 
-  #askWall(): void {
+  #readWallClock(): void {
     const wall = this.wall;
-    this.#asksWall = false;
+    this.#needsWallClock = false;
     this.#isAhead = wall < this.now();
-    this.#notBefore(wall);
+    this.#advanceTo(wall);
   }
 
-  #wait(lastStamp: number): void {
+  #waitForWallClock(lastStamp: number): void {
     const wall = this.wall;
     this.#isAhead = wall < lastStamp;
     this.#set(Math.max(wall, lastStamp));
   }
 
-  #notBefore(stamp: number): void {
+  #advanceTo(stamp: number): void {
     if (stamp > this.now()) this.#set(stamp);
   }
 

@@ -8,7 +8,7 @@ import { readKnownCell } from '../cluster/known-cell.ts';
 import type { NodeContext } from '../context.ts';
 import type { Recovered } from '../storage/recover.ts';
 import type { Replica } from './replica.ts';
-import { wholeState } from './takeover.ts';
+import { replayWholeLog } from './takeover.ts';
 
 const NAMES_SHOWN_MAX = 3;
 
@@ -37,7 +37,7 @@ export function otherMembers(
 function listedNodes(context: NodeContext, recovered: Recovered, known: KnownNodes): NodeId[] {
   // The replica refuses the log of a newer version when it starts.
   if (known.level > context.level) return [];
-  const state = runToCompletion((slice) => wholeState(context, recovered, slice));
+  const state = runToCompletion((slice) => replayWholeLog(context, recovered, slice));
   const listed = [...state.tables.nodes.rows.keys()] as NodeId[];
   for (const [node, name] of state.nodeNames) known.names.set(node, name);
   return listed.filter((node) => node !== context.self && known.members.get(node) !== '');

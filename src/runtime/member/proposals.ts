@@ -89,9 +89,9 @@ export class Proposals {
 
   /** Fails the proposals after `index`, whose entries were truncated. */
   failAfter(index: LogIndex): void {
-    const cut = [...this.#pending].filter(([at]) => at > index);
-    for (const [at] of cut) this.#pending.delete(at);
-    fail(cut.map(([, proposal]) => proposal));
+    const truncated = [...this.#pending].filter(([at]) => at > index);
+    for (const [at] of truncated) this.#pending.delete(at);
+    fail(truncated.map(([, proposal]) => proposal));
   }
 }
 

@@ -56,13 +56,13 @@ export class RaftBatcher {
    * The members that were outside the quorum of the last commit, each with the time when it was
    * last sent entries.
    */
-  #spare = new Map<MemberId, number>();
-  #planned = false;
+  #outsideQuorum = new Map<MemberId, number>();
+  #isFlushScheduled = false;
   /**
    * How long the commit notification for this event loop turn may be delayed; undefined if nothing
    * was committed.
    */
-  #newsWaitMs: number | undefined;
+  #commitNoticeWaitMs: number | undefined;
   /**
    * When the flush timer fires. The timer is never cancelled, because resetting it for every commit
    * would cost more than an occasional needless wake-up.
@@ -84,8 +84,8 @@ export class RaftBatcher {
     queue.messages.push(message);
     if (message.type === 'append')
       for (const entry of message.entries) queue.bytes += entryBytes(entry);
-    if (this.#planned) return;
-    this.#planned = true;
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     this.#context.settle(() => this.#settled());
   }
 
@@ -94,11 +94,14 @@ export class RaftBatcher {
    * long the commit notification is delayed.
    */
   committed(index: LogIndex, events: readonly CellEvent[]): void {
-    this.#newsWaitMs = Math.min(this.#newsWaitMs ?? this.#waitMs, newsWaitMs(events));
+    this.#commitNoticeWaitMs = Math.min(
+      this.#commitNoticeWaitMs ?? this.#waitMs,
+      commitNoticeWaitMs(events),
+    );
     const sender = this.#sender();
     if (index !== sender.commitIndex) return;
-    const before = this.#spare;
-    this.#spare = new Map();
+    const before = this.#outsideQuorum;
+    this.#outsideQuorum = new Map();
     // Delay nothing in a one-voter cell. The voter commits alone, but its acknowledgements to
     // clients wait for the standby (`AckGate`).
     const { voters } = sender.config;
@@ -109,30 +112,31 @@ export class RaftBatcher {
     const successor = voters[(voters.indexOf(this.#self) + 1) % voters.length];
     for (const { member, matchIndex } of sender.progress())
       if (matchIndex < index && member !== successor)
-        this.#spare.set(member, before.get(member) ?? -Infinity);
+        this.#outsideQuorum.set(member, before.get(member) ?? -Infinity);
   }
 
   #settled(): void {
-    this.#planned = false;
+    this.#isFlushScheduled = false;
     const now = this.#context.now();
-    const newsDueAt = this.#newsWaitMs === undefined ? undefined : now + this.#newsWaitMs;
-    this.#newsWaitMs = undefined;
+    const noticeDueAt =
+      this.#commitNoticeWaitMs === undefined ? undefined : now + this.#commitNoticeWaitMs;
+    this.#commitNoticeWaitMs = undefined;
     for (const [to, queue] of this.#queues) {
-      const dueAt = this.#dueAt(to, queue, newsDueAt);
+      const dueAt = this.#dueAt(to, queue, noticeDueAt);
       if (dueAt <= now) this.#flush(to, queue, now);
       else this.#flushAllAt(dueAt, now);
     }
   }
 
-  #dueAt(to: MemberId, queue: Queue, newsDueAt: number | undefined): number {
+  #dueAt(to: MemberId, queue: Queue, noticeDueAt: number | undefined): number {
     if (queue.bytes >= WAITING_BYTES_MAX || queue.messages.some(({ type }) => type !== 'append'))
       return -Infinity;
     // Do not delay an empty append while reads are pending, because they need the response to
     // confirm leadership.
-    const isOnlyNews =
-      newsDueAt !== undefined && queue.bytes === 0 && this.#sender().load.reads === 0;
-    const since = isOnlyNews ? queue.since : (this.#spare.get(to) ?? -Infinity);
-    return Math.min(since + this.#waitMs, newsDueAt ?? Infinity);
+    const isOnlyNotice =
+      noticeDueAt !== undefined && queue.bytes === 0 && this.#sender().load.reads === 0;
+    const since = isOnlyNotice ? queue.since : (this.#outsideQuorum.get(to) ?? -Infinity);
+    return Math.min(since + this.#waitMs, noticeDueAt ?? Infinity);
   }
 
   #flushAllAt(dueAt: number, now: number): void {
@@ -147,7 +151,7 @@ export class RaftBatcher {
 
   #flush(to: MemberId, { messages, bytes }: Queue, now: number): void {
     this.#queues.delete(to);
-    if (bytes > 0 && this.#spare.has(to)) this.#spare.set(to, now);
+    if (bytes > 0 && this.#outsideQuorum.has(to)) this.#outsideQuorum.set(to, now);
     const { ports, init, self } = this.#context;
     const node = nodeOfMember(to);
     const level = Math.min(this.#context.level, ports.transport.levelOf(node));
@@ -165,7 +169,7 @@ export class RaftBatcher {
  * clients learn of them from the leader. Other events, such as a run finishing, are urgent because
  * a client may be watching through a follower.
  */
-function newsWaitMs(events: readonly CellEvent[]): number {
+function commitNoticeWaitMs(events: readonly CellEvent[]): number {
   let waitMs = events.length === 0 ? 0 : Infinity;
   for (const { type } of events) {
     if (type === 'runSubmitted') waitMs = NEW_RUN_WAIT_MS;

@@ -97,7 +97,7 @@ export class Replica {
   #ready = false;
   #timer: Timer | undefined;
   #timerAt = Infinity;
-  #snapshotUnderWay = false;
+  #isSnapshotting = false;
   readonly #pace: SnapshotPace;
   #stopped = false;
   #installing = false;
@@ -118,7 +118,7 @@ export class Replica {
   /** The highest term on this member's disk. */
   #syncedTerm: Term;
   /** The last entry of the log at startup. */
-  readonly #foundAt: { readonly index: LogIndex; readonly term: Term };
+  readonly #lastAtStartup: { readonly index: LogIndex; readonly term: Term };
   #caughtUp = false;
   #hasFollowed = false;
 
@@ -149,7 +149,7 @@ export class Replica {
     });
     this.#syncedTerm = recovered.hard.term;
     const { lastIndex } = this.raft;
-    this.#foundAt = { index: lastIndex, term: this.raft.termAt(lastIndex) ?? 0 };
+    this.#lastAtStartup = { index: lastIndex, term: this.raft.termAt(lastIndex) ?? 0 };
     this.#applier = new Applier(
       context,
       init.state ?? restoreImage(recovered.snapshot?.sections, mutants),
@@ -158,7 +158,7 @@ export class Replica {
         entry: (index) => this.raft.entry(index)!,
         command: (entry) => this.#commandOf(entry),
         applied: (entry, command, applied) => this.#applied(entry, command, applied),
-        continued: () => this.#afterwards(),
+        continued: () => this.#afterStep(),
         leads: () => this.leads,
       },
     );
@@ -190,8 +190,8 @@ export class Replica {
    */
   get caughtUp(): boolean {
     this.#caughtUp ||=
-      this.appliedIndex >= this.#foundAt.index ||
-      (this.raft.termAt(this.appliedIndex) ?? 0) > this.#foundAt.term;
+      this.appliedIndex >= this.#lastAtStartup.index ||
+      (this.raft.termAt(this.appliedIndex) ?? 0) > this.#lastAtStartup.term;
     return this.#caughtUp;
   }
 
@@ -529,13 +529,13 @@ export class Replica {
     if (this.#stopped) return;
     const effects = this.raft.step(input);
     for (const effect of effects) this.#perform(effect);
-    this.#afterwards();
+    this.#afterStep();
   }
 
   /**
    * Runs the follow-up work after each Raft step and after each deferred batch of applied entries.
    */
-  #afterwards(): void {
+  #afterStep(): void {
     if (this.#stopped) return;
     if (this.#gate.active) this.#gate.check(this.#context.now());
     this.#maybeSnapshot();
@@ -579,7 +579,7 @@ export class Replica {
   }
 
   #persist(effect: Extract<RaftEffect, { type: 'persist' }>): void {
-    if (effect.snapshot !== undefined) this.#adopt(effect.snapshot);
+    if (effect.snapshot !== undefined) this.#replaceState(effect.snapshot);
     if (effect.truncateAfter !== undefined) this.#proposals.failAfter(effect.truncateAfter);
     if (effect.entries.some(({ kind }) => kind === 'config')) this.#hooks.configured();
     const done = (): void => {
@@ -594,7 +594,7 @@ export class Replica {
   }
 
   /** Replaces the state with the snapshot received from the leader. */
-  #adopt(meta: SnapshotMeta): void {
+  #replaceState(meta: SnapshotMeta): void {
     const arrived = this.#arrived;
     assert(
       arrived !== undefined && arrived.meta.index === meta.index,
@@ -627,7 +627,7 @@ export class Replica {
     const { index } = entry;
     this.#pace.applied(entry);
     const pending = this.#proposals.applied(index);
-    if (!this.leads && index > this.#foundAt.index) this.#logClock.observe(this.state.now);
+    if (!this.leads && index > this.#lastAtStartup.index) this.#logClock.observe(this.state.now);
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
@@ -689,14 +689,14 @@ export class Replica {
 
   #maybeSnapshot(): void {
     const entries = this.appliedIndex - this.raft.snapshot.index;
-    if (this.#snapshotUnderWay || this.#stopped) return;
+    if (this.#isSnapshotting || this.#stopped) return;
     if (!this.#pace.isDue(entries)) return;
-    this.#snapshotUnderWay = true;
+    this.#isSnapshotting = true;
     this.#pace.begun();
     this.capture(({ meta, sections }) => {
       this.#pace.taken(sections);
       this.#log.saveSnapshot(meta, sections, () => {
-        this.#snapshotUnderWay = false;
+        this.#isSnapshotting = false;
         if (this.#stopped || meta.index <= this.raft.snapshot.index) return;
         this.#step({ type: 'compacted', now: this.#context.now(), meta });
         this.#log.dropBefore(meta.index);

@@ -30,7 +30,7 @@ const FIRST_MARK_MS = 1000;
  * Jumps of log time below this size are ignored, because a restart or a slightly slow clock
  * explains them.
  */
-const LEAP_MS_MIN = 60 * 60_000;
+const JUMP_MS_MIN = 60 * 60_000;
 
 export class RunAges {
   readonly #context: NodeContext;
@@ -41,7 +41,7 @@ export class RunAges {
    * longest retention period for runs.
    */
   #marks: AgeMark[];
-  readonly #ranBefore: number;
+  readonly #earlierUptimeMs: number;
   readonly #startedAt: number;
   readonly #timer: { cancel(): void };
   #writing = false;
@@ -52,7 +52,7 @@ export class RunAges {
     this.#cell = cell;
     this.#logNow = logNow;
     this.#marks = readAges(context.ports.disk, cell);
-    this.#ranBefore = this.#marks.at(-1)?.ranMs ?? 0;
+    this.#earlierUptimeMs = this.#marks.at(-1)?.ranMs ?? 0;
     this.#startedAt = context.now();
     if (this.#marks.length === 0) this.#marks.push({ stamp: logNow(), ranMs: 0 });
     this.#timer = context.every(
@@ -65,8 +65,8 @@ export class RunAges {
     this.#timer.cancel();
   }
 
-  get #ranMs(): number {
-    return this.#ranBefore + (this.#context.now() - this.#startedAt);
+  get #uptimeMs(): number {
+    return this.#earlierUptimeMs + (this.#context.now() - this.#startedAt);
   }
 
   /**
@@ -77,7 +77,7 @@ export class RunAges {
   of(stamp: number): number {
     if (mutant(this.#context.init, 'ages-by-log-time')) return this.#logNow() - stamp;
     const since = this.#marks.findLast((mark) => mark.stamp < stamp) ?? this.#marks[0]!;
-    return Math.max(0, Math.min(this.#logNow() - stamp, this.#ranMs - since.ranMs));
+    return Math.max(0, Math.min(this.#logNow() - stamp, this.#uptimeMs - since.ranMs));
   }
 
   /**
@@ -87,8 +87,8 @@ export class RunAges {
   get leaptMs(): number {
     if (this.#isBlank) return 0;
     const first = this.#marks[this.#lastOlderThan(RECENT_MS)]!;
-    const leaptMs = this.#logNow() - first.stamp - (this.#ranMs - first.ranMs);
-    return leaptMs < LEAP_MS_MIN ? 0 : leaptMs;
+    const leaptMs = this.#logNow() - first.stamp - (this.#uptimeMs - first.ranMs);
+    return leaptMs < JUMP_MS_MIN ? 0 : leaptMs;
   }
 
   get #isBlank(): boolean {
@@ -105,7 +105,7 @@ export class RunAges {
   }
 
   #mark(): void {
-    const ranMs = Math.floor(this.#ranMs);
+    const ranMs = Math.floor(this.#uptimeMs);
     if (this.#isBlank) {
       this.#marks = [{ stamp: this.#logNow(), ranMs }];
       return;

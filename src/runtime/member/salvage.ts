@@ -93,7 +93,7 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
       (found.state.runs.size === best.state.runs.size && found.missing < best.missing)
     )
       best = found;
-    if (base?.whole === true) break;
+    if (base?.isIntact === true) break;
   }
   const { entries, snapshot, lastIndex, term, losses } = read;
   const entry = entries.findLast(({ config }) => config !== undefined);
@@ -123,7 +123,7 @@ function readSegment(
     const end = at + FRAME_HEADER_BYTES + (header?.length ?? 0);
     if (header !== undefined && payloadIsWhole(bytes, at, header)) {
       try {
-        take(decodePayload(bytes, at, header), read);
+        addFrame(decodePayload(bytes, at, header), read);
       } catch (error) {
         if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
         read.losses.push({ file, offset: at, bytes: end - at, reason: error.message });
@@ -154,7 +154,7 @@ function bytesOf(disk: DiskReader, file: string, losses: Loss[]): Uint8Array {
   }
 }
 
-function take({ hard, mark, truncateAfter, entries }: FramePayload, read: Read): void {
+function addFrame({ hard, mark, truncateAfter, entries }: FramePayload, read: Read): void {
   const first = entries[0]?.index ?? Infinity;
   const kept = Math.min(mark?.index ?? Infinity, truncateAfter ?? Infinity, first - 1);
   while ((read.entries.at(-1)?.index ?? 0) > kept) read.entries.pop();
@@ -169,7 +169,7 @@ function readSnapshot(
   { file, index, term }: SnapshotFile,
   cell: CellId | '',
   read: Read,
-): { readonly state: CellState; readonly whole: boolean } | undefined {
+): { readonly state: CellState; readonly isIntact: boolean } | undefined {
   const bytes = bytesOf(disk, file, read.losses);
   read.lastIndex = Math.max(read.lastIndex, index);
   read.term = Math.max(read.term, term);
@@ -182,11 +182,11 @@ function readSnapshot(
     const meta = decodeSnapshotMeta(bytes);
     if ((read.snapshot?.index ?? 0) < index) read.snapshot = meta;
     snapshot = decodeSnapshot(bytes);
-    return { state: restoreImage(snapshot.sections), whole: true };
+    return { state: restoreImage(snapshot.sections), isIntact: true };
   } catch (error) {
     lost(error);
   }
-  const [head, ...runs] = (snapshot?.sections ?? snapshotPieces(bytes)).map(plainOf);
+  const [head, ...runs] = (snapshot?.sections ?? snapshotPieces(bytes)).map(decodeSection);
   const header = head ?? headerAt(index, cell);
   if (header === undefined) return undefined;
   try {
@@ -195,14 +195,14 @@ function readSnapshot(
       runs.filter((run) => run !== undefined),
       cellHooks,
     );
-    return { state, whole: false };
+    return { state, isIntact: false };
   } catch (error) {
     lost(error);
     return undefined;
   }
 }
 
-function plainOf(section: Uint8Array | undefined): EncodedValue | undefined {
+function decodeSection(section: Uint8Array | undefined): EncodedValue | undefined {
   try {
     return section === undefined ? undefined : decodeSnapshotValue(section);
   } catch (error) {
@@ -218,13 +218,18 @@ function plainOf(section: Uint8Array | undefined): EncodedValue | undefined {
 function headerAt(index: LogIndex, cell: CellId | ''): EncodedValue | undefined {
   if (cell === '') return undefined;
   const state = createCell(cellHooks);
-  found(state, cell, '', 0);
+  applyGenesis(state, cell, '', 0);
   if (index > 1) skip(state, index);
   state.established = true;
   return toSections(state).header;
 }
 
-function found(state: CellState, cellId: CellId, founder: NodeId | '', createdAt: number): void {
+function applyGenesis(
+  state: CellState,
+  cellId: CellId,
+  founder: NodeId | '',
+  createdAt: number,
+): void {
   apply(state, 1, {
     type: 'genesis',
     cellId,
@@ -245,7 +250,7 @@ function replay(
     if (entry.index <= state.appliedIndex) continue;
     // The genesis entry is lost. Recreate it, because the reducer ignores all commands without it.
     if (state.cellId === '' && entry.kind !== 'genesis' && cell !== '')
-      found(state, cell, node, timeOf(entries));
+      applyGenesis(state, cell, node, timeOf(entries));
     missing += entry.index - state.appliedIndex - 1;
     if (entry.kind === 'noop' || entry.kind === 'config') {
       skip(state, entry.index);

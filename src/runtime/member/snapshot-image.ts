@@ -90,10 +90,10 @@ export class SnapshotImage {
 
   *#encodeRun(
     state: CellState,
-    { run, revision, encodeInSlices: plainInSlices }: RunSection,
+    { run, revision, encodeInSlices }: RunSection,
     slice: Slice,
   ): Generator<undefined, Encoded> {
-    const bytes = yield* encodeSnapshotValueInSlices(yield* plainInSlices(slice), slice);
+    const bytes = yield* encodeSnapshotValueInSlices(yield* encodeInSlices(slice), slice);
     const { summary, spec } = state.runs.get(run)!;
     // The section of a live run soon changes, and is unlike those of finished runs.
     return { revision, bytes: summary ? this.#patcher.compact(pipelineKeyOf(spec), bytes) : bytes };

@@ -38,7 +38,7 @@ interface Sending {
   readonly stream: Uint8Array;
   offset: number;
   sentAt: number;
-  movedAt: number;
+  progressedAt: number;
   resendMs: number;
 }
 
@@ -47,7 +47,7 @@ export class SnapshotSender {
   readonly #replica: Replica;
   readonly #sending = new Map<MemberId, Sending>();
   /** Members whose snapshot is still being encoded. */
-  readonly #wanted = new Set<MemberId>();
+  readonly #encodingFor = new Set<MemberId>();
   readonly #resends: Routine;
 
   constructor(context: NodeContext, replica: Replica) {
@@ -61,20 +61,20 @@ export class SnapshotSender {
 
   stop(): void {
     this.#resends.cancel();
-    this.#wanted.clear();
+    this.#encodingFor.clear();
     this.#sending.clear();
   }
 
   send(to: MemberId): void {
-    const under = this.#sending.get(to);
+    const current = this.#sending.get(to);
     if (
-      this.#wanted.has(to) ||
-      (under !== undefined && this.#context.now() - under.movedAt < GIVE_UP_MS)
+      this.#encodingFor.has(to) ||
+      (current !== undefined && this.#context.now() - current.progressedAt < GIVE_UP_MS)
     )
       return;
-    this.#wanted.add(to);
+    this.#encodingFor.add(to);
     this.#replica.capture((snapshot) => {
-      if (this.#wanted.delete(to) && this.#replica.leads) this.#begin(to, snapshot);
+      if (this.#encodingFor.delete(to) && this.#replica.leads) this.#begin(to, snapshot);
     });
   }
 
@@ -88,12 +88,12 @@ export class SnapshotSender {
       stream,
       offset: 0,
       sentAt: now,
-      movedAt: now,
+      progressedAt: now,
       resendMs: RESEND_MS,
     };
     this.#sending.set(to, sending);
     this.#resends.wake();
-    this.#slice(to, sending);
+    this.#sendSlice(to, sending);
   }
 
   answered(from: MemberId, index: LogIndex, next: number): void {
@@ -107,14 +107,14 @@ export class SnapshotSender {
     if (next <= sending.offset && now - sending.sentAt < sending.resendMs) return; // Ignore a duplicate reply.
     sending.resendMs = Math.min(
       RESEND_MAX_MS,
-      Math.max(RESEND_MS, RESEND_FACTOR * (now - sending.movedAt)),
+      Math.max(RESEND_MS, RESEND_FACTOR * (now - sending.progressedAt)),
     );
     sending.offset = next;
-    sending.movedAt = now;
-    this.#slice(from, sending);
+    sending.progressedAt = now;
+    this.#sendSlice(from, sending);
   }
 
-  #slice(to: MemberId, sending: Sending): void {
+  #sendSlice(to: MemberId, sending: Sending): void {
     sending.sentAt = this.#context.now();
     const { cell, self, raft } = this.#replica;
     const bytes = sending.stream.subarray(sending.offset, sending.offset + SNAPSHOT_CHUNK_BYTES);
@@ -136,8 +136,9 @@ export class SnapshotSender {
   #resend(): boolean {
     const now = this.#context.now();
     for (const [to, sending] of this.#sending) {
-      if (!this.#replica.leads || now - sending.movedAt >= GIVE_UP_MS) this.#sending.delete(to);
-      else if (now - sending.sentAt >= sending.resendMs) this.#slice(to, sending);
+      if (!this.#replica.leads || now - sending.progressedAt >= GIVE_UP_MS)
+        this.#sending.delete(to);
+      else if (now - sending.sentAt >= sending.resendMs) this.#sendSlice(to, sending);
     }
     return this.#sending.size > 0;
   }
@@ -163,13 +164,17 @@ export class SnapshotReceiver {
 
   /**
    * Handles a slice.
-   * @param have The index already applied locally.
+   * @param appliedIndex The index already applied locally.
    * @returns The snapshot, once its last slice has arrived.
    */
-  receive(from: NodeId, message: SnapshotSlice, have: number): Snapshot | undefined {
+  receive(from: NodeId, message: SnapshotSlice, appliedIndex: number): Snapshot | undefined {
     const total = message.sections.reduce((sum, size) => sum + size, 0);
-    if (message.meta.index <= have || total > SNAPSHOT_BYTES_MAX || message.sections.length === 0) {
-      this.#answer(from, message, -1);
+    if (
+      message.meta.index <= appliedIndex ||
+      total > SNAPSHOT_BYTES_MAX ||
+      message.sections.length === 0
+    ) {
+      this.#reply(from, message, -1);
       return undefined;
     }
     const key = `${message.from} ${message.meta.index} ${message.meta.term} ${total}`;
@@ -182,7 +187,7 @@ export class SnapshotReceiver {
       receiving.slices.push(message.bytes);
       receiving.received += message.bytes.length;
     }
-    this.#answer(from, message, receiving.received);
+    this.#reply(from, message, receiving.received);
     if (receiving.received < total) return undefined;
     this.#receiving = undefined;
     return {
@@ -191,7 +196,7 @@ export class SnapshotReceiver {
     };
   }
 
-  #answer(to: NodeId, message: SnapshotSlice, next: number): void {
+  #reply(to: NodeId, message: SnapshotSlice, next: number): void {
     const reply: BulkMessage = {
       type: 'snapshotReply',
       cell: this.#cell,

@@ -23,7 +23,7 @@ const ENTRY_STEPS = 50;
  * Replays the entire log, including entries not known to be committed. Some of those entries may
  * have been acknowledged to clients, and the nodes that could tell are gone.
  */
-export function* wholeState(
+export function* replayWholeLog(
   context: NodeContext,
   { snapshot, entries }: Recovered,
   slice: Slice,
@@ -46,7 +46,7 @@ export function* wholeState(
  * Writes the new cell's log as a snapshot. The takeover is durable once the log has been reset to
  * that snapshot. The caller updates the identity file afterwards.
  */
-export function* makeSuccessor(
+export function* writeSuccessor(
   context: NodeContext,
   log: LogStore,
   recovered: Recovered,
@@ -60,7 +60,7 @@ export function* makeSuccessor(
     inTurns(
       context,
       function* (slice) {
-        const state = yield* wholeState(context, recovered, slice);
+        const state = yield* replayWholeLog(context, recovered, slice);
         succeed(state, succession(state));
         const term = recovered.hard.term + 1;
         const config = { voters: [member], outgoing: [], standbys: [], removed: [] };

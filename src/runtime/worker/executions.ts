@@ -21,7 +21,7 @@ import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { InputGate } from './input-gate.ts';
-import type { WorkerLease } from '../fencing/lease.ts';
+import type { WorkerLease } from '../fencing/worker-lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';

@@ -15,7 +15,7 @@ import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
 import { ReceivedNeeds } from './received-needs.ts';
-import { WorkerLease, type LeaseHooks } from '../fencing/lease.ts';
+import { WorkerLease, type LeaseHooks } from '../fencing/worker-lease.ts';
 import { VoterPoll, type VoterPollHooks } from '../fencing/voter-poll.ts';
 import { ToolWatch } from './tool-watch.ts';
 import type { ElasticReport } from '../../records/automation/elastic.ts';

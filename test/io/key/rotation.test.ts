@@ -97,8 +97,8 @@ function before(
   fault: () => Promise<unknown>,
 ): void {
   const { keys } = from.transport;
-  const ask = keys.ask.bind(keys);
-  t.mock.method(keys, 'ask', async (...values: Parameters<typeof ask>) => {
+  const ask = keys.request.bind(keys);
+  t.mock.method(keys, 'request', async (...values: Parameters<typeof ask>) => {
     if (values[0] === to.transport.self && (values[2] as RotationRequest).type === type)
       await fault();
     return ask(...values);
@@ -108,7 +108,9 @@ function before(
 /** Returns whether a stranger with this key can talk to the node. */
 async function admits({ transport }: Node, key: string): Promise<boolean> {
   const stranger = await makeTransport({ psk: pskOf(key) });
-  const reply = await stranger.keys.ask(transport.self, transport.addresses(), { type: 'state' });
+  const reply = await stranger.keys.request(transport.self, transport.addresses(), {
+    type: 'state',
+  });
   await stopAll([stranger]);
   return typeof reply !== 'string';
 }
@@ -187,8 +189,8 @@ test('a forced key rotation disconnects and locks out the excluded node [full]',
   const world = new World(t);
   const [a, b, c] = await world.three();
   const { keys } = b.transport;
-  const ask = keys.ask.bind(keys);
-  t.mock.method(keys, 'ask', async (...values: Parameters<typeof ask>) =>
+  const ask = keys.request.bind(keys);
+  t.mock.method(keys, 'request', async (...values: Parameters<typeof ask>) =>
     values[0] === c.transport.self ? 'unreachable' : ask(...values),
   );
   await assert.rejects(b.rotator.rotate(plain), /because c cannot be reached/);

@@ -29,7 +29,7 @@ async function redialled(failures: readonly DialFailure[]): Promise<Answer> {
     nextOrder: 0,
     bootIdOf: () => undefined,
     abortOlder() {},
-    onGreeting: () => () => undefined,
+    onHello: () => () => undefined,
   };
   const dial = (): Promise<{ failure: DialFailure }> =>
     Promise.resolve({ failure: failures[dials++] ?? failures.at(-1)! });

@@ -44,7 +44,7 @@ for (const [obstacle, isConnected] of [
       envoy: {
         hasLargeRequest: () => false,
         bytesLeft: () => 0,
-        ask: (_cell: string, _request: object, _bytes: object, done: (reply: object) => void) =>
+        request: (_cell: string, _request: object, _bytes: object, done: (reply: object) => void) =>
           queue.push(() =>
             done({ type: 'error', code: 'REQUEST_TOO_LARGE', message: 'too large' }),
           ),

@@ -38,8 +38,8 @@ test('nodes rarely gossip unless another node is silent or unreachable [full]', 
       stage.run(beaconMs);
       for (const { runtime, id } of nodes)
         for (const other of nodes.filter((node) => node.id !== id)) {
-          const ageMs = runtime!.context.now() - runtime!.discovery.node(other.id)!.seenAt;
-          const intervals = runtime!.context.isThere(other.id) ? 1 : 3;
+          const ageMs = runtime!.context.now() - runtime!.beacons.node(other.id)!.seenAt;
+          const intervals = runtime!.context.isConnected(other.id) ? 1 : 3;
           assert.ok(ageMs < (intervals + 0.1) * beaconMs);
         }
     }
@@ -90,8 +90,8 @@ for (const [cut, afterMs] of [
     const stage = busyCell(cut);
     const [a, b] = stage.others(stage.leader);
     const sees = (node = a!, other = b!) => {
-      const { discovery } = node.runtime!;
-      return discovery.isFresh(discovery.node(other.id)!);
+      const { beacons } = node.runtime!;
+      return beacons.isFresh(beacons.node(other.id)!);
     };
     for (let round = 0; round < 15; round++) {
       stage[cut](a!, b!);
@@ -107,8 +107,8 @@ for (const [cut, afterMs] of [
 test('a node that is slow to connect triggers gossip only after a few seconds [full]', (t) => {
   const stage = busyCell('newcomer');
   const [newcomer, unreached] = stage.others().filter(({ runtime }) => !runtime!.host.isMember);
-  const { discovery, context } = unreached!.runtime!;
-  const known = () => discovery.node(newcomer!.id)!;
+  const { beacons, context } = unreached!.runtime!;
+  const known = () => beacons.node(newcomer!.id)!;
   const { bootId } = known().beacon;
   stage.crash(newcomer!);
   stage.cut(newcomer!, unreached!);
@@ -121,10 +121,10 @@ test('a node that is slow to connect triggers gossip only after a few seconds [f
   const gossiped = () => {
     publish.mock.resetCalls();
     stage.run(3 * context.timing.beaconMs);
-    assert.ok(discovery.isFresh(known()));
+    assert.ok(beacons.isFresh(known()));
     return publish.mock.callCount();
   };
   assert.deepEqual([gossiped(), gossiped()], [0, 1]);
-  assert.ok(!stage.comes(() => !discovery.isFresh(known()), 60_000, 50));
-  assert.ok(newcomer!.runtime!.discovery.node(unreached!.id) !== undefined);
+  assert.ok(!stage.comes(() => !beacons.isFresh(known()), 60_000, 50));
+  assert.ok(newcomer!.runtime!.beacons.node(unreached!.id) !== undefined);
 });

@@ -68,7 +68,7 @@ test('a cell that has closed for a merge does not advertise a leader', () => {
   assert.ok(cluster.runUntil(() => second.replica?.state.closedFor !== '', 60_000, 1));
   cluster.run(100);
   assert.equal(second.runtime?.cell, junior, 'it stays a moment');
-  assert.equal(first.runtime?.discovery.node(second.id)?.beacon.cell?.leader, '');
+  assert.equal(first.runtime?.beacons.node(second.id)?.beacon.cell?.leader, '');
   assert.ok(cluster.runUntil(() => second.runtime?.cell === first.runtime?.cell, 60_000));
 });
 

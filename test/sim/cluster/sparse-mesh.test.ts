@@ -39,7 +39,7 @@ function peersOf(node: SimNode): number {
 
 /** Returns a worker to which `node` is not connected. */
 function strangerTo(scene: Scene, node: SimNode): SimNode {
-  return workersOf(scene).findLast(({ id }) => !node.runtime!.context.isThere(id))!;
+  return workersOf(scene).findLast(({ id }) => !node.runtime!.context.isConnected(id))!;
 }
 
 function ask<T>(
@@ -101,7 +101,7 @@ test('workers reach files, caches and images on nodes that they are not connecte
   const builder = strangerTo(scene, d);
   builder.images.tag(IMAGE, image);
   // A late beacon must not hide the newest image.
-  d.runtime!.discovery.node(builder.id)!.seenAt -= 60_000;
+  d.runtime!.beacons.node(builder.id)!.seenAt -= 60_000;
   const found = ask<ResolvedImage>(scene, d, ({ images }, done) => images.resolve(IMAGE, done));
   assert.equal(found.type === 'resolved' && found.id, image.id);
 
@@ -115,7 +115,7 @@ test('workers reach files, caches and images on nodes that they are not connecte
   );
 
   scene.run(70_000);
-  assert.ok(!a.runtime!.context.isThere(holder.id), 'the unused connection is closed');
+  assert.ok(!a.runtime!.context.isConnected(holder.id), 'the unused connection is closed');
 });
 
 test('a request to a worker that has lost power fails, and only the first one waits [full]', () => {
@@ -142,12 +142,12 @@ test('a node that joins asks every node about an image before their beacons arri
   scene.run(10_000);
   scene.boot(late);
   scene.until('a session', () => late.runtime!.worker.sessionId !== 0);
-  const unknown = workersOf(scene).filter(({ id }) => !late.runtime!.discovery.node(id));
+  const unknown = workersOf(scene).filter(({ id }) => !late.runtime!.beacons.node(id));
   unknown.find((node) => node !== late)!.images.tag(IMAGE, image);
   const found = ask<ResolvedImage>(scene, late, ({ images }, done) => images.resolve(IMAGE, done));
   assert.equal(found.type === 'resolved' && found.id, image.id);
   assert.equal(aliveFor(late), NODES - 1);
-  assert.equal(late.runtime!.discovery.size, NODES - 1);
+  assert.equal(late.runtime!.beacons.size, NODES - 1);
 });
 
 test('every node lists all others as alive while idle, busy and after a failover [full]', () => {

@@ -50,7 +50,7 @@ import {
   type CellState,
   type Ending,
   type Expansion,
-  type Flow,
+  type RunConditions,
   type ListedNode,
   type ModuleRecord,
   type RunRecord,
@@ -766,11 +766,11 @@ function endRun(
 }
 
 /**
- * Drops the `Flow` of a finished run, and recomputes the derived fields as restoring a snapshot
+ * Drops the `RunConditions` of a finished run, and recomputes the derived fields as restoring a snapshot
  * would.
  */
 function forgetFlow(run: RunRecord): void {
-  (run as { flow: Flow | null }).flow = null;
+  (run as { flow: RunConditions | null }).flow = null;
   for (const module of run.modules)
     (module as { waitingOn: number }).waitingOn = countUnmet(module);
 }

@@ -53,7 +53,7 @@ import {
   type CellHooks,
   type CellState,
   type Ending,
-  type Flow,
+  type RunConditions,
   type HedgeClaim,
   type ModuleRecord,
   type PastExecution,
@@ -502,7 +502,8 @@ function* readRun(
   if (run.rerunOf !== 0) run.rerunOfId = publicIdOf(state, run.rerunOf);
   for (const index of reader.list()) readUnconfirmed(run, index as number);
   if (isRunFinal(phase)) run.flow = null;
-  if (run.flow !== null) run.flow = readFlow(run, new EncodedReader(reader.list(), 'flow'));
+  if (run.flow !== null)
+    run.flow = readRunConditions(run, new EncodedReader(reader.list(), 'flow'));
   if (reader.remaining > 0) run.shared = reader.flag();
   if (reader.remaining > 0 && supports(state.level, 'tables')) readMergeFields(run, reader.list());
   reader.end();
@@ -510,7 +511,10 @@ function* readRun(
   return run;
 }
 
-function readFlow({ number, spec, modules }: RunRecord, reader: EncodedReader): Flow {
+function readRunConditions(
+  { number, spec, modules }: RunRecord,
+  reader: EncodedReader,
+): RunConditions {
   const standings = reader.bytesOrNull();
   const pairs = reader.list() as readonly number[];
   const ending = reader.listOrNull();

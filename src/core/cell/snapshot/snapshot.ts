@@ -27,7 +27,7 @@ import {
   phaseOrdinal,
   type CellState,
   type Expansion,
-  type Flow,
+  type RunConditions,
   type ListedNode,
   type ModuleRecord,
   type PastExecution,
@@ -190,7 +190,7 @@ function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedV
     run.source && wholeBytes(run.source),
     run.rerunOf,
     [...run.unconfirmed],
-    ...(run.flow === null ? [] : [flowPlain(run.flow)]),
+    ...(run.flow === null ? [] : [encodeRunConditions(run.flow)]),
     ...(mergeFields === undefined ? (run.shared ? [true] : []) : [run.shared, mergeFields]),
   ];
 }
@@ -204,7 +204,11 @@ function listedNodePlain({ nodeId, name, hasMatched, wasOnline }: ListedNode): E
   return [nodeId, name, hasMatched, wasOnline];
 }
 
-function flowPlain({ statuses: standings, answers, ending }: Flow): EncodedValue {
+function encodeRunConditions({
+  statuses: standings,
+  answers,
+  ending,
+}: RunConditions): EncodedValue {
   return [
     // Copy the array, because the state may change while the snapshot is being written.
     standings.slice(),

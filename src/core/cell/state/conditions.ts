@@ -3,7 +3,7 @@
  * explanations all use these rules.
  *
  * In most runs, a module waits for all its dependencies to succeed, and is skipped as soon as that
- * is impossible. A run that uses `if` or `continue-on-error` has a `Flow` instead. In such a run, a
+ * is impossible. A run that uses `if` or `continue-on-error` has a `RunConditions` instead. In such a run, a
  * module waits until all its dependencies have ended, and then its condition is checked. The
  * dependencies have one of four statuses, as in GitHub Actions, and a condition lists the statuses
  * under which the module runs. A condition that also reads results or outputs has the flag `open`.
@@ -16,7 +16,7 @@ import {
   countOf,
   isFinal,
   openModules,
-  type Flow,
+  type RunConditions,
   type ModuleRecord,
   type RunRecord,
 } from './state.ts';
@@ -34,7 +34,7 @@ export const CANCELLED = 8;
 
 /**
  * Whether any module uses a condition, `continue-on-error`, `after` or `together`, or may skip the
- * items of some nodes. Such a run needs a `Flow`.
+ * items of some nodes. Such a run needs a `RunConditions`.
  */
 export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
@@ -56,7 +56,7 @@ export function countingNeeds({ needs, after }: ModuleSpec): readonly number[] {
   return after === undefined ? needs : needs.filter((need) => !after.includes(need));
 }
 
-export function newFlow(modules: readonly ModuleSpec[]): Flow | null {
+export function newRunConditions(modules: readonly ModuleSpec[]): RunConditions | null {
   return hasConditions(modules)
     ? { statuses: new Uint8Array(modules.length), answers: new Map(), ending: null }
     : null;
@@ -64,11 +64,11 @@ export function newFlow(modules: readonly ModuleSpec[]): Flow | null {
 
 /**
  * Returns a finished run in a form from which its `foreach` lists can be read again. Without a
- * `Flow`, the items that failed or were skipped would count as entries.
+ * `RunConditions`, the items that failed or were skipped would count as entries.
  * @param spec The run's full spec.
  */
 export function withLists(run: RunRecord, spec: RunSpec): RunRecord {
-  return { ...run, spec, flow: run.flow ?? newFlow(spec.modules) };
+  return { ...run, spec, flow: run.flow ?? newRunConditions(spec.modules) };
 }
 
 /** Returns a module's `if` as written in the pipeline file, or '' if it has none. */
@@ -137,14 +137,14 @@ export function statusOfNeeds(module: ModuleRecord): number {
   return worst(flow, countingNeeds(specOf(module)));
 }
 
-function worst({ statuses: standings }: Flow, needs: readonly number[]): number {
+function worst({ statuses: standings }: RunConditions, needs: readonly number[]): number {
   let all = 0;
   for (const need of needs) all |= standings[need]!;
   return (all & FAILURE) !== 0 ? FAILURE : (all & SKIPPED) !== 0 ? SKIPPED : SUCCESS;
 }
 
 /** Returns the status of a module that has just ended. */
-export function statusOfEnded(module: ModuleRecord, flow: Flow): number {
+export function statusOfEnded(module: ModuleRecord, flow: RunConditions): number {
   const above = worst(flow, countingNeeds(specOf(module)));
   if (isFault(module)) return FAILURE;
   const ownSuccess = module.phase === 'succeeded' || module.phase === 'failed';

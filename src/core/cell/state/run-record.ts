@@ -1,7 +1,7 @@
 /** Builds the record of a run from its spec, on submission and when a snapshot is restored. */
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
-import { newFlow } from './conditions.ts';
+import { newRunConditions } from './conditions.ts';
 import { requirementOf, type Requirement } from '../spec/matching.ts';
 import { childrenOf, type Children } from '../spec/needs.ts';
 import { runIdOf, shortIdOf } from '../spec/run-id.ts';
@@ -98,7 +98,7 @@ export function* newRunInSlices(
     ...children,
     counts,
     group: null,
-    flow: newFlow(spec.modules),
+    flow: newRunConditions(spec.modules),
     waves:
       spec.policy?.barrier === 'wave'
         ? yield* newWavesInSlices(spec.modules, children, slice)

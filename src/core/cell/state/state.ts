@@ -323,7 +323,7 @@ export interface Ending {
 }
 
 /** The extra state of a live run that uses conditions or `continue-on-error` (`conditions.ts`). */
-export interface Flow {
+export interface RunConditions {
   /** The status of each module of the spec, by position. It is 0 until the module has ended. */
   readonly statuses: Uint8Array;
   /**
@@ -481,7 +481,7 @@ export interface RunRecord {
    * The state of the run's conditions. It is null for a finished run, and for a run without
    * conditions.
    */
-  readonly flow: Flow | null;
+  readonly flow: RunConditions | null;
   /** Derived: the waves of a live run with `barrier: wave`, or null. */
   readonly waves: Waves | null;
   /**

@@ -26,7 +26,7 @@ export function sendersFor(
 ): NodeId[] {
   const { self, ports } = context;
   const found = peers
-    .filter(({ nodeId }) => context.isThere(nodeId))
+    .filter(({ nodeId }) => context.isConnected(nodeId))
     .filter(({ nodeId }) => nodeId === self || supports(ports.transport.levelOf(nodeId), 'elastic'))
     .filter((peer) => isInSubnet(peer, network))
     .map(({ nodeId }) => nodeId);

@@ -117,7 +117,9 @@ export class Polls {
 
   /** Whether a poll has no claim yet, and one could still reach its worker. */
   #isWaiting({ claiming, requests }: OpenPoll): boolean {
-    return claiming === undefined && requests.some(({ via }) => this.#init.context.isThere(via));
+    return (
+      claiming === undefined && requests.some(({ via }) => this.#init.context.isConnected(via))
+    );
   }
 
   #heldFor(worker: string, key: string): ModuleRecord | undefined {

@@ -18,7 +18,7 @@ export function withSecondCopy(
 ): Repositories {
   const others = (): NodeId[] =>
     temporaryLast(state(), [...state().sessionOfNode.keys()])
-      .filter((node) => node !== context.self && context.isThere(node))
+      .filter((node) => node !== context.self && context.isConnected(node))
       .slice(0, NODES_TRIED_MAX);
   return {
     list: (repository, done) => port.list(repository, done),

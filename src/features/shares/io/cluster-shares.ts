@@ -158,7 +158,7 @@ export class ClusterShares {
     const withdraw = this.#requests.start({
       to: [node],
       send: (id) =>
-        context.sendBlob(node, { type: 'askShare', id, question }) || context.isThere(node),
+        context.sendBlob(node, { type: 'askShare', id, question }) || context.isConnected(node),
       onReply: ({ type }) => (type === 'sharePending' ? 'alive' : 'final'),
       done: resolve,
     });

@@ -50,7 +50,7 @@ export class LinkMeter {
     await node.handle(this.#data, bounded(sendData), options);
     await node.handle(
       this.#control,
-      bounded((stream) => this.#answer(stream)),
+      bounded((stream) => this.#respond(stream)),
       options,
     );
   }
@@ -66,7 +66,7 @@ export class LinkMeter {
     });
   }
 
-  async #answer(stream: Stream): Promise<void> {
+  async #respond(stream: Stream): Promise<void> {
     const messages = lpStream(stream, { maxDataLength: MESSAGE_BYTES_MAX });
     const request = linkRequestSchema.parse(decode((await messages.read()).subarray()));
     await messages.write(Buffer.from(JSON.stringify(await this.#measureOwn(request))));

@@ -29,7 +29,7 @@ import {
 } from './signals.ts';
 import type { CloseSocket, SocketEvents, StreamSockets } from './sockets.ts';
 
-const ANSWER = Uint8Array.of(0);
+const ACKNOWLEDGEMENT = Uint8Array.of(0);
 
 export interface BlobChannelInit {
   readonly clock: Clock;
@@ -217,7 +217,7 @@ export class BlobChannel {
       check: () => {
         // A sender has only a few checks in flight, so answers pile up only if it is faulty.
         if (socket.writableNeedDrain) socket.destroy();
-        if (!socket.destroyed) socket.write(ANSWER);
+        if (!socket.destroyed) socket.write(ACKNOWLEDGEMENT);
       },
     });
     socket.on('data', (chunk: Uint8Array) => {

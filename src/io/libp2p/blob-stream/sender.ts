@@ -29,13 +29,13 @@ export class StreamSender {
   #bytesInFlight = 0;
   readonly #checks: Check[] = [];
   #unchecked = { bytes: 0, messages: 0 };
-  #isFlushPlanned = false;
+  #isFlushScheduled = false;
   #timer: Timer | undefined;
   #isIdle = true;
   /** Silence is counted in ticks, so that a pause of this process is not blamed on the stream. */
   #silentTicks = 0;
 
-  /** @param end Called when the stream should be closed, because it has failed or served its time. */
+  /** @param end Called when the stream should be closed, because it has failed or reached a limit. */
   constructor(clock: Clock, end: (failure?: string) => void) {
     this.#clock = clock;
     this.#end = end;
@@ -46,10 +46,10 @@ export class StreamSender {
     this.heldBytes += message.length;
     this.unwrittenBytes += message.length;
     if (this.#isIdle) this.#schedule();
-    if (this.#isFlushPlanned) return;
-    this.#isFlushPlanned = true;
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     this.#clock.settle(() => {
-      this.#isFlushPlanned = false;
+      this.#isFlushScheduled = false;
       this.#flush();
     });
   }
@@ -57,7 +57,9 @@ export class StreamSender {
   /** Starts writing. Messages are held until then. */
   attach(socket: Duplex): void {
     this.#socket = socket;
-    socket.on('data', (answers: Uint8Array) => this.#answered(answers.length));
+    socket.on('data', (acknowledgements: Uint8Array) =>
+      this.#acknowledged(acknowledgements.length),
+    );
     // The first check measures the round trip of the empty link.
     this.#check(socket);
     this.#flush();
@@ -111,7 +113,7 @@ export class StreamSender {
     this.#unchecked = { bytes: 0, messages: 0 };
   }
 
-  #answered(count: number): void {
+  #acknowledged(count: number): void {
     if (this.#socket === undefined) return;
     if (count > this.#checks.length) return this.#end('the peer acknowledged more than was sent');
     this.#silentTicks = 0;

@@ -6,7 +6,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import type { HostPort } from '../addresses.ts';
-import type { PortGuest } from '../shared-port.ts';
+import type { SharedPortProtocol } from '../shared-port.ts';
 import type { StreamKey } from './signals.ts';
 
 const TLS_OPTIONS: SecureContextOptions = {
@@ -34,7 +34,7 @@ interface Expected extends StreamKey {
   readonly opened: (socket: Socket) => void;
 }
 
-export class StreamSockets implements PortGuest {
+export class StreamSockets implements SharedPortProtocol {
   readonly #expected = new Map<string, Expected>();
   #context: SecureContext | undefined;
 

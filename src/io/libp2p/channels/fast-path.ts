@@ -131,8 +131,9 @@ class FastPath {
     this.#noise = noise;
     this.#key = noise.stream;
     this.#tcp = noise.stream.maConn;
-    const longWay = this.#tcp.onData.bind(this.#tcp);
-    this.#tcp.onData = (bytes) => (this.#nothingWaitsIn() ? this.#receive(bytes) : longWay(bytes));
+    const normalPath = this.#tcp.onData.bind(this.#tcp);
+    this.#tcp.onData = (bytes) =>
+      this.#areReadBuffersEmpty() ? this.#receive(bytes) : normalPath(bytes);
   }
 
   /** @returns False if the bytes must take the normal path. */
@@ -141,7 +142,7 @@ class FastPath {
     // A frame that would exhaust the send window takes the normal path, so that yamux notices the
     // full window and waits for an update.
     if (length > FAST_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
-    if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
+    if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#areWriteBuffersEmpty())
       return false;
     scratch.writeUInt32BE(stream.streamId, STREAM_ID_AT);
     scratch.writeUInt32BE(length, LENGTH_AT);
@@ -170,7 +171,7 @@ class FastPath {
    * Returns whether all outgoing buffers are empty. The normal path would then also write the
    * record to the socket at once.
    */
-  #nothingWaitsOut(): boolean {
+  #areWriteBuffersEmpty(): boolean {
     return (
       writesAtOnce(this.#noise) &&
       writesAtOnce(this.#key) &&
@@ -179,7 +180,7 @@ class FastPath {
     );
   }
 
-  #nothingWaitsIn(): boolean {
+  #areReadBuffersEmpty(): boolean {
     return (
       readsAtOnce(this.#tcp) &&
       readsAtOnce(this.#key) &&
@@ -193,7 +194,7 @@ class FastPath {
     const bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
     this.#key.inboundXor.update(bytes, bytes);
     let at = 0;
-    while (at + RECORD_HEAD_BYTES <= bytes.length && this.#nothingWaitsIn()) {
+    while (at + RECORD_HEAD_BYTES <= bytes.length && this.#areReadBuffersEmpty()) {
       const length = (bytes[at]! << 8) | bytes[at + 1]!;
       const end = at + RECORD_HEAD_BYTES + length;
       if (length <= TAG_BYTES || end > bytes.length) break;

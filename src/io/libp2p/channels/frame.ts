@@ -72,7 +72,7 @@ export class FrameParser {
   #held = 0;
   #failed = false;
   /** The reusable buffer in which fragmented frames are reassembled. */
-  #room: Uint8Array | undefined;
+  #buffer: Uint8Array | undefined;
 
   /**
    * @param reuse Whether to reuse the reassembly buffer. If so, payloads are valid only until the
@@ -80,7 +80,7 @@ export class FrameParser {
    */
   constructor(frameBytesMax: number = FRAME_BYTES_MAX, reuse = false) {
     this.#frameBytesMax = frameBytesMax;
-    if (reuse) this.#room = new Uint8Array(0);
+    if (reuse) this.#buffer = new Uint8Array(0);
   }
 
   /** The number of buffered bytes of the incomplete frame. */
@@ -125,7 +125,7 @@ export class FrameParser {
   }
 
   #take(): Uint8Array {
-    const frame = joined(this.#pieces, this.#held, this.#roomFor(this.#held));
+    const frame = joined(this.#pieces, this.#held, this.#bufferFor(this.#held));
     this.#pieces = [];
     this.#held = 0;
     return frame.subarray(LENGTH_BYTES);
@@ -135,10 +135,10 @@ export class FrameParser {
    * Returns a buffer for reassembling a fragmented frame. One reusable buffer is enough, because
    * each `push` reassembles at most one frame. The other frames are views into the pushed chunk.
    */
-  #roomFor(length: number): Uint8Array {
-    if (this.#room === undefined || length > REUSED_BYTES_MAX) return new Uint8Array(length);
-    if (this.#room.byteLength < length) this.#room = new Uint8Array(REUSED_BYTES_MAX);
-    return this.#room.subarray(0, length);
+  #bufferFor(length: number): Uint8Array {
+    if (this.#buffer === undefined || length > REUSED_BYTES_MAX) return new Uint8Array(length);
+    if (this.#buffer.byteLength < length) this.#buffer = new Uint8Array(REUSED_BYTES_MAX);
+    return this.#buffer.subarray(0, length);
   }
 
   #checked(length: number): number {

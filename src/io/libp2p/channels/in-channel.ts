@@ -79,7 +79,7 @@ const decodeLength = Object.assign(
 class PayloadReader {
   readonly #stream: Stream;
   readonly #sink: InChannelSink;
-  #greeted = false;
+  #hasHello = false;
   done = false;
 
   constructor(stream: Stream, sink: InChannelSink) {
@@ -91,9 +91,9 @@ class PayloadReader {
     if (this.done) return;
     const messages = this.attempt(() => splitPayload(payload));
     if (messages === undefined) return;
-    if (!this.#greeted) return this.#hello(messages);
+    if (!this.#hasHello) return this.#hello(messages);
     try {
-      for (const message of messages) this.#sink.message(plain(message));
+      for (const message of messages) this.#sink.message(asUint8Array(message));
     } catch (error) {
       // An error from the message handler is a bug in this node, not bad input. Rethrow it in a
       // microtask, so that the stream's promise chain cannot swallow it.
@@ -126,17 +126,17 @@ class PayloadReader {
     if (hello === undefined || messages.length !== 1 || hello.byteLength > HELLO_BYTES_MAX) {
       return this.fail(new SkeinError('FRAME_INVALID', 'the first frame is not a hello message'));
     }
-    const welcome = this.attempt(() => this.#sink.hello(hello));
-    if (welcome === undefined) return;
-    this.#greeted = welcome;
-    this.done = !welcome;
+    const isAccepted = this.attempt(() => this.#sink.hello(hello));
+    if (isAccepted === undefined) return;
+    this.#hasHello = isAccepted;
+    this.done = !isAccepted;
   }
 }
 
 /**
  * Converts a Buffer to a plain Uint8Array, because their `slice` and equality behave differently.
  */
-function plain(bytes: Uint8Array): Uint8Array {
+function asUint8Array(bytes: Uint8Array): Uint8Array {
   return bytes.constructor === Uint8Array
     ? bytes
     : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);

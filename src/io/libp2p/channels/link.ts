@@ -113,7 +113,7 @@ export class Link {
     this.#out.work.open();
   }
 
-  greeted(hello: Hello): void {
+  acceptHello(hello: Hello): void {
     this.hello = hello;
     this.#timer?.cancel();
   }

@@ -34,7 +34,7 @@ export abstract class OutChannel {
   #state: 'idle' | 'opening' | 'open' | 'closed' = 'idle';
   #failures = 0;
   #reopen: Timer | undefined;
-  #flushPlanned = false;
+  #isFlushScheduled = false;
 
   constructor(init: OutChannelInit) {
     this.#init = init;
@@ -52,8 +52,8 @@ export abstract class OutChannel {
   send(message: Uint8Array): boolean {
     if (this.#state === 'closed' || !this.queue.push(message)) return false;
     if (this.#state !== 'open') this.open();
-    else if (!this.#flushPlanned) {
-      this.#flushPlanned = true;
+    else if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       this.#init.clock.settle(this.#flushNow);
     }
     return true;
@@ -105,7 +105,7 @@ export abstract class OutChannel {
   protected abstract ended(): void;
 
   readonly #flushNow = (): void => {
-    this.#flushPlanned = false;
+    this.#isFlushScheduled = false;
     if (this.#state === 'open') this.flush();
   };
 

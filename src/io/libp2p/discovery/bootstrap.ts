@@ -112,11 +112,11 @@ export class Bootstrap {
     const isUnanswered = addresses.length > 0 && entry.found.size === 0 && !reached.includes(true);
     const isRejected = addresses.some(this.#init.isRejectedAt);
     if (isUnanswered && !isRejected && entry.failures === ATTEMPTS_BEFORE_WARNING)
-      this.#unanswered(entry);
+      this.#warnUnreachable(entry);
     this.#schedule(entry, all ? REDIAL_BACKOFF_MS_MAX : backoffMs(entry.failures, Math.random()));
   }
 
-  #unanswered({ text }: Entry): void {
+  #warnUnreachable({ text }: Entry): void {
     const [address = text] = joinAddresses([text]);
     this.#init.notes.warn(
       'bootstrap-unreachable',
@@ -137,13 +137,13 @@ export class Bootstrap {
   }
 
   async #resolve(entry: Entry): Promise<string[]> {
-    const place = hostPort(entry.text);
-    if (place === undefined) return [];
+    const endpoint = hostPort(entry.text);
+    if (endpoint === undefined) return [];
     const own = bareAddress(entry.text)!;
     // A WebSocket is dialled by name, which the certificate and the proxy's routing depend on.
     if (!own.startsWith('/dns/') || webSocketUrl(own) !== undefined) return [own];
     try {
-      const addresses = (await resolveName(place)).map(addressAt);
+      const addresses = (await resolveName(endpoint)).map(addressAt);
       for (const address of entry.found.keys())
         if (!addresses.includes(address)) entry.found.delete(address);
       return addresses;
@@ -151,7 +151,7 @@ export class Bootstrap {
       this.#init.notes.warn(
         'bootstrap-unresolved',
         entry.text,
-        `cannot resolve the bootstrap host ${place.host} (${(error as Error).message}); will keep retrying`,
+        `cannot resolve the bootstrap host ${endpoint.host} (${(error as Error).message}); will keep retrying`,
         { address: entry.text },
       );
       return [];

@@ -18,9 +18,9 @@ import type { NetworkInterface } from './interfaces.ts';
 interface LibraryMdnsInit {
   readonly tag: string;
   /** The current interfaces. The library must be replaced when they change. */
-  readonly cards: readonly NetworkInterface[];
+  readonly interfaces: readonly NetworkInterface[];
   /** Returns the multiaddrs with which to respond to a query, best first, or none to stay silent. */
-  readonly respond: (card: NetworkInterface) => readonly string[];
+  readonly respond: (iface: NetworkInterface) => readonly string[];
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
 }
 
@@ -35,15 +35,15 @@ export class LibraryMdns {
   /** The name in responses. It is not the peer ID, because the library would then ignore a clone. */
   readonly #name = randomUUID();
   /** The interface on which the library sends. It is a guess until a response has looped back. */
-  #card: NetworkInterface | undefined;
+  #interface: NetworkInterface | undefined;
   #isWorking = false;
   /** The addresses for the query that the library is handling. */
   #addresses: Multiaddr[] = [];
 
   constructor(init: LibraryMdnsInit) {
     this.#init = init;
-    const cards = init.cards.filter(({ ip4 }) => ip4.length > 0);
-    this.#card = cards.find(({ internal }) => !internal) ?? cards[0];
+    const interfaces = init.interfaces.filter(({ ip4 }) => ip4.length > 0);
+    this.#interface = interfaces.find(({ internal }) => !internal) ?? interfaces[0];
     this.#service = mdns({
       serviceTag: init.tag,
       peerName: this.#name,
@@ -63,13 +63,13 @@ export class LibraryMdns {
     return this.#isWorking;
   }
 
-  /** Opens the socket and sends a query. Errors are ignored, because `Discovery` meets them too. */
+  /** Opens the socket and sends a query. Errors are ignored, because `MdnsDiscovery` meets them too. */
   start(): void {
     Promise.resolve(this.#service.start()).catch(() => undefined);
     this.#service.mdns?.on('error', () => undefined);
     this.#service.mdns?.prependListener('query', ({ questions }: Packet) => {
-      const card = questions?.[0]?.name === this.#init.tag ? this.#card : undefined;
-      this.#addresses = card === undefined ? [] : sendable(this.#init.respond(card));
+      const iface = questions?.[0]?.name === this.#init.tag ? this.#interface : undefined;
+      this.#addresses = iface === undefined ? [] : sendable(this.#init.respond(iface));
     });
   }
 
@@ -84,10 +84,10 @@ export class LibraryMdns {
    */
   recognise(response: Uint8Array, host: string): string | undefined {
     if (!Buffer.from(response).includes(this.#name)) return undefined;
-    const expected = this.#card;
-    this.#card = this.#init.cards.find(({ ip4 }) => ip4.includes(host));
+    const expected = this.#interface;
+    this.#interface = this.#init.interfaces.find(({ ip4 }) => ip4.includes(host));
     this.#isWorking = true;
-    return this.#card === expected ? expected?.name : undefined;
+    return this.#interface === expected ? expected?.name : undefined;
   }
 
   async stop(): Promise<void> {

@@ -26,11 +26,11 @@ export function encodeMdnsResponse(
 ): Uint8Array {
   const name = `${self}.${tag}`;
   const texts: string[] = [];
-  let room = MDNS_TEXT_BYTES_MAX;
+  let bytesLeft = MDNS_TEXT_BYTES_MAX;
   for (const address of addresses) {
     const text = `${ADDRESS}${address}`;
-    room -= text.length + 1;
-    if (room < 0) break;
+    bytesLeft -= text.length + 1;
+    if (bytesLeft < 0) break;
     if (text.length <= TEXT_LENGTH_MAX) texts.push(text);
   }
   return encode({

@@ -9,7 +9,7 @@ import { MDNS_INTERFACES_MAX, MDNS_PORT } from '../limits.ts';
 export type Family = 4 | 6;
 
 /** Returns the packet for an interface, or undefined to send none there. */
-export type BytesFor = (card: NetworkInterface, family: Family) => Uint8Array | undefined;
+export type BytesFor = (iface: NetworkInterface, family: Family) => Uint8Array | undefined;
 
 interface Group {
   readonly family: Family;
@@ -18,15 +18,15 @@ interface Group {
    * Returns the identifier that socket calls need for an interface, or undefined if it has no
    * address of this family.
    */
-  readonly by: (card: NetworkInterface) => string | undefined;
+  readonly interfaceId: (iface: NetworkInterface) => string | undefined;
 }
 
 const groups: readonly Group[] = [
-  { family: 4, address: '224.0.0.251', by: (card) => card.ip4[0] },
+  { family: 4, address: '224.0.0.251', interfaceId: (iface) => iface.ip4[0] },
   {
     family: 6,
     address: 'ff02::fb',
-    by: (card) => (card.zone === '' ? undefined : `::%${card.zone}`),
+    interfaceId: (iface) => (iface.zone === '' ? undefined : `::%${iface.zone}`),
   },
 ];
 
@@ -40,7 +40,7 @@ interface Opened {
    * Identifies the network interfaces on which the socket has joined the multicast group. It is
    * compared to detect changes.
    */
-  readonly cards: string;
+  readonly interfacesKey: string;
   readonly socket: Promise<Socket>;
 }
 
@@ -60,8 +60,8 @@ export class Multicast {
    * @returns The error if every send failed, otherwise undefined. Having no network is not an
    * error.
    */
-  send(cards: readonly NetworkInterface[], bytesFor: BytesFor): Promise<Error | undefined> {
-    const sent = this.#last.then(() => this.#send(cards, bytesFor));
+  send(interfaces: readonly NetworkInterface[], bytesFor: BytesFor): Promise<Error | undefined> {
+    const sent = this.#last.then(() => this.#send(interfaces, bytesFor));
     this.#last = sent;
     return sent;
   }
@@ -69,29 +69,32 @@ export class Multicast {
   async close(): Promise<void> {
     this.#closed = true;
     await this.#last;
-    await Promise.all([...this.#opened.values()].map(closed));
+    await Promise.all([...this.#opened.values()].map(closeOpened));
     this.#opened.clear();
   }
 
-  async #send(cards: readonly NetworkInterface[], bytesFor: BytesFor): Promise<Error | undefined> {
+  async #send(
+    interfaces: readonly NetworkInterface[],
+    bytesFor: BytesFor,
+  ): Promise<Error | undefined> {
     const failures: Error[] = [];
     let sent = 0;
     for (const group of groups) {
-      const able = cards
-        .filter((card) => group.by(card) !== undefined)
+      const usable = interfaces
+        .filter((iface) => group.interfaceId(iface) !== undefined)
         .slice(0, MDNS_INTERFACES_MAX);
-      const away = able.filter(({ internal }) => !internal);
-      for (const card of away.length > 0 ? away : able) {
+      const external = usable.filter(({ internal }) => !internal);
+      for (const iface of external.length > 0 ? external : usable) {
         if (this.#closed) return undefined;
         try {
-          const socket = await this.#socketOf(group, able);
-          const bytes = bytesFor(card, group.family);
+          const socket = await this.#socketOf(group, usable);
+          const bytes = bytesFor(iface, group.family);
           if (bytes === undefined) continue;
-          socket.setMulticastInterface(group.by(card)!);
+          socket.setMulticastInterface(group.interfaceId(iface)!);
           await sendTo(socket, group.address, bytes);
           sent += 1;
         } catch (error) {
-          if (!card.internal) failures.push(error as Error);
+          if (!iface.internal) failures.push(error as Error);
         }
       }
     }
@@ -103,17 +106,22 @@ export class Multicast {
    * interfaces change, because a socket cannot drop its membership on an interface that no longer
    * exists.
    */
-  #socketOf(group: Group, able: readonly NetworkInterface[]): Promise<Socket> {
-    const cards = JSON.stringify(able.map((card) => [card.index, group.by(card)]));
+  #socketOf(group: Group, usable: readonly NetworkInterface[]): Promise<Socket> {
+    const interfacesKey = JSON.stringify(
+      usable.map((iface) => [iface.index, group.interfaceId(iface)]),
+    );
     const before = this.#opened.get(group.family);
-    if (before?.cards === cards) return before.socket;
-    if (before !== undefined) void closed(before);
-    const socket = this.#open(group, able);
-    this.#opened.set(group.family, { cards, socket });
+    if (before?.interfacesKey === interfacesKey) return before.socket;
+    if (before !== undefined) void closeOpened(before);
+    const socket = this.#open(group, usable);
+    this.#opened.set(group.family, { interfacesKey, socket });
     return socket;
   }
 
-  #open({ family, address, by }: Group, able: readonly NetworkInterface[]): Promise<Socket> {
+  #open(
+    { family, address, interfaceId }: Group,
+    usable: readonly NetworkInterface[],
+  ): Promise<Socket> {
     const opened = new Promise<Socket>((resolve, reject) => {
       const socket = createSocket({
         type: family === 4 ? 'udp4' : 'udp6',
@@ -123,13 +131,13 @@ export class Multicast {
       socket.on('error', (error) => {
         reject(error);
         if (this.#opened.get(family)?.socket === opened) this.#opened.delete(family);
-        void ended(socket);
+        void closeSocket(socket);
       });
       socket.on('message', (bytes, from) => this.#init.received(bytes, from.address));
       socket.bind(MDNS_PORT, () => {
         socket.setMulticastTTL(255);
         socket.setMulticastLoopback(true);
-        for (const card of able) join(socket, address, by(card)!);
+        for (const iface of usable) join(socket, address, interfaceId(iface)!);
         resolve(socket);
       });
     });
@@ -138,9 +146,9 @@ export class Multicast {
 }
 
 /** Joins a multicast group. Failure on one interface, such as a VPN, does not affect the others. */
-function join(socket: Socket, group: string, by: string): void {
+function join(socket: Socket, group: string, interfaceId: string): void {
   try {
-    socket.addMembership(group, by);
+    socket.addMembership(group, interfaceId);
   } catch {
     // Queries are still sent on this interface, and responses may arrive on another.
   }
@@ -152,12 +160,12 @@ function sendTo(socket: Socket, group: string, bytes: Uint8Array): Promise<void>
   });
 }
 
-async function closed({ socket }: Opened): Promise<void> {
+async function closeOpened({ socket }: Opened): Promise<void> {
   const opened = await socket.catch(() => undefined);
-  if (opened !== undefined) await ended(opened);
+  if (opened !== undefined) await closeSocket(opened);
 }
 
-function ended(socket: Socket): Promise<void> {
+function closeSocket(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     try {
       socket.close(resolve);

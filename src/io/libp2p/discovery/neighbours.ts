@@ -70,19 +70,19 @@ export class Neighbours {
 
   #record(
     sightings: Map<string, Sighting>,
-    place: string,
+    address: string,
     peer: string,
-    firstAddress = place,
+    firstAddress = address,
   ): void {
-    sightings.delete(place);
+    sightings.delete(address);
     if (sightings.size >= NEIGHBOUR_ADDRESSES_MAX) sightings.delete(sightings.keys().next().value!);
-    sightings.set(place, { atMs: this.#clock.now(), peer, firstAddress });
+    sightings.set(address, { atMs: this.#clock.now(), peer, firstAddress });
   }
 
   /** The result is sorted, so that the list does not change with every attempt. */
   #recent(sightings: Map<string, Sighting>): string[] {
-    for (const [place, { atMs }] of sightings)
-      if (this.#clock.now() - atMs >= NEIGHBOUR_KEPT_MS) sightings.delete(place);
+    for (const [address, { atMs }] of sightings)
+      if (this.#clock.now() - atMs >= NEIGHBOUR_KEPT_MS) sightings.delete(address);
     return [...sightings.keys()].sort();
   }
 }

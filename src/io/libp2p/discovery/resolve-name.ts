@@ -10,8 +10,8 @@ const SRV_NAME = /^_[^.]+\._tcp\./i;
  * target that cannot be resolved is skipped if another can.
  * @throws Error if the name has no address
  */
-export async function resolveName(place: HostPort): Promise<HostPort[]> {
-  const targets = SRV_NAME.test(place.host) ? await srvTargets(place) : [place];
+export async function resolveName(endpoint: HostPort): Promise<HostPort[]> {
+  const targets = SRV_NAME.test(endpoint.host) ? await srvTargets(endpoint) : [endpoint];
   const results = await Promise.allSettled(targets.map(addressesOf));
   const found = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   if (found.length > 0) return found.slice(0, RESOLVED_MAX);
@@ -19,10 +19,10 @@ export async function resolveName(place: HostPort): Promise<HostPort[]> {
   throw failure?.reason ?? new Error('its SRV records have no target');
 }
 
-async function srvTargets(place: HostPort): Promise<HostPort[]> {
+async function srvTargets(endpoint: HostPort): Promise<HostPort[]> {
   // A name without SRV records may still be a host name.
-  const records = await dns.resolveSrv(place.host).catch(() => undefined);
-  if (records === undefined) return [place];
+  const records = await dns.resolveSrv(endpoint.host).catch(() => undefined);
+  if (records === undefined) return [endpoint];
   return (
     records
       // The target "." is reported as '', and means that the service is not offered.

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { CreateListenerOptions } from '@libp2p/interface';
 import type { WebSocketsComponents } from '@libp2p/websockets';
-import type { PortGuest } from '../shared-port.ts';
+import type { SharedPortProtocol } from '../shared-port.ts';
 import { webSocketAcceptor, webSockets, type WebSocket } from './sockets.ts';
 
 const REQUEST_START = Buffer.from('GET /');
@@ -17,11 +17,11 @@ interface WebSocketListener {
   onWsServerConnection(socket: WebSocket, request: IncomingMessage): void;
 }
 
-export function webSocketGuest(
+export function webSocketProtocol(
   components: WebSocketsComponents,
   server: Server,
   options: CreateListenerOptions,
-): PortGuest {
+): SharedPortProtocol {
   const listener = webSockets()(components).createListener(options) as unknown as WebSocketListener;
   listener.server = server;
   const admissions = new WeakMap<Socket, () => void>();

@@ -146,7 +146,7 @@ function safety(
   nodes: readonly NodeView[],
   replication: Replication | undefined,
 ): Pick<ClusterStatus, 'advice' | 'safer'> {
-  const { context, discovery, phase, host, replica, hasQuorum: quorum } = runtime;
+  const { context, beacons, phase, host, replica, hasQuorum: quorum } = runtime;
   if (context.keyWait.isWaiting && phase !== 'damaged')
     return { advice: 'unknown until the cluster key is confirmed', safer: '' };
   if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
@@ -169,7 +169,7 @@ function safety(
       .length,
     hasAway: nodes.some(({ away }) => away),
     hasNonVoter: online.some(({ nodeId, self }) =>
-      self ? !context.init.vote : discovery.node(nodeId)?.beacon.votes === false,
+      self ? !context.init.vote : beacons.node(nodeId)?.beacon.votes === false,
     ),
     oneCopy: replica?.oneCopy,
     quorum,

@@ -68,7 +68,7 @@ export function takeoverDelay({ context }: NodeRuntime): Pick<ClusterHealth, 'ta
 export function isOffline(runtime: NodeRuntime, { state, role, lastSeenMs }: NodeView): boolean {
   if (state !== 'suspect') return state === 'dead';
   const leads = runtime.host.leader !== undefined;
-  return role !== 'worker' || leads || lastSeenMs > runtime.discovery.silentMs;
+  return role !== 'worker' || leads || lastSeenMs > runtime.beacons.silentMs;
 }
 
 /** Whether only roaming nodes are missing from a merge, and only their own runs wait for them. */
@@ -88,7 +88,7 @@ function lacksKey(runtime: NodeRuntime, node: NodeView): boolean {
   const rotatedAt = isOffline(runtime, node) ? ports.leftOutAt?.(node.name) : undefined;
   if (rotatedAt === undefined) return false;
   // Without a beacon, a node counts as seen until its session expired.
-  const lateMs = runtime.discovery.node(node.nodeId) === undefined ? 2 * timing.sessionTtlMs : 0;
+  const lateMs = runtime.beacons.node(node.nodeId) === undefined ? 2 * timing.sessionTtlMs : 0;
   return ports.clock.wall() - node.lastSeenMs - lateMs <= rotatedAt;
 }
 

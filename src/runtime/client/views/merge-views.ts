@@ -4,7 +4,7 @@ import type { MergeReport } from '../../../protocol/messages.ts';
 import type { MergeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 
-export function mergeViews({ cell, context, discovery }: NodeRuntime): MergeView[] {
+export function mergeViews({ cell, context, beacons }: NodeRuntime): MergeView[] {
   const views: MergeView[] = [];
   const add = (nodeId: NodeId, name: string, reports: readonly MergeReport[]): void => {
     for (const { obstacle, detail, ...report } of reports)
@@ -17,9 +17,9 @@ export function mergeViews({ cell, context, discovery }: NodeRuntime): MergeView
         });
   };
   add(context.self, context.init.name, context.merges.list());
-  for (const known of discovery.nodes()) {
+  for (const known of beacons.nodes()) {
     const { node, name, merges = [] } = known.beacon;
-    if (discovery.isFresh(known)) add(node, name, merges);
+    if (beacons.isFresh(known)) add(node, name, merges);
   }
   return views;
 }

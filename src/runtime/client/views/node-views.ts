@@ -18,10 +18,10 @@ import { startedUse } from '../../../core/cell/state/ahead/queued.ts';
 import { WAIT_PER_LEASE } from '../../fencing/fence-wait.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
-  const { context, discovery } = runtime;
+  const { context, beacons } = runtime;
   const told = toldByLeader(runtime);
   const views: NodeView[] = [{ ...selfView(runtime, told), ...onlineSince(runtime, context.self) }];
-  for (const known of discovery.nodes()) {
+  for (const known of beacons.nodes()) {
     const { beacon } = known;
     const lastSeenMs = Math.round(context.now() - known.seenAt);
     const state = stateOf(runtime, beacon.node, lastSeenMs, beacon.stopping);
@@ -116,9 +116,9 @@ function isForgotten(
 
 /** Returns the offline nodes that have joined, but of which this node has no beacon. */
 function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
-  const { shown, context, discovery, host, leaderReport, cell } = runtime;
+  const { shown, context, beacons, host, leaderReport, cell } = runtime;
   const isUnseen = (node: NodeId): boolean =>
-    discovery.node(node) === undefined && !context.isThere(node);
+    beacons.node(node) === undefined && !context.isConnected(node);
   if (shown === undefined)
     return (leaderReport.offline(cell) ?? []).filter(({ nodeId }) => isUnseen(nodeId));
   const { state } = shown;
@@ -126,7 +126,7 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
   const trustsSessions =
     host.leader === undefined &&
     runtime.hasQuorum &&
-    context.now() - context.startedAt < discovery.silentMs;
+    context.now() - context.startedAt < beacons.silentMs;
   return ([...state.tables.nodes.rows.keys()] as NodeId[])
     .filter((node) => isUnseen(node) && !(trustsSessions && state.sessionOfNode.has(node)))
     .map((node) => joinedNode(state, node)!);
@@ -136,7 +136,7 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
   const { nodeId, name, os, arch, slots, seenAt, stopped, asleep, roaming } = joined;
   const remembered = runtime.shown && sleeperOf(runtime.shown.state, nodeId)?.wakeable;
-  const last = runtime.discovery.lastBeacon(nodeId);
+  const last = runtime.beacons.lastBeacon(nodeId);
   return {
     nodeId,
     name,
@@ -200,12 +200,12 @@ function selfView(runtime: NodeRuntime, told: Told): NodeView {
 type Told = ReadonlyMap<NodeId, readonly ReportedCondition[]>;
 
 function toldByLeader(runtime: NodeRuntime): Told {
-  const { context, discovery, host } = runtime;
+  const { context, beacons, host } = runtime;
   const leader = runtime.leaderHint().node as NodeId;
   const all =
     leader === context.self
       ? reportedConditions(context, host.leader)
-      : (discovery.node(leader)?.beacon.troubles ?? []);
+      : (beacons.node(leader)?.beacon.troubles ?? []);
   return Map.groupBy(all, ({ node }) => node);
 }
 
@@ -236,7 +236,7 @@ function stateOf(
   lastSeenMs: number,
   stopping: boolean,
 ): NodeState {
-  const { silentMs } = runtime.discovery;
+  const { silentMs } = runtime.beacons;
   const connected = runtime.context.ports.transport.isConnected(node);
   if (lastSeenMs > 2 * silentMs || (stopping && !connected)) return 'dead';
   if (stopping || runtime.shown?.state.drained.has(node) === true) return 'draining';

@@ -7,7 +7,7 @@ import type { NodeId } from '../../../core/lib/ids.ts';
 import type { PlannableSession } from '../../../core/plan/planner.ts';
 import type { CopyRequests } from '../../blobs/copy-requests.ts';
 import type { StateBlobAccess } from '../../blobs/state-blobs.ts';
-import type { KnownNode } from '../../cluster/discovery.ts';
+import type { KnownNode } from '../../cluster/beacons.ts';
 import type { NodeContext } from '../../context.ts';
 import type { ProposalDone } from '../../member/proposals.ts';
 import type { Replica } from '../../member/replica.ts';

@@ -179,7 +179,7 @@ export class Audit {
   *#askNode(node: NodeId, items: readonly Item[]): Flow {
     const { context, inventory } = this.#init;
     // A worker with an older version cannot answer, so its copies are not counted.
-    if (context.isThere(node) && !inventory.canAsk(node)) return;
+    if (context.isConnected(node) && !inventory.canAsk(node)) return;
     if ((this.#silentUntil.get(node) ?? 0) > context.now()) return this.#unanswered(node);
     const blobs = new Map<string, InventoryBlob>();
     for (const item of items)

@@ -116,7 +116,7 @@ export class CopyRound {
   *#send({ target, source, blobs }: Batch): Flow {
     const { context, shortfall, targets, copied } = this.#init;
     this.#batches.delete(`${target} ${source}`);
-    const canSend = this.#stocks.has(target) && context.isThere(source);
+    const canSend = this.#stocks.has(target) && context.isConnected(source);
     const stock = canSend ? yield* this.#ask(target, blobs, source) : undefined;
     for (const ref of blobs) {
       const blob = shortfall.get(ref);

@@ -24,7 +24,7 @@ test('a build is ready only once another node has its files', () => {
       list.push(item);
       return () => undefined;
     };
-  const context = { self: 'a', isThere: () => true } as unknown as NodeContext;
+  const context = { self: 'a', isConnected: () => true } as unknown as NodeContext;
   const port = withSecondCopy(
     server.port(keep(answers)),
     context,

@@ -5,7 +5,7 @@ import { addressAt } from '../../../../src/io/libp2p/addresses.ts';
 import { localNetworks } from '../../../../src/io/libp2p/paths/local-networks.ts';
 import { dialOrder, pathKind, rankAddresses } from '../../../../src/io/libp2p/paths/ranking.ts';
 
-function card(cidr: string, mac = '02:00:00:00:00:01'): NetworkInterfaceInfo {
+function iface(cidr: string, mac = '02:00:00:00:00:01'): NetworkInterfaceInfo {
   const common = { address: cidr.split('/')[0]!, cidr, mac, netmask: '', internal: false };
   return cidr.includes(':')
     ? { ...common, family: 'IPv6', scopeid: 0 }
@@ -13,14 +13,14 @@ function card(cidr: string, mac = '02:00:00:00:00:01'): NetworkInterfaceInfo {
 }
 
 const networks = localNetworks({
-  docker0: [card('172.17.0.1/16'), card('fe80::1/64')],
-  'br-5f2a9c1d7e3b': [card('192.168.16.1/20')],
-  office: [card('10.0.0.5/8', '00:00:00:00:00:00')],
-  tailscale0: [card('100.101.0.5/32')],
-  ztabcdef12: [card('192.168.191.5/24')],
-  eth0: [card('192.168.1.5/24'), card('fd00::5/64'), card('fe80::5/64')],
-  br0: [card('10.1.0.5/24')],
-  eth1: [card('100.70.0.5/24'), card('172.20.0.5/16')],
+  docker0: [iface('172.17.0.1/16'), iface('fe80::1/64')],
+  'br-5f2a9c1d7e3b': [iface('192.168.16.1/20')],
+  office: [iface('10.0.0.5/8', '00:00:00:00:00:00')],
+  tailscale0: [iface('100.101.0.5/32')],
+  ztabcdef12: [iface('192.168.191.5/24')],
+  eth0: [iface('192.168.1.5/24'), iface('fd00::5/64'), iface('fe80::5/64')],
+  br0: [iface('10.1.0.5/24')],
+  eth1: [iface('100.70.0.5/24'), iface('172.20.0.5/16')],
 });
 const at = (host: string): string => addressAt({ host, port: 9000 });
 

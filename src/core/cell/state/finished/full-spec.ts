@@ -2,7 +2,7 @@
 import { wholeBytes } from '../../../lib/patched-bytes.ts';
 import type { Slice } from '../../../lib/slice.ts';
 import { specOf } from '../accessors.ts';
-import { newFlow } from '../conditions.ts';
+import { newRunConditions } from '../conditions.ts';
 import { producersOf } from '../foreach.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
 
@@ -25,7 +25,14 @@ export function* withFullSpec(
   if (spec === undefined || spec === false) return undefined;
   const modules: ModuleRecord[] = [];
   const expansions = new Map(Array.from(run.expansions, ([at, one]) => [at, { ...one }]));
-  const copy = { ...run, spec, summary: false, flow: newFlow(spec.modules), modules, expansions };
+  const copy = {
+    ...run,
+    spec,
+    summary: false,
+    flow: newRunConditions(spec.modules),
+    modules,
+    expansions,
+  };
   for (const module of run.modules) {
     const outcome = module.outcome && { ...module.outcome };
     modules.push({ ...module, run: copy, outcome, valuesDigest: null, inputsHash: '' });

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { nodeId, type CellId } from '../../../src/core/lib/ids.ts';
 import { decodeBeacon, encodeBeacon } from '../../../src/protocol/bulk-codec.ts';
 import type { CellSighting } from '../../../src/protocol/messages.ts';
-import { Discovery } from '../../../src/runtime/cluster/discovery.ts';
+import { Beacons } from '../../../src/runtime/cluster/beacons.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const cell: CellSighting = {
@@ -20,7 +20,7 @@ class Fixture {
   readonly fake = new FakeContext();
   cell: CellSighting | null = null;
   stopping = false;
-  readonly discovery = new Discovery(this.fake.context, {
+  readonly beacons = new Beacons(this.fake.context, {
     self: () => ({
       cell: this.cell,
       stopping: this.stopping,
@@ -37,11 +37,11 @@ class Fixture {
 
   /** @param others The number of nodes that are already known. */
   constructor(others: number) {
-    this.discovery.publish();
+    this.beacons.publish();
     const own = decodeBeacon(this.fake.published.pop()!);
     for (let at = 0; at < others; at += 1) {
       const node = nodeId(`node-${at}`);
-      this.discovery.receive(node, encodeBeacon({ ...own, node }), 'gossip');
+      this.beacons.receive(node, encodeBeacon({ ...own, node }), 'gossip');
     }
   }
 
@@ -55,13 +55,13 @@ class Fixture {
 test('a node announces its cell immediately in a small cluster, and after a delay in a large one', () => {
   const few = new Fixture(100);
   few.cell = cell;
-  few.discovery.publishIfChanged();
+  few.beacons.publishIfChanged();
   assert.equal(few.said(0), 1);
 
   const many = new Fixture(1000);
   many.cell = cell;
-  many.discovery.publishIfChanged();
-  many.discovery.publishIfChanged();
+  many.beacons.publishIfChanged();
+  many.beacons.publishIfChanged();
   assert.equal(many.said(500), 0);
   assert.equal(many.said(4000), 1);
 });
@@ -69,27 +69,27 @@ test('a node announces its cell immediately in a small cluster, and after a dela
 test('leader changes and node departures are announced immediately in a cluster of any size', () => {
   const many = new Fixture(1000);
   many.cell = { ...cell, leader: nodeId('self') };
-  many.discovery.publishIfChanged();
+  many.beacons.publishIfChanged();
   assert.equal(many.said(0), 1);
   many.stopping = true;
-  many.discovery.publishIfChanged();
+  many.beacons.publishIfChanged();
   assert.equal(many.said(0), 1);
 });
 
 test('nodes send discovery beacons less often in a 1,000-node cluster', () => {
   const [few, many] = [new Fixture(10), new Fixture(1000)];
-  for (const { discovery } of [few, many]) discovery.start();
+  for (const { beacons } of [few, many]) beacons.start();
   assert.equal(few.said(10_000), 1 + 20);
   assert.equal(many.said(10_000), 1 + 2);
 });
 
 test('peers that connect at the same time receive the same beacon, and later peers receive a new beacon', () => {
-  const { fake, discovery } = new Fixture(0);
+  const { fake, beacons } = new Fixture(0);
   const peers = ['one', 'two', 'three'].map(nodeId);
   for (const peer of peers) fake.connected.add(peer);
-  for (const peer of peers.slice(0, 2)) discovery.greet(peer);
+  for (const peer of peers.slice(0, 2)) beacons.sendTo(peer);
   fake.pass(1000);
-  discovery.greet(peers[2]!);
+  beacons.sendTo(peers[2]!);
   const sequences = fake
     .takeWork()
     .map(({ message }) =>

@@ -20,20 +20,20 @@ import { Multicast, type BytesFor, type Family } from './multicast.ts';
 import { QuerySchedule } from './query-schedule.ts';
 import type { TransportLog } from '../transport-log.ts';
 
-export interface DiscoveryInit {
+export interface MdnsDiscoveryInit {
   readonly self: NodeId;
   readonly clusterName: string;
   readonly clock: Pick<Clock, 'now' | 'setTimer'>;
   readonly notes: TransportLog;
   /** Returns this node's multiaddrs for peers on an interface, with the peer ID, best first. */
-  readonly addresses: (card: NetworkInterface, family: Family) => readonly string[];
+  readonly addresses: (iface: NetworkInterface, family: Family) => readonly string[];
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
   /** The search whose sockets and responses this one takes over. */
   readonly earlySearch: EarlySearch | undefined;
 }
 
-export class Discovery {
-  readonly #init: DiscoveryInit;
+export class MdnsDiscovery {
+  readonly #init: MdnsDiscoveryInit;
   readonly #tag: string;
   readonly #multicast: Multicast;
   readonly #schedule = new QuerySchedule();
@@ -41,18 +41,18 @@ export class Discovery {
   /** The name of the interface on which the library has responded to the latest query, if it has. */
   #covered: string | undefined;
   /** Whether the library has had its turn in the current round of responses. */
-  #hasLibraryAnswered = false;
+  #hasLibraryResponded = false;
   /** The network interfaces at the last poll, as JSON. */
-  #interfaces = '';
+  #interfacesKey = '';
   /** Whether queries are left unanswered. Every response reaches every host on the network. */
   isQuiet = false;
   #seeking = false;
   #running = false;
-  #polls: Timer | undefined;
-  #answers: Timer | undefined;
-  #answeredAt = -Infinity;
+  #pollTimer: Timer | undefined;
+  #responseTimer: Timer | undefined;
+  #respondedAt = -Infinity;
 
-  constructor(init: DiscoveryInit) {
+  constructor(init: MdnsDiscoveryInit) {
     this.#init = init;
     this.#tag = serviceTag(init.clusterName);
     this.#multicast =
@@ -76,8 +76,8 @@ export class Discovery {
 
   async stop(): Promise<void> {
     this.#running = false;
-    this.#polls?.cancel();
-    this.#answers?.cancel();
+    this.#pollTimer?.cancel();
+    this.#responseTimer?.cancel();
     await Promise.all([this.#library?.stop(), this.#multicast.close()]);
   }
 
@@ -85,38 +85,38 @@ export class Discovery {
   #poll(): void {
     const { clock } = this.#init;
     const now = clock.now();
-    const cards = listInterfaces();
-    const interfaces = JSON.stringify(cards);
-    if (interfaces !== this.#interfaces) {
+    const interfaces = listInterfaces();
+    const interfacesKey = JSON.stringify(interfaces);
+    if (interfacesKey !== this.#interfacesKey) {
       this.#schedule.restart(now);
-      this.#restartLibrary(cards);
+      this.#restartLibrary(interfaces);
     }
-    this.#interfaces = interfaces;
+    this.#interfacesKey = interfacesKey;
     if (now >= this.#schedule.dueAt) {
       this.#schedule.queried(now, Math.random());
-      this.#ask(cards);
+      this.#query(interfaces);
     }
-    this.#polls?.cancel();
+    this.#pollTimer?.cancel();
     const waitMs = Math.min(this.#schedule.dueAt - now, MDNS_INTERFACE_POLL_MS);
-    this.#polls = clock.setTimer(waitMs, () => this.#poll());
+    this.#pollTimer = clock.setTimer(waitMs, () => this.#poll());
   }
 
-  #restartLibrary(cards: readonly NetworkInterface[]): void {
+  #restartLibrary(interfaces: readonly NetworkInterface[]): void {
     void this.#library?.stop();
     this.#covered = undefined;
     this.#library = new LibraryMdns({
       tag: this.#tag,
-      cards,
-      respond: (card) => this.#libraryAnswer(card),
+      interfaces,
+      respond: (iface) => this.#libraryResponse(iface),
       found: this.#init.found,
     });
     this.#library.start();
   }
 
-  #ask(cards: readonly NetworkInterface[]): void {
+  #query(interfaces: readonly NetworkInterface[]): void {
     const isByLibrary = this.#covered !== undefined;
     if (isByLibrary) this.#library?.query();
-    void this.#sendUncovered(cards, () => encodeMdnsQuery(this.#tag)).then((error) => {
+    void this.#sendUncovered(interfaces, () => encodeMdnsQuery(this.#tag)).then((error) => {
       if (error !== undefined && !isByLibrary && this.#running) this.#failed(error);
     });
     // If the library can no longer send, the next query must not depend on it.
@@ -125,12 +125,12 @@ export class Discovery {
 
   /** Sends a packet wherever the library does not. */
   #sendUncovered(
-    cards: readonly NetworkInterface[],
+    interfaces: readonly NetworkInterface[],
     bytesFor: BytesFor,
   ): Promise<Error | undefined> {
     const covered = this.#covered;
-    return this.#multicast.send(cards, (card, family) =>
-      family === 4 && card.name === covered ? undefined : bytesFor(card, family),
+    return this.#multicast.send(interfaces, (iface, family) =>
+      family === 4 && iface.name === covered ? undefined : bytesFor(iface, family),
     );
   }
 
@@ -143,7 +143,7 @@ export class Discovery {
     if (packet.type === 'question') {
       if (library !== undefined) this.#covered = undefined;
       this.#schedule.queried(this.#init.clock.now(), Math.random());
-      this.#answer();
+      this.#scheduleResponses();
     } else {
       this.#covered = library?.recognise(bytes, host) ?? this.#covered;
       if (library?.isWorking !== true) this.#init.found(packet.peer, packet.addresses);
@@ -151,14 +151,14 @@ export class Discovery {
   }
 
   /** Returns the addresses for the library's immediate response, or none if it would be too soon. */
-  #libraryAnswer(card: NetworkInterface): readonly string[] {
+  #libraryResponse(iface: NetworkInterface): readonly string[] {
     const { clock, addresses } = this.#init;
     if (this.isQuiet) return [];
-    if (this.#hasLibraryAnswered || clock.now() < this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS)
+    if (this.#hasLibraryResponded || clock.now() < this.#respondedAt + MDNS_RESPONSE_INTERVAL_MS)
       return [];
-    this.#hasLibraryAnswered = true;
-    this.#answer();
-    return addresses(card, 4);
+    this.#hasLibraryResponded = true;
+    this.#scheduleResponses();
+    return addresses(iface, 4);
   }
 
   /**
@@ -166,19 +166,19 @@ export class Discovery {
    * hundred nodes send a thousand responses a second. The round reaches every interface, so
    * it also announces this node where the query was not sent.
    */
-  #answer(): void {
+  #scheduleResponses(): void {
     const { clock, self, addresses } = this.#init;
-    if (this.#answers !== undefined || this.isQuiet) return;
+    if (this.#responseTimer !== undefined || this.isQuiet) return;
     const waitMs = Math.max(
       MDNS_RESPONSE_DELAY_MS,
-      this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS - clock.now(),
+      this.#respondedAt + MDNS_RESPONSE_INTERVAL_MS - clock.now(),
     );
-    this.#answers = clock.setTimer(waitMs, () => {
-      this.#answers = undefined;
-      this.#answeredAt = clock.now();
-      this.#hasLibraryAnswered = false;
-      void this.#sendUncovered(listInterfaces(), (card, family) =>
-        encodeMdnsResponse(this.#tag, self, addresses(card, family)),
+    this.#responseTimer = clock.setTimer(waitMs, () => {
+      this.#responseTimer = undefined;
+      this.#respondedAt = clock.now();
+      this.#hasLibraryResponded = false;
+      void this.#sendUncovered(listInterfaces(), (iface, family) =>
+        encodeMdnsResponse(this.#tag, self, addresses(iface, family)),
       );
     });
   }

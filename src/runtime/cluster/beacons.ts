@@ -1,5 +1,5 @@
 /**
- * Node discovery: publishes and receives beacons, and maintains the table of known nodes.
+ * Publishes and receives beacons through gossip, and maintains the table of known nodes.
  * Everything here is only a hint. `CellFinder` decides whether to create, join or close a cell.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
@@ -37,7 +37,7 @@ const SEEKING_BEACON_MS = 500;
  * How long an encoded beacon is cached for sending to newly connected peers. A hundred peers may
  * connect at the same time.
  */
-const GREETING_KEPT_MS = 100;
+const BEACON_CACHE_MS = 100;
 /** The number of long-silent nodes whose last beacon is kept. */
 const LAST_BEACONS_MAX = 256;
 
@@ -76,7 +76,7 @@ export interface KnownNode {
   directAt: number;
 }
 
-export interface DiscoveryHooks {
+export interface BeaconsHooks {
   self(): {
     readonly cell: CellSighting | null;
     readonly stopping: boolean;
@@ -93,23 +93,25 @@ export interface DiscoveryHooks {
   confirmed(beacon: Beacon): void;
 }
 
-export class Discovery {
+export class Beacons {
   readonly #context: NodeContext;
-  readonly #hooks: DiscoveryHooks;
+  readonly #hooks: BeaconsHooks;
   readonly #lastBeacons = new Map<NodeId, Beacon>();
   readonly #nodes = new Map<NodeId, KnownNode>();
   /** The few nodes whose beacons name a leader, in the order of `#nodes`. */
   readonly #namingLeader = new Map<NodeId, KnownNode>();
   /** For each cell, caches the node whose beacon names the leader. */
-  readonly #leaderTold = new Map<CellId, KnownNode>();
+  readonly #leaderCache = new Map<CellId, KnownNode>();
   #sequence = 0;
   #announced = '';
   /**
    * The timer of a delayed beacon. The delay is random, so that nodes do not all announce the same
    * change simultaneously.
    */
-  #soon: Timer | undefined;
-  #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
+  #publishTimer: Timer | undefined;
+  #cachedBeacon:
+    | { readonly bytes: Uint8Array; readonly at: number; readonly key: string }
+    | undefined;
   #tooLarge = false;
   /** The last gossiped beacon. */
   #published: Beacon | undefined;
@@ -118,9 +120,9 @@ export class Discovery {
   #confirmedAt = -Infinity;
   #isStaggered = false;
   /** The intervals by which the next gossiped beacon is brought forward. */
-  #lead = 0;
+  #staggerIntervals = 0;
 
-  constructor(context: NodeContext, hooks: DiscoveryHooks) {
+  constructor(context: NodeContext, hooks: BeaconsHooks) {
     this.#context = context;
     this.#hooks = hooks;
   }
@@ -130,13 +132,13 @@ export class Discovery {
     this.#context.every(
       () => this.#nextWaitMs(),
       () => {
-        this.#intervals += 1 + this.#lead;
-        this.#lead = 0;
+        this.#intervals += 1 + this.#staggerIntervals;
+        this.#staggerIntervals = 0;
         if (this.#context.idle.isIdle) {
-          if (this.#intervals >= BEACONS_PER_GOSSIPED || this.#hasNews()) this.publish();
+          if (this.#intervals >= BEACONS_PER_GOSSIPED || this.#hasChanged()) this.publish();
         } else if (this.#hooks.self().seeking) {
           if (!this.#isOutranked()) this.publish();
-        } else if (this.#others < DIRECT_PEERS_MIN) this.publish();
+        } else if (this.#otherNodeCount < DIRECT_PEERS_MIN) this.publish();
         else {
           if (this.#intervals >= this.#beaconsPerGossiped()) this.publish();
           this.#sendDirectly();
@@ -154,7 +156,7 @@ export class Discovery {
     if (this.#isStaggered || !mesh.isSparse || this.#hooks.self().seeking)
       return this.#intervalMs();
     this.#isStaggered = true;
-    this.#lead = Math.floor(ports.random.float() * BEACONS_PER_GOSSIPED_IN_DOUBT);
+    this.#staggerIntervals = Math.floor(ports.random.float() * BEACONS_PER_GOSSIPED_IN_DOUBT);
     return ports.random.float() * this.#intervalMs();
   }
 
@@ -163,11 +165,11 @@ export class Discovery {
    * other nodes then have no use for its beacon until it joins.
    */
   #isOutranked(): boolean {
-    return this.#context.mesh.isSparse && this.#hooks.self().seeking && !this.lowestSeeker();
+    return this.#context.mesh.isSparse && this.#hooks.self().seeking && !this.isLowestSeeker();
   }
 
   /** The number of other nodes. A sparse mesh knows it before it has all their beacons. */
-  get #others(): number {
+  get #otherNodeCount(): number {
     const { mesh } = this.#context;
     return mesh.isSparse ? mesh.size - 1 : this.#nodes.size;
   }
@@ -182,7 +184,7 @@ export class Discovery {
     let isInDoubt = now - context.startedAt < STARTING_MS;
     for (const known of this.#nodes.values()) {
       const { node, cell } = known.beacon;
-      const isConnected = context.isThere(node);
+      const isConnected = context.isConnected(node);
       // A single lost beacon between two members must not cause a takeover.
       if (!isConnected && isMember && storesLog(cell) && this.isFresh(known)) return 1;
       if (now - known.firstSeenAt < CONNECT_GRACE_MS) continue;
@@ -201,7 +203,7 @@ export class Discovery {
       this.#context.sendWork(known.beacon.node, { type: 'beacon', beacon });
   }
 
-  #hasNews(): boolean {
+  #hasChanged(): boolean {
     const last = this.#published;
     const now = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     return (
@@ -231,7 +233,7 @@ export class Discovery {
       known.seenAt = now;
       // Direct beacons resume up to two intervals after the cell wakes. Without this allowance,
       // all nodes would gossip at once just as a run starts.
-      if (this.#context.isThere(known.beacon.node))
+      if (this.#context.isConnected(known.beacon.node))
         known.directAt = known.seenAt + 2 * this.#intervalMs();
       this.#hooks.confirmed(known.beacon);
     }
@@ -244,12 +246,15 @@ export class Discovery {
   }
 
   get #steadyMs(): number {
-    return Math.max(this.#context.timing.beaconMs, (this.#others / BEACONS_PER_SECOND_MAX) * 1000);
+    return Math.max(
+      this.#context.timing.beaconMs,
+      (this.#otherNodeCount / BEACONS_PER_SECOND_MAX) * 1000,
+    );
   }
 
   /** The time that all nodes need to send one beacon each at the burst rate. */
   get #burstMs(): number {
-    return (this.#others / BEACONS_IN_BURST_MAX) * 1000;
+    return (this.#otherNodeCount / BEACONS_IN_BURST_MAX) * 1000;
   }
 
   /** How long a node may be silent before it is considered gone. */
@@ -258,8 +263,8 @@ export class Discovery {
   }
 
   publish(): void {
-    this.#soon?.cancel();
-    this.#soon = undefined;
+    this.#publishTimer?.cancel();
+    this.#publishTimer = undefined;
     const beacon = this.#encode();
     this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     this.#intervals = 0;
@@ -271,21 +276,21 @@ export class Discovery {
    * a large cluster, a non-urgent change is published after a random delay.
    */
   publishIfChanged(): void {
-    const key = this.#said();
+    const key = this.#fingerprint();
     if (key === this.#announced) return;
     this.#announced = key;
     const { cell, stopping } = this.#hooks.self();
     if (!stopping && this.#isOutranked()) return;
-    const isAwaited = stopping || (cell !== null && cell.leader !== '');
-    if (isAwaited || this.#burstMs < SEEKING_BEACON_MS) this.publish();
+    const isUrgent = stopping || (cell !== null && cell.leader !== '');
+    if (isUrgent || this.#burstMs < SEEKING_BEACON_MS) this.publish();
     else {
       const delayMs = this.#context.ports.random.float() * this.#burstMs;
-      this.#soon ??= this.#context.after(delayMs, () => this.publish());
+      this.#publishTimer ??= this.#context.after(delayMs, () => this.publish());
     }
   }
 
   /** Returns a fingerprint of the beacon fields that other nodes act on. */
-  #said(): string {
+  #fingerprint(): string {
     const { cell, stopping, troubles } = this.#hooks.self();
     const known = troubles.map(({ node, code }) => `${node} ${code}`).join(' ');
     // Other nodes rank a cell by its members' beacons, so a thousand workers need not repeat that
@@ -294,15 +299,15 @@ export class Discovery {
     return `${cell?.id} ${cell?.leader} ${cell?.term} ${established} ${cell?.level} ${cell?.cutOff} ${stopping} ${known}`;
   }
 
-  greet(peer: NodeId): void {
+  sendTo(peer: NodeId): void {
     const now = this.#context.now();
-    const key = this.#said();
-    if (this.#greeting?.key !== key || now - this.#greeting.at > GREETING_KEPT_MS) {
+    const key = this.#fingerprint();
+    if (this.#cachedBeacon?.key !== key || now - this.#cachedBeacon.at > BEACON_CACHE_MS) {
       const bytes = this.#encode();
-      this.#greeting = bytes && { bytes, at: now, key };
+      this.#cachedBeacon = bytes && { bytes, at: now, key };
     }
-    if (this.#greeting !== undefined)
-      this.#context.sendWork(peer, { type: 'beacon', beacon: this.#greeting.bytes });
+    if (this.#cachedBeacon !== undefined)
+      this.#context.sendWork(peer, { type: 'beacon', beacon: this.#cachedBeacon.bytes });
   }
 
   /**
@@ -331,7 +336,7 @@ export class Discovery {
     return undefined;
   }
 
-  #beacon(addressesMax: number, troublesMax: number): Beacon {
+  #beacon(addressesMax: number, conditionsMax: number): Beacon {
     const { init, self, bootId, ports } = this.#context;
     const {
       cell,
@@ -343,7 +348,7 @@ export class Discovery {
       room,
       troubles,
     } = this.#hooks.self();
-    const merges = troublesMax === 0 ? [] : this.#context.merges.list();
+    const merges = conditionsMax === 0 ? [] : this.#context.merges.list();
     return {
       ...(room && { room }),
       ...(merges.length > 0 && { merges }),
@@ -361,7 +366,7 @@ export class Discovery {
       // When shrinking the beacon, omit the tools found since startup. The leader also learns of
       // them through the session.
       capabilities:
-        troublesMax === 0
+        conditionsMax === 0
           ? abridged(withProbeFailures(init.capabilities, []))
           : this.#context.capabilities,
       load,
@@ -373,7 +378,7 @@ export class Discovery {
         cell === null
           ? null
           : { ...cell, leaderAddresses: cell.leaderAddresses.slice(0, addressesMax) },
-      troubles: troubles.slice(0, troublesMax),
+      troubles: troubles.slice(0, conditionsMax),
     };
   }
 
@@ -395,7 +400,7 @@ export class Discovery {
     const now: KnownNode = { beacon, seenAt, directAt, firstSeenAt: same?.firstSeenAt ?? seenAt };
     this.#drop(beacon.node);
     this.#add(now);
-    this.#remember(known, now);
+    this.#updateLeaderCache(known, now);
     if (this.#nodes.size > NODES_MAX) this.#drop(this.#nodes.keys().next().value!);
     this.#hooks.beaconReceived(beacon);
   }
@@ -510,8 +515,8 @@ export class Discovery {
   successorOf(cell: CellId): CellSighting | undefined {
     for (const known of this.#namingLeader.values()) {
       const other = known.beacon.cell;
-      const isOne = other !== null && other.leader !== '' && this.isFresh(known);
-      if (isOne && other.former?.some(({ id }) => id === cell) === true) return other;
+      const hasLeader = other !== null && other.leader !== '' && this.isFresh(known);
+      if (hasLeader && other.former?.some(({ id }) => id === cell) === true) return other;
     }
     return undefined;
   }
@@ -543,32 +548,37 @@ export class Discovery {
    * term wins.
    */
   leaderOf(cell: CellId): CellSighting | undefined {
-    let best = this.#leaderTold.get(cell);
+    let best = this.#leaderCache.get(cell);
     if (best === undefined || !this.isFresh(best)) {
       best = undefined;
       for (const known of this.#namingLeader.values()) {
         if (
           this.isFresh(known) &&
-          tells(known, cell) &&
+          namesLeader(known, cell) &&
           (best === undefined || termOf(known) > termOf(best))
         )
           best = known;
       }
-      if (best === undefined) this.#leaderTold.delete(cell);
-      else this.#leaderTold.set(cell, best);
+      if (best === undefined) this.#leaderCache.delete(cell);
+      else this.#leaderCache.set(cell, best);
     }
     return best?.beacon.cell ?? undefined;
   }
 
   /** Updates the cache for `leaderOf`. A new beacon may supersede or retract the cached one. */
-  #remember(before: KnownNode | undefined, now: KnownNode): void {
+  #updateLeaderCache(before: KnownNode | undefined, now: KnownNode): void {
     const cellBefore = before?.beacon.cell?.id;
-    if (cellBefore !== undefined && this.#leaderTold.get(cellBefore) === before)
-      this.#leaderTold.delete(cellBefore);
+    if (cellBefore !== undefined && this.#leaderCache.get(cellBefore) === before)
+      this.#leaderCache.delete(cellBefore);
     const cell = now.beacon.cell?.id;
-    const told = cell === undefined ? undefined : this.#leaderTold.get(cell);
-    if (cell !== undefined && told !== undefined && tells(now, cell) && termOf(now) > termOf(told))
-      this.#leaderTold.set(cell, now);
+    const cached = cell === undefined ? undefined : this.#leaderCache.get(cell);
+    if (
+      cell !== undefined &&
+      cached !== undefined &&
+      namesLeader(now, cell) &&
+      termOf(now) > termOf(cached)
+    )
+      this.#leaderCache.set(cell, now);
   }
 
   /**
@@ -576,7 +586,7 @@ export class Discovery {
    * a cell first. The others wait one step longer, so that they find its cell instead of creating
    * their own.
    */
-  lowestSeeker(): boolean {
+  isLowestSeeker(): boolean {
     for (const known of this.#nodes.values()) {
       if (
         known.beacon.cell === null &&
@@ -590,7 +600,7 @@ export class Discovery {
   }
 }
 
-function tells({ beacon: { cell } }: KnownNode, id: CellId): boolean {
+function namesLeader({ beacon: { cell } }: KnownNode, id: CellId): boolean {
   return cell !== null && cell.id === id && cell.leader !== '';
 }
 

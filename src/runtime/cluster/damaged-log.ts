@@ -5,7 +5,7 @@
 import { nodeOfMember, type CellId, type MemberId } from '../../core/lib/ids.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
 import type { Salvaged } from '../member/salvage.ts';
-import type { Discovery } from './discovery.ts';
+import type { Beacons } from './beacons.ts';
 
 /** What is still readable of a damaged log's place in the cluster. */
 export interface DamagedLog {
@@ -30,10 +30,10 @@ export function damagedLogOf(
 }
 
 /** Whether `other` is a related cell that a member of every possible quorum has joined. */
-export function isHeir(other: CellSighting, log: DamagedLog, discovery: Discovery): boolean {
+export function supersedesLog(other: CellSighting, log: DamagedLog, beacons: Beacons): boolean {
   const isRelated = [other, ...(other.former ?? [])].some(({ id }) => log.cells.includes(id));
   const hasJoined = (voter: MemberId): boolean =>
-    discovery.node(nodeOfMember(voter))?.beacon.cell?.id === other.id;
+    beacons.node(nodeOfMember(voter))?.beacon.cell?.id === other.id;
   return (
     isRelated &&
     log.voterSets.length > 0 &&
