@@ -148,11 +148,8 @@ const FIRST = 'sample,well,lane\ns1,A01,1\ns2,A02,1\n';
 const secondBatches = {
   wider: 'sample,well,lane,note\ns3,A01,2,repeat',
   narrower: 'sample,well\ns3,A01',
-  'one column wide': 'sample\ns3',
   reordered: 'well,sample,lane\nA01,s3,2',
   'partly renamed': 'name,well,lane\ns3,A01,2',
-  'mostly renamed': 'sample,position,run\ns3,A01,2',
-  'wider and mostly renamed': 'sample,position,run,note\ns3,A01,2,x',
   'after a byte-order mark': '\ufeff"Well","Sample","Lane"\nA01,s3,2',
 };
 
@@ -190,16 +187,22 @@ test('finds a second header far down, and warns of one that shares no name', () 
   );
 });
 
-test('refuses a second header that shares one name, if the values around it confirm it', () => {
+test('warns of a second header that shares only one name', () => {
   const files = (header: string): string => `sample,reads\nada,a.fq\nbob,b.fq\n${header}\ncy,c.fq`;
   for (const text of [
+    `${FIRST}sample,position,run\ns3,A01,2`,
     `${FIRST}id,well,run\ns3,A01,2`,
     'sample,depth\ns1,1\ns2,2\nid,depth\ns3,3',
     files('sample,fastq'),
     files('id,reads'),
   ])
-    assert.throws(() => read(text), /second header in row 4/, text);
+    assert.match(read(text).warnings.join(), /row 4, which is read as data but resembles/, text);
   assert.match(read(files('id,fastq')).warnings.join(), /`id, fastq` in row 4/);
+});
+
+test('names the row of a second header that shares one name and has another width', () => {
+  for (const second of ['sample\ns3', 'sample,position,run,note\ns3,A01,2,x'])
+    assert.throws(() => read(FIRST + second), /row 4/);
 });
 
 test('names the repeated header of two joined sheets that have titles', () => {
@@ -208,6 +211,7 @@ test('names the repeated header of two joined sheets that have titles', () => {
 
 test('keeps a row in which one value is the name of a column', () => {
   for (const text of [
+    'sample,type\nid,int32\nsample,string\nage,int8',
     'sample,role\nStdA,std1\nliver,sample\nStdB,std2',
     'sample,note\ns1,late\nsample,\ns3,',
     'sample,label\nid,ID\nsample,Sample\nage,Age',

@@ -72,12 +72,13 @@ function classify(row: Surroundings): 'header' | 'doubtful' | 'data' {
     const inPlace = filledColumns(row).filter((column) => homeOf(row, column) === column);
     return inPlace.length > 1 ? 'doubtful' : 'data';
   }
-  if (shared > 0 && isChangedHeader(row, shared)) return 'header';
+  // One shared name proves nothing: a table of fields may list a field that is called `name`.
+  if (shared > 1 && isChangedHeader(row)) return 'header';
   return shared > 1 || resemblesHeader(row) ? 'doubtful' : 'data';
 }
 
 /** Whether the rows around it confirm that a row with only some of the header's names is a header. */
-function isChangedHeader(row: Surroundings, shared: number): boolean {
+function isChangedHeader(row: Surroundings): boolean {
   const { cells, earlier, next, positions } = row;
   const previous = earlier.at(-1);
   if (previous === undefined || next === undefined) return false;
@@ -92,36 +93,20 @@ function isChangedHeader(row: Surroundings, shared: number): boolean {
   const inPlace = named.filter((column) => homeOf(row, column) === column);
   const [firstColumn = 0] = positions.values();
   const keepsFirstName = inPlace.includes(firstColumn);
-  const replacesNumber = (column: number): boolean => isBelowOnly(row, column, isNumber);
-  if (filled.length === 1) {
-    const narrowsTable =
-      earlier.every((other) => other.cells.length > 1) && next.cells.length === 1;
-    return keepsFirstName && narrowsTable;
-  }
   if (inPlace.some((column) => isBelowOnly(row, column, isFileName))) return true;
 
-  if (shared > 1) {
-    const below = splitCells(next);
-    const keepsManyNames = inPlace.length > (keepsFirstName ? 1 : 2);
-    const namesStandOut = inPlace.length > 1 && inPlace.some((column) => standsOut(row, column));
-    const changesWidth = cells.length !== previous.cells.length && cells.length === below.length;
-    const interruptsNumbers = filled.some((column) => {
-      const [isAbove, isBelow] = [hasNumber(earlier, column), hasNumber(row.later, column)];
-      // Numbered IDs may include a word, such as `blank`.
-      const mayBeId = column === firstColumn && isAbove && !named.includes(column);
-      return (isAbove || isBelow) && !mayBeId;
-    });
-    const movesValues = named.some((column) => movesWithName(row, column));
-    return keepsManyNames || namesStandOut || changesWidth || interruptsNumbers || movesValues;
-  }
-
-  // One name may be a sample's, so none of the other cells may fit its column.
-  const others = filled.filter((column) => !inPlace.includes(column));
-  if (inPlace.length === 0 || others.length === 0) return false;
-  if (!others.every((column) => column >= previous.cells.length || standsOut(row, column)))
-    return false;
-  if (!others.some((column) => standsOut(row, column))) return false;
-  return keepsFirstName || filled.some(replacesNumber);
+  const below = splitCells(next);
+  const keepsManyNames = inPlace.length > (keepsFirstName ? 1 : 2);
+  const namesStandOut = inPlace.length > 1 && inPlace.some((column) => standsOut(row, column));
+  const changesWidth = cells.length !== previous.cells.length && cells.length === below.length;
+  const interruptsNumbers = filled.some((column) => {
+    const [isAbove, isBelow] = [hasNumber(earlier, column), hasNumber(row.later, column)];
+    // Numbered IDs may include a word, such as `blank`.
+    const mayBeId = column === firstColumn && isAbove && !named.includes(column);
+    return (isAbove || isBelow) && !mayBeId;
+  });
+  const movesValues = named.some((column) => movesWithName(row, column));
+  return keepsManyNames || namesStandOut || changesWidth || interruptsNumbers || movesValues;
 }
 
 function resemblesHeader(row: Surroundings): boolean {
