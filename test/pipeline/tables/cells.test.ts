@@ -331,3 +331,18 @@ test('warns if a cached module reads paths from an undeclared column', async () 
   assert.equal(await warningsOf('/mnt/lab/a.fq', { ...reader, cache: false }), '');
   assert.equal(await warningsOf('/mnt/lab/a.fq', reader, { x: 'string' }), '');
 });
+
+test('warns if an expression tests a FALSE cell and also passes its text on', async () => {
+  const option = "format('--x={0}', item.x) || ''";
+  for (const [cells, expression, values, warns] of [
+    [['TRUE', 'FALSE'], `item.x && ${option}`, ['--x=TRUE', ''], true],
+    [['TRUE', 'FALSE'], "item.x && item.x || 'none'", ['TRUE', 'none'], true],
+    [['TRUE', 'FALSE'], `item.x != '' && ${option}`, ['--x=TRUE', '--x=FALSE'], false],
+    [['TRUE', 'FALSE'], "item.x && item.id || ''", ['s0', ''], false],
+    [['TRUE'], `item.x && ${option}`, ['--x=TRUE'], false],
+  ] as const) {
+    const { spec, warnings } = await compile(cells, { env: { A: `\${{ ${expression} }}` } });
+    assert.deepEqual(perRow(spec, spec.modules[0]!.env['A']!), values, expression);
+    assert.match(warnings, warns ? /column `x` is both tested and passed on/ : /^$/, expression);
+  }
+});

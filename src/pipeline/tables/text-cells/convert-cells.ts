@@ -42,13 +42,14 @@ function converter(
   warnings: Set<string>,
 ): Rename {
   const usesByExpression = new Map<string, readonly CellUse[]>();
-  const useAt = ({ expression, isInTemplate, start }: ReferenceSite): CellUse | undefined =>
+  const usesAround = ({ expression, isInTemplate }: ReferenceSite): readonly CellUse[] =>
     getOrCreate(usesByExpression, `${isInTemplate} ${expression}`, () =>
       cellUses(expression, !isInTemplate, { params, typeOfColumn }),
-    ).find((use) => use.start === start);
+    );
   return (context, path, rest = '', site) => {
     if (context !== 'item' || site === undefined) return undefined;
-    const use = useAt(site);
+    const uses = usesAround(site);
+    const use = uses.find(({ start }) => start === site.start);
     if (use === undefined) return undefined;
     const { column, role } = use;
     const subject = `module ${quote(module)}: column ${quote(column)}`;
@@ -63,7 +64,8 @@ function converter(
     if (!isText || isWholeRow || role.type === 'value') return undefined;
     const isDeclared = type !== undefined;
     const texts = textsOf(column);
-    const { words, warning } = judgeUse(use, { isDeclared, texts });
+    const isPassedOn = site.isInTemplate && passesOn(uses, column);
+    const { words, warning } = judgeUse(use, { isDeclared, isPassedOn, texts });
     if (warning !== undefined) warnings.add(`${subject} ${warning}`);
     if (words.length === 0) return undefined;
     // The path ends before the index of `item[params.NAME]`.
@@ -74,6 +76,10 @@ function converter(
     const text = conversionText(reference, column, words, isPending);
     return { text, parts: path.length, restLength };
   };
+}
+
+function passesOn(uses: readonly CellUse[], name: string): boolean {
+  return uses.some(({ column, role }) => column === name && role.type === 'value');
 }
 
 /** The names of steps and the reason for a skip keep quoting what the user wrote. */

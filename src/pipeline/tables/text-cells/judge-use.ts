@@ -9,9 +9,15 @@ import type { CellUse, Role } from './cell-uses.ts';
 const NEGATIVE =
   /^(?:0+(?:[.,]0+)?|f|false|falsch|falso|faux|onwaar|n|no|non|nein|off|n\/?a|nan|none|null|-)$/i;
 
+/** In `item.x && format('--x={0}', item.x)`, the test may mean "is filled" as well as "is true". */
+const TESTED_AND_PASSED_ON =
+  "is both tested and passed on in one expression, where `FALSE` counts as false, like an empty cell; test for a filled cell with `!= ''`, or declare the column as `boolean` if that is intended";
+
 export interface TextColumn {
   /** Whether the column is declared as `string`. */
   readonly isDeclared: boolean;
+  /** Whether the same expression also passes on the column's text. */
+  readonly isPassedOn: boolean;
   /** The distinct texts that are not empty, or undefined if the table does not exist yet. */
   readonly texts: readonly string[] | undefined;
 }
@@ -23,13 +29,19 @@ export interface Verdict {
   readonly warning?: string | undefined;
 }
 
-export function judgeUse({ role, isListed }: CellUse, { isDeclared, texts }: TextColumn): Verdict {
+export function judgeUse(
+  { role, isListed }: CellUse,
+  { isDeclared, isPassedOn, texts }: TextColumn,
+): Verdict {
   const words = isDeclared || isListed ? [] : misreadWords(role);
   if (texts === undefined) return { words, warning: isDeclared ? undefined : unseenWarning(role) };
   const present = new Set(texts.map(booleanWordOf));
   const hasOnlyWords = !present.has(undefined);
-  if (hasOnlyWords && words.length > 0) return { words: words.filter((word) => present.has(word)) };
-  return { words: [], warning: textWarning(role, texts, isDeclared) };
+  if (!hasOnlyWords || words.length === 0)
+    return { words: [], warning: textWarning(role, texts, isDeclared) };
+  const converted = words.filter((word) => present.has(word));
+  const isAmbiguous = role.type === 'truth' && isPassedOn && converted.length > 0;
+  return { words: converted, warning: isAmbiguous ? TESTED_AND_PASSED_ON : undefined };
 }
 
 function misreadWords(role: Role): readonly BooleanWord[] {
