@@ -200,7 +200,7 @@ async function submit(
   readonly upload: RunUpload;
 }> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
-  const { prepare, resumption } = await preparer(client, io, file, flags);
+  const prepare = await preparer(client, io, file, flags);
   // These options rely on the files being there once the run is accepted.
   const needsFilesFirst = [flags.detach, flags.requestKey, flags.timeout, flags.placeTimeout].some(
     (option) => option !== undefined,
@@ -211,12 +211,7 @@ async function submit(
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     await upload.begin(spec, requestKey);
     try {
-      const check = ({ resumes }: RunSpec): void => {
-        if (resumes?.repeated === undefined)
-          resumption?.checkForOlderNode(spec, flags.requestKey !== undefined);
-      };
-      const send = (known: RunSpec): Promise<AcceptedJson> =>
-        postRun(client, known, requestKey, check);
+      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
       const warn = warnerOf(io);
       const downloads = flags.out !== undefined && flags.local !== true;
       const submitted = downloads ? await withReaderNode(client, spec) : spec;
@@ -240,7 +235,7 @@ async function submit(
 
 async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
   const { dryRunOf, printDryRun } = await import('./resume/dry-run.ts');
-  const { prepare } = await preparer(client, io, file, flags);
+  const prepare = await preparer(client, io, file, flags);
   const spec = await prepare(new RunUpload(io, client, false));
   for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
   const predicted = await sendWithFallback(spec, (known) => dryRunOf(client, known), warnerOf(io));
@@ -252,18 +247,15 @@ function warnerOf(io: CliIo): (warning: string) => void {
   return (warning) => line(io.stderr, `warning: ${oneLine(warning)}`);
 }
 
-interface Preparer {
-  /** Compiles the run and, except in a dry run, uploads its files. It may be called repeatedly. */
-  readonly prepare: (upload: RunUpload) => Promise<RunSpec>;
-  readonly resumption: Resumption | undefined;
-}
+/** Compiles the run and, except in a dry run, uploads its files. It may be called repeatedly. */
+type Prepare = (upload: RunUpload) => Promise<RunSpec>;
 
 async function preparer(
   client: Client,
   io: CliIo,
   file: string,
   flags: RunFlags,
-): Promise<Preparer> {
+): Promise<Prepare> {
   // Standard input can be read only once.
   const source = await pipelineSource(io, file, flags);
   const given = await givenParams(flags, io);
@@ -271,7 +263,7 @@ async function preparer(
     flags.resume === undefined
       ? undefined
       : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
-  const prepare: Preparer['prepare'] = async ({ meter, place: uploads }) => {
+  return async ({ meter, place: uploads }) => {
     const [node, hashes] = [remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files')];
     const unsent = flags.dryRun === true ? new HashedFiles(node, hashes) : undefined;
     const place = unsent ?? uploads;
@@ -292,7 +284,6 @@ async function preparer(
       flags.skipUnplaceable === true ? await placeableOf(client, io, compiled) : compiled;
     return (await resumption?.link(placeable, unsent)) ?? placeable;
   };
-  return { prepare, resumption };
 }
 
 async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<RunSpec> {
@@ -304,15 +295,8 @@ async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<Ru
   return placeable;
 }
 
-/** @param check Receives each form of the run before it is sent, and may throw. */
-export function postRun(
-  client: Client,
-  spec: RunSpec,
-  requestKey: string,
-  check?: (form: RunSpec) => void,
-): Promise<AcceptedJson> {
+export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
-    check?.(known);
     const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
     const accepted = await client.call('POST /api/v1/runs', { body, requestKey });
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;

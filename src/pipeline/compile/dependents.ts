@@ -22,3 +22,13 @@ export function dependentsOf(
     for (const need of needsOf(module)) dependents[need]!.push(at);
   return (at) => dependents[at]!;
 }
+
+/** Returns the positions of the modules that `isChosen` selects, and of everything downstream. */
+export function withDependents(
+  modules: readonly ModuleSpec[],
+  isChosen: (module: ModuleSpec, at: number) => boolean,
+): Set<number> {
+  const chosen = [...modules.entries()].filter(([at, module]) => isChosen(module, at));
+  const dependents = dependentsOf(modules, ({ needs }) => needs);
+  return new Set(reachable(new Map(chosen), dependents).keys());
+}

@@ -5,7 +5,8 @@
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { commaList } from '../../core/text/list.ts';
-import { dependentsOf, reachable } from './dependents.ts';
+import type { ResumedModule } from '../../records/run.ts';
+import { withDependents } from './dependents.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 10;
@@ -26,34 +27,48 @@ export function repeatsOnOldApproval(
   { modules, resumes }: RunSpec,
   earlier: readonly EarlierModule[],
 ): string[] {
-  const entries = new Map(resumes?.modules.map((entry) => [entry.module, entry]));
+  const entries = resumes?.modules ?? [];
+  const reused = new Set(entries.map(({ module }) => module));
   const named = new Set(resumes?.repeated);
   const succeeded = namesIn(earlier, ['succeeded', 'cached']);
+  const { guarded } = approvedWork(modules, entries, earlier);
+  return modules
+    .filter(
+      ({ name }, at) => guarded.has(at) && succeeded.has(name) && !reused.has(at) && !named.has(at),
+    )
+    .map(({ name }) => name);
+}
+
+/** The modules of a resume, by position. */
+export interface ApprovedWork {
+  /** The modules that must not repeat a success, because their approvals are reused. */
+  readonly guarded: ReadonlySet<number>;
+  /** The modules that do not take over all their results, and everything downstream of those. */
+  readonly changed: ReadonlySet<number>;
+}
+
+export function approvedWork(
+  modules: readonly ModuleSpec[],
+  resumed: readonly ResumedModule[],
+  earlier: readonly EarlierModule[],
+): ApprovedWork {
+  const entries = new Map(resumed.map((entry) => [entry.module, entry]));
   const failed = namesIn(earlier, ['failed']);
   const skipped = namesIn(earlier, ['skipped']);
-  const dependents = dependentsOf(modules, ({ needs }) => needs);
-  const withDependents = (
-    isChosen: (module: ModuleSpec, at: number) => boolean,
-  ): Map<number, ModuleSpec> => {
-    const chosen = [...modules.entries()].filter(([at, module]) => isChosen(module, at));
-    return reachable(new Map(chosen), dependents);
-  };
-  const changed = withDependents(({ name, condition }, at) => {
+  const changed = withDependents(modules, ({ name, condition }, at) => {
     const entry = entries.get(at);
     if (entry === undefined) return condition === undefined || !skipped.has(name);
     const hasNewItems = condition === undefined && entry.items?.includes(0) === true;
     return hasNewItems || failed.has(name);
   });
-  const approved = withDependents(isApproval);
+  const approved = withDependents(modules, isApproval);
   // An answer is reused only if nothing before it runs again.
-  const approvedAgain = withDependents((module, at) => isApproval(module) && changed.has(at));
-  return modules
-    .filter((module, at) => {
-      const hasOldApproval = approved.has(at) && !approvedAgain.has(at);
-      const isRepeated = succeeded.has(module.name) && !entries.has(at);
-      return hasOldApproval && isRepeated && !named.has(at) && isPlainWork(module);
-    })
-    .map(({ name }) => name);
+  const approvedAgain = withDependents(
+    modules,
+    (module, at) => isApproval(module) && changed.has(at),
+  );
+  const guarded = [...approved].filter((at) => !approvedAgain.has(at) && isPlainWork(modules[at]!));
+  return { guarded: new Set(guarded), changed };
 }
 
 /** @param run The short ID of the resumed run. */
@@ -66,7 +81,7 @@ function namesIn(earlier: readonly EarlierModule[], phases: readonly string[]): 
   return new Set(found.map(({ name, item }) => item?.of ?? name));
 }
 
-function isApproval({ wait }: ModuleSpec): boolean {
+export function isApproval({ wait }: ModuleSpec): boolean {
   return wait?.kind === 'approval';
 }
 

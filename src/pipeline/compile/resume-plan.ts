@@ -107,6 +107,8 @@ export interface Overrides {
   readonly rerun: ReadonlySet<string>;
   /** The modules whose successes are reused although something has changed. */
   readonly reuse: ReadonlySet<string>;
+  /** The approvals that are needed again, each with a module that repeats behind it. */
+  readonly renewed?: ReadonlyMap<string, string>;
 }
 
 /** What happens to a module that succeeded, wholly or in part, in the earlier run. */
@@ -125,6 +127,8 @@ export interface Verdict extends ModuleChanges {
   readonly dependsOn?: string;
   /** Whether some items run again only because they may read their position, which has changed. */
   readonly hasMovedItems: boolean;
+  /** Whether none of the items that succeeded is in the module's list any more. */
+  readonly hasOnlyNewItems: boolean;
   /** See `ModuleChanges.ignored`. It includes what earlier resumes ignored. */
   readonly ignored: readonly IgnoredPart[];
 }
@@ -164,6 +168,8 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     // The cluster would take these rows for new ones, and repeat them without asking.
     if (change === '' && (isEffectful || mayBeApproved) && reinterpreted.size > 0)
       change = 'it now tests TRUE or FALSE in its table differently';
+    const repeating = overrides.renewed?.get(name);
+    if (repeating !== undefined) change = `${repeating} needs a new approval to run again`;
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
     const hasNewSource = then.stale?.oldSource.has(name) === true || compared.hasNewSource;
     const inherited = then.stale?.ignored.filter(({ modules }) => modules.has(name)) ?? [];
@@ -174,6 +180,7 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       change,
       hasNewSource,
       hasMovedItems,
+      hasOnlyNewItems: equal?.every((item) => item === 0) === true,
       ignored: [...compared.ignored, ...inherited.map(({ part }) => part)],
       unchecked: compared.unchecked,
     };

@@ -1,6 +1,6 @@
 /** Approvals and events with real nodes and the command line. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cli, runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
@@ -53,3 +53,43 @@ scenario('an approval survives the loss of the leader', { size: 3 }, async (clus
   assert.match(JSON.stringify(late.body), /already approved by \S+@n\d/);
   assert.match(await skein(0, 'audit'), /approved module \S+ of run /);
 });
+
+scenario(
+  'a corrected module behind an approval runs after a new approval',
+  { size: 3 },
+  async (cluster) => {
+    const file = join(cluster.root, 'paint.yaml');
+    const journal = join(cluster.root, 'journal');
+    const executed = (): string[] => readFileSync(journal, 'utf8').trim().split('\n').sort();
+    const startWith = async (colour: string, ...flags: string[]) => {
+      writeFileSync(
+        file,
+        `
+modules:
+  gate: { wait: approval }
+  invoice: { needs: gate, effectful: true, run: 'echo invoice >> "${journal}"' }
+  build: { needs: gate, run: 'echo colour=${colour} | tee -a "${journal}" >> "$SKEIN_OUTPUT"' }
+  check: { needs: [build, invoice], run: 'test \${{ needs.build.outputs.colour }} = green' }
+`,
+      );
+      const cli = new Cli(cluster, ['run', file, ...flags]);
+      const run = await until('the approval', () => / approve (\w+) gate/.exec(cli.stdout)?.[1]);
+      const approve = async () => {
+        await runCli(cluster, ['runs', 'approve', run, 'gate']);
+        return (await cli.exited).code;
+      };
+      return { run, approve };
+    };
+    const first = await startWith('gren');
+    assert.equal(await first.approve(), 1);
+
+    const leader = await cluster.leader();
+    await cluster.kill(leader);
+    await cluster.launch(leader.name);
+    await cluster.ready();
+    const second = await startWith('green', '--resume', first.run);
+    assert.deepEqual(executed(), ['colour=gren', 'invoice']);
+    assert.equal(await second.approve(), 0);
+    assert.deepEqual(executed(), ['colour=green', 'colour=gren', 'invoice']);
+  },
+);

@@ -7,8 +7,8 @@ import { own } from '../../../core/lib/own.ts';
 import { sendToAnyNode } from '../../../pipeline/compile/fallback.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
-import { oldApprovalText, repeatsOnOldApproval } from '../../../pipeline/compile/old-approvals.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
+import { withRenewedApprovals } from '../../../pipeline/compile/renewed-approvals.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
@@ -22,6 +22,7 @@ import {
   planCheckpoints,
   planResume,
   staleRecord,
+  type ComparedRun,
   type EarlierRun,
   type Overrides,
 } from '../../../pipeline/compile/resume-plan.ts';
@@ -173,7 +174,7 @@ export class Resumption {
       ...(await this.#compared(this.#spec)),
     };
     this.#checkUnreached(spec, earlier);
-    const verdicts = planResume(await this.#compared(spec, unsent), earlier, this.#overrides);
+    const verdicts = this.#plan(await this.#compared(spec, unsent), earlier);
     checkEffects(verdicts, shortId, this.#overrides);
     const stale = staleRecord(spec, earlier, verdicts);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
@@ -207,18 +208,11 @@ export class Resumption {
     return linked;
   }
 
-  /**
-   * Checks a linked run in place of the leader, before it is sent without `resumes.repeated`.
-   * @param mayExist Whether the request key may have a run already, which must still be found.
-   * @throws SkeinError RUN_OUTDATED
-   */
-  checkForOlderNode(spec: RunSpec, mayExist: boolean): void {
-    const names = repeatsOnOldApproval(spec, this.#view.moduleList);
-    if (names.length === 0) return;
-    const text = oldApprovalText(names, this.#view.shortId);
-    const hint = 'Add `--reuse MODULE` to keep a result, or `--rerun MODULE` to repeat it.';
-    if (!mayExist) throw new SkeinError('RUN_OUTDATED', `--resume: ${text}`, { hint });
-    this.#print(`warning: ${text}. ${hint}`);
+  #plan(now: ComparedRun, earlier: EarlierRun): Verdict[] {
+    const verdicts = planResume(now, earlier, this.#overrides);
+    const { moduleList } = this.#view;
+    const renewed = withRenewedApprovals(now.spec.modules, verdicts, moduleList, this.#overrides);
+    return renewed === undefined ? verdicts : planResume(now, earlier, renewed);
   }
 
   /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */

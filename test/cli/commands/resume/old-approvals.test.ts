@@ -1,4 +1,4 @@
-/** A resume that loses `resumes.repeated` during an upgrade does not repeat approved work silently. */
+/** A resume does not repeat approved work on the old approval, also during an upgrade. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
@@ -19,13 +19,6 @@ modules:
 `;
 const edited = text.replace('deployed', 'edited');
 const REPEAT = /deploy succeeded in run 7f01, and can run again without a new approval/;
-
-/** These pipelines repeat no success on the old approval. */
-const harmless = [
-  text.replace('verified', 'edited'),
-  text.replace('tidied', 'edited'),
-  edited.replace('built', 'edited'),
-];
 
 class OlderNode extends FakeNode {
   override submit(spec: RunSpec, options = {}): ReturnType<FakeNode['submit']> {
@@ -48,18 +41,25 @@ async function failedRun(t: TestContext, api: FakeNode): Promise<Resume> {
     bed.run(['run', '-', '--detach', '--resume', '7f01', ...flags], { stdin });
 }
 
-test('through an older node, the command line refuses to repeat an edited, approved module', async (t) => {
-  const api = new OlderNode();
-  const resume = await failedRun(t, api);
-  assert.match((await resume(edited)).stderr, REPEAT);
-  assert.equal(api.submitted.length, 1);
-  for (const option of ['--rerun', '--reuse'])
-    assert.equal((await resume(edited, option, 'deploy')).code, 0);
-  for (const pipeline of harmless) assert.equal((await resume(pipeline)).code, 0, pipeline);
-  const keyed = await resume(edited, '--request-key', 'key');
-  assert.equal(keyed.code, 0);
-  assert.match(keyed.stderr, /warning: deploy succeeded .* Add `--reuse MODULE`/);
-});
+for (const [kind, Node] of Object.entries({ current: FakeNode, older: OlderNode }))
+  test(`a resume asks again only if approved work repeats (${kind} node)`, async (t) => {
+    const api = new Node();
+    const resume = await failedRun(t, api);
+    for (const [pipeline, flags, asksAgain] of [
+      [edited, [], true],
+      [edited, ['--rerun', 'deploy'], false],
+      [edited, ['--reuse', 'deploy'], false],
+      [text.replace('verified', 'edited'), [], false],
+      [text.replace('tidied', 'edited'), [], false],
+    ] as const) {
+      const { code, stderr } = await resume(pipeline, ...flags);
+      assert.equal(code, 0, stderr);
+      const { modules, resumes } = api.submitted.at(-1)!;
+      const reused = resumes!.modules.map(({ module }) => modules[module]!.name);
+      assert.equal(reused.includes('gate'), !asksAgain, stderr);
+      assert.equal(stderr.includes('deploy needs a new approval'), asksAgain, stderr);
+    }
+  });
 
 test('a node warns an older client whose resume repeats an approved module', async (t) => {
   const api = new FakeNode();
